@@ -25,6 +25,7 @@ import { describeFields, type Node } from "../model/node";
 import { shortDigest, stagedDigests } from "../model/configuration-rollout";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import { plannedParts, isPatch, type NodePatch } from "../model/changes/parts";
+import { scopeOf } from "../model/changes/patch-traits";
 import { type Regression, withoutEvidence } from "../model/regression";
 
 type Run = Pick<RunState, "planned" | "progress" | "unresolved">;
@@ -91,7 +92,7 @@ function remainingRegressions(
 
 /** The control plane has been verified before the first kubelet changes, and stays whatever becomes of that. */
 function isSettledBy(change: UpgradeKubernetes | UpgradeNode, { patched }: ChangedNode): boolean {
-  return isPatch(change) && change.part.kind === "kubelet" && patched?.kind === "control-plane";
+  return isPatch(change) && scopeOf(change.part) === "node" && scopeOf(patched) === "cluster";
 }
 
 function followedKubernetes(
@@ -108,8 +109,8 @@ function soakAfter(
   change: UpgradeKubernetes | UpgradeNode,
   same: BegunHop | undefined,
 ): BegunHop["soak"] {
-  const isOfControlPlane = isPatch(change) && change.part.kind === "control-plane";
-  if (!("node" in change) || isOfControlPlane) return same?.soak;
+  const isOfCluster = isPatch(change) && scopeOf(change.part) === "cluster";
+  if (!("node" in change) || isOfCluster) return same?.soak;
   return request.soakMs > 0 ? { node: change.node } : undefined;
 }
 

@@ -36,6 +36,7 @@ import { isTalosLagging } from "./workloads/static-pods";
 import { oneAtATime } from "./shared-observations";
 import { isRebootOnly } from "../model/plan";
 import { isPatch } from "../model/changes/parts";
+import { scopeOf } from "../model/changes/patch-traits";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -367,7 +368,7 @@ export async function healthChecksPass(
 /** The control plane of a Kubernetes hop does not count, so that the first kubelet is treated as the first node. */
 function hasChangedNode({ progress }: RunState): boolean {
   return progress.begun.some((change) =>
-    isPatch(change) ? change.part.kind === "kubelet" : "node" in change,
+    isPatch(change) ? scopeOf(change.part) === "node" : "node" in change,
   );
 }
 

@@ -5,6 +5,7 @@ import type { ClusterSnapshot } from "../snapshot";
 import { lowestVersion, minorDistance, type Version } from "../version";
 import { imageAt, runningTag } from "./kubernetes-images";
 import type { NodePatch, PatchPart } from "./parts";
+import { patchTraits } from "./patch-traits";
 
 interface Cluster {
   readonly snapshot: Pick<ClusterSnapshot, "nodes">;
@@ -67,7 +68,7 @@ export function patchOf(node: Node, part: PatchPart): NodePatch {
     address: node.address,
     from: part.from,
     to: part.to,
-    image: imageAt(node, part.kind === "kubelet" ? "kubelet" : "kube-apiserver", part.to),
+    image: imageAt(node, patchTraits[part.kind].mainImage, part.to),
     legacy: false,
     part,
     isDrained: false,

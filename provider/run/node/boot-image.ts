@@ -16,7 +16,7 @@ import { type Reboot, waitForReboot } from "./wait-for-reboot";
 import { installsWithReboot, type NodeTurn, installedImage } from "./node-turn";
 import { bootsAsPlanned } from "../conditions/staged-configuration";
 import { reportSlowShutdown } from "./slow-shutdown";
-import { hasPart } from "../../model/changes/parts";
+import { changesBootEntry } from "../../model/changes/part-traits";
 
 // Each attempt waits a minute, which is long enough for the Talos upgrade mutex of a dead upgrade to expire.
 const maxAttempts = 5;
@@ -52,7 +52,7 @@ export async function bootImage(turn: NodeTurn): Promise<"booted" | "not-install
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
   const image = installedImage(turn) ?? run.progress.upgraded.get(node.name)?.image;
   run.progress.upgraded.set(node.name, { to: change.to, image, previousBootId: turn.bootId });
-  if (!hasPart(turn.parts, "system") && !isReverting(run))
+  if (!changesBootEntry(turn.parts) && !isReverting(run))
     run.progress.notes.push(`${node.name} was rebooted`);
   run.progress.hasUnverifiedTalos = true;
   return "booted";
@@ -170,7 +170,7 @@ async function requestReboot(
   if (!installsWithReboot(turn)) {
     ports.reporter.emit({ kind: "phase-started", of: "node", name: change.node, does: "reboots" });
     const { direction } = run;
-    const revertsBootEntry = direction.kind === "revert" && hasPart(turn.parts, "system");
+    const revertsBootEntry = direction.kind === "revert" && changesBootEntry(turn.parts);
     const withoutLease = direction.kind === "revert" && direction.isOffline;
     const options = { deadlineMs, signal, withoutLease };
     return ports.talosctl.reboot(

@@ -3,6 +3,7 @@ import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { type NodeEvent, type Ports, timeOfDay } from "../../ports";
 import { isStop } from "../stopping";
 import { isPatch } from "../../model/changes/parts";
+import { describePrevious } from "../../model/changes/part-traits";
 
 type Outcome = Pick<NodeEvent, "type" | "reason" | "message">;
 
@@ -39,7 +40,7 @@ export function startNodeEvents(
 function describeTurn(change: Pick<UpgradeNode, "from" | "to">): string {
   const { from, to } = change;
   if (isRebootOnly(change)) return "Reboot";
-  if (isPatch(change)) return `Upgrade from kubelet ${from} to ${to}`;
+  if (isPatch(change)) return `Upgrade from ${describePrevious([change.part])} to ${to}`;
   return from === to ? `Image change of Talos ${to}` : `Upgrade from Talos ${from} to ${to}`;
 }
 

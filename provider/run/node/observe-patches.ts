@@ -4,12 +4,12 @@ import type { Version } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { hasKind, isOfHealth } from "../failure/error-kinds";
 import { concludeRegression, judgedNodes } from "../failure/regressions";
-import { findKubeletProblem } from "../kubernetes/await-kubelet";
-import { findBroken } from "../kubernetes/broken-components";
+import { patchEffects } from "../kubernetes/patch-effects";
 import { runsChange } from "../observation/changed-nodes";
 import type { RunState } from "../run-state";
 import { failsHealthCheck } from "./observe-failure";
 import { recordedPatch } from "../../model/changes/parts";
+import { scopeOf } from "../../model/changes/patch-traits";
 import { patchStateOn } from "../../model/changes/kubernetes-images";
 import { configurationReader } from "../../observe/configuration-reader";
 
@@ -51,21 +51,14 @@ async function isOverwritten(run: RunState, changed: ChangedNode, to: Version): 
   return patchStateOn(part, configurationReader(talos)(active)) !== "applied";
 }
 
-/** What cannot be read accuses nobody. */
 async function isDown(
   run: RunState,
   { node, patched }: ChangedNode,
   to: Version,
 ): Promise<boolean> {
   const live = run.snapshot.nodes.find(({ name }) => name === node);
-  if (live === undefined) return false;
-  if (patched?.kind === "kubelet") {
-    const target = { node, address: live.address, to };
-    return (await unlessPortError(findKubeletProblem(run.ports, target))) !== undefined;
-  }
-  // The first observation of a resumed run already has the new version.
-  if (live.components.some(({ version, ready }) => version === to && !ready)) return true;
-  return (await findBroken(run, to)).some((broken) => broken.node.name === node);
+  if (live === undefined || patched === undefined) return false;
+  return patchEffects[patched.kind].isDown(run, live, to);
 }
 
 /** A kubelet affects the pods of its node, and a control plane those of all nodes. */
@@ -76,5 +69,5 @@ function lacksWorkloads(
 ): boolean {
   if (!hasKind(error, "workloads")) return false;
   const affected = judgedNodes(run, "suspected");
-  return patched?.kind === "kubelet" ? affected.includes(node) : affected.length > 0;
+  return scopeOf(patched) === "node" ? affected.includes(node) : affected.length > 0;
 }

@@ -12,6 +12,7 @@ import { unlessPortError } from "../../ports";
 import { staysObserved } from "../observation/changed-nodes";
 import { haveRunSteadily } from "../observation/pod-symptoms";
 import { isPatch } from "../../model/changes/parts";
+import { patchTraits } from "../../model/changes/patch-traits";
 
 /** What a verification has left for after the uncordon, because some pods can run only on this node. */
 export interface Verification {
@@ -73,7 +74,7 @@ export async function returnToService(turn: NodeTurn, verified: Verification): P
     const wait = { node, what: "CoreDNS to be ready", deadlineMs, consecutivePasses: 1 };
     await waitForChecks(run, { ...wait, checks: [coredns], focus: {} });
   }
-  const component = isPatch(change) ? "kubelet" : undefined;
+  const component = isPatch(change) ? patchTraits[change.part.kind].component : undefined;
   run.ports.reporter.emit({ kind: "node-upgraded", node, version: change.to, component });
   await closeCommandHooks(turn, successOutcome(change.to, component));
 }

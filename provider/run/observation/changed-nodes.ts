@@ -6,6 +6,7 @@ import { isSameMachine, type Node } from "../../model/node";
 import { isOlder } from "../../model/version";
 import { type NodeChange, recordedParts } from "../../model/changes/parts";
 import { describeParts, isRunningOn } from "../../model/changes/part-traits";
+import { scopeOf } from "../../model/changes/patch-traits";
 import { rebootedNames } from "../../model/plan";
 import { ifSameHop } from "../../state/repair";
 
@@ -95,7 +96,7 @@ export function runsChange(run: RunState, changed: ChangedNode): boolean {
 export function unobservedNodes(run: RunState): readonly string[] {
   const { hop, nodes, upgraded } = run.progress;
   return (hop?.nodes ?? [])
-    .filter(({ patched }) => patched?.kind !== "control-plane")
+    .filter(({ patched }) => scopeOf(patched) !== "cluster")
     .filter((changed) => changed.verified === undefined && runsChange(run, changed))
     .map(({ node }) => node)
     .filter((node) => !upgraded.has(node) && nodes.statusOf(node) === "in-service");

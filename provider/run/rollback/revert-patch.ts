@@ -1,14 +1,13 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { patchStateOn, previousImages } from "../../model/changes/kubernetes-images";
-import { patchOf } from "../../model/changes/node-patches";
 import { describePrevious } from "../../model/changes/part-traits";
 import type { PatchPart } from "../../model/changes/parts";
+import { patchTraits } from "../../model/changes/patch-traits";
 import { describeFields, type KubernetesImages, lockAnnotation, type Node } from "../../model/node";
 import { type CommandOptions, unlessPortError } from "../../ports";
 import { callFailedError } from "../../verify/wait-for";
 import { checksFailedError } from "../checks";
-import { awaitComponents, awaitStaticPods } from "../kubernetes/await-components";
-import { awaitKubelet } from "../kubernetes/await-kubelet";
+import { patchEffects } from "../kubernetes/patch-effects";
 import { readConfigured, setImages } from "../kubernetes/patch-images";
 import { namesImage } from "../node/pull-image";
 import type { RunState } from "../run-state";
@@ -22,7 +21,6 @@ export interface PatchedNode {
 }
 
 const commandMs = 300_000;
-const steadyMs = 5_000;
 
 /**
  * Restores the node's previous images, unless it has them already. That takes only the Talos API. Returns the error if
@@ -50,10 +48,10 @@ export async function revertPatch(
     }
     run.progress.patched.set(name, "revert");
     run.progress.notes.push(`${name} was rolled back to ${target}`);
-    const reason = await awaitPrevious(run, { node, part });
+    const reason = await patchEffects[part.kind].awaitReverted(run, node, part);
     if (reason !== undefined)
       return checksFailedError({ what: `${target} to run`, node: name }, reason, "");
-    const component = part.kind === "kubelet" ? "kubelet" : "control plane";
+    const { component } = patchTraits[part.kind];
     reporter.emit({ kind: "node-upgraded", node: name, version: part.from, component });
     return undefined;
   } finally {
@@ -95,25 +93,4 @@ async function requireKubeletImage(
   const result = await ports.talosctl.pullImage(address, image, options);
   if (result.exitCode !== 0)
     throw callFailedError(`${name} could not pull ${image}: ${describeOutcome(result)}`);
-}
-
-async function awaitPrevious(
-  run: RunState,
-  { node, part }: PatchedNode,
-): Promise<string | undefined> {
-  switch (part.kind) {
-    case "kubelet": {
-      const problem = await awaitKubelet(run, { ...patchOf(node, part), to: part.from });
-      if (problem?.isObserved === false) throw callFailedError(problem.reason);
-      return problem?.reason ?? awaitStaticPods(run, node, part);
-    }
-    case "control-plane": {
-      const deadlineMs = run.request.timeouts.verifyMs;
-      return awaitComponents(run, node, {
-        images: previousImages(part, node),
-        deadlineMs,
-        steadyMs,
-      });
-    }
-  }
 }

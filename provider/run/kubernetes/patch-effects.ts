@@ -1,0 +1,60 @@
+import { previousImages } from "../../model/changes/kubernetes-images";
+import { patchOf } from "../../model/changes/node-patches";
+import type { PatchPart } from "../../model/changes/parts";
+import type { Node } from "../../model/node";
+import type { Version } from "../../model/version";
+import { unlessPortError } from "../../ports";
+import { callFailedError } from "../../verify/wait-for";
+import type { RunState } from "../run-state";
+import { awaitComponents, awaitStaticPods } from "./await-components";
+import { awaitKubelet, findKubeletProblem } from "./await-kubelet";
+import { findBroken } from "./broken-components";
+
+/** How a run checks each kind of patch. `applyPatch` and `revertPatch` write the images of all kinds in the same way. */
+interface PatchEffects {
+  /** Whether the patched components are seen to fail with this version. What cannot be read accuses nobody. */
+  readonly isDown: (run: RunState, node: Node, version: Version) => Promise<boolean>;
+  /** Waits until the previous images run. Returns what is missing if it times out. */
+  readonly awaitReverted: (
+    run: RunState,
+    node: Node,
+    part: PatchPart,
+  ) => Promise<string | undefined>;
+}
+
+export const patchEffects: Readonly<Record<PatchPart["kind"], PatchEffects>> = {
+  kubelet: { isDown: isKubeletDown, awaitReverted: awaitPreviousKubelet },
+  "control-plane": { isDown: isControlPlaneDown, awaitReverted: awaitPreviousControlPlane },
+};
+
+async function isKubeletDown(run: RunState, node: Node, version: Version): Promise<boolean> {
+  const target = { node: node.name, address: node.address, to: version };
+  return (await unlessPortError(findKubeletProblem(run.ports, target))) !== undefined;
+}
+
+async function awaitPreviousKubelet(
+  run: RunState,
+  node: Node,
+  part: PatchPart,
+): Promise<string | undefined> {
+  const problem = await awaitKubelet(run, { ...patchOf(node, part), to: part.from });
+  if (problem?.isObserved === false) throw callFailedError(problem.reason);
+  return problem?.reason ?? awaitStaticPods(run, node, part);
+}
+
+async function isControlPlaneDown(run: RunState, node: Node, version: Version): Promise<boolean> {
+  // The first observation of a resumed run already has the new version.
+  if (node.components.some((pod) => pod.version === version && !pod.ready)) return true;
+  return (await findBroken(run, version)).some((broken) => broken.node.name === node.name);
+}
+
+const steadyMs = 5_000;
+
+function awaitPreviousControlPlane(
+  run: RunState,
+  node: Node,
+  part: PatchPart,
+): Promise<string | undefined> {
+  const deadlineMs = run.request.timeouts.verifyMs;
+  return awaitComponents(run, node, { images: previousImages(part, node), deadlineMs, steadyMs });
+}
