@@ -4,6 +4,7 @@ import { describeDuration } from "../../model/text";
 import { withRetry } from "../../verify/wait-for";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
+import { isDeleted } from "../drain/cordon";
 import { isApplicationPod } from "../kubernetes/choose-canary";
 import { perRun, type RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
@@ -64,6 +65,8 @@ export async function watchKubelet(run: RunState, node: string): Promise<void> {
   } finally {
     endWait();
   }
+  // A node that was removed meanwhile has not shown that the kubelet works.
+  if (await isDeleted(run.ports.kubernetes, node)) return;
   updatePatch(run, node, { isWatched: true });
   const proven = getOrCreate(provenTemplates(run), version, () => new Set<string>());
   const remaining = new Set((await readPods(run, node)).map(({ uid }) => uid));

@@ -1,15 +1,19 @@
 import { knownAddOns } from "../../add-ons/catalogue";
 import { willFinish } from "../../add-ons/match";
+import { hasCode } from "../../errors/upgrade-error";
 import type { NodePatch } from "../../model/changes/parts";
+import { type ChangedNode, findMachine } from "../../model/unresolved";
 import { groupReader } from "../../plan/requested";
 import { withRetry } from "../../verify/wait-for";
 import { continuedHop, recordSoak } from "../begun-hop";
+import { throwIfDeleted } from "../drain/cordon";
 import { chooseCanary } from "../kubernetes/choose-canary";
 import { upgradeNodeAlone } from "../node/upgrade-node";
 import { watchKubelet } from "../observation/watch-kubelet";
 import { pendingKubelets, pendingNodeNames, requireAllowed } from "../progress";
 import { recordAdded, replan } from "../replan";
 import { requireBackup, type RunState, type Step } from "../run-state";
+import { detectingRemoval } from "../workers/removed-worker";
 import { dueSoak, soak } from "../workers/soak";
 import { upgradeAllWorkers } from "./upgrade-nodes";
 
@@ -51,19 +55,44 @@ async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
 async function startWithCanary(run: RunState, deadlineMs: number): Promise<void> {
   const pending = pendingNodeNames(run);
   const last = continuedHop(run)?.nodes.findLast(
-    ({ node, patched }) => patched?.kind === "kubelet" && !pending.has(node),
+    (each) => each.patched?.kind === "kubelet" && !pending.has(each.node) && isPresent(run, each),
   );
-  if (last === undefined) {
-    const canary = await findCanary(run);
-    if (canary !== undefined) await upgradeAlone(run, canary, deadlineMs);
-  } else if (!last.patched?.isWatched) {
-    await watchKubelet(run, last.node);
-  }
+  if (last === undefined) await upgradeCanary(run, deadlineMs);
+  else if (!last.patched?.isWatched) await watchKubelet(run, last.node);
   // The roll of the workers has its own soak periods.
   const remaining = pendingKubelets(run);
   const due = dueSoak(run);
   if (due !== undefined && remaining.length > 0 && !remaining.some(isWorker))
     await soak(run, due.node, due.since);
+}
+
+function isPresent({ snapshot }: RunState, changed: ChangedNode): boolean {
+  return findMachine(changed, snapshot.nodes) !== undefined;
+}
+
+/**
+ * A worker that is removed during its turn has shown nothing, so another node takes its place. That happens only once,
+ * because autoscalers also remove a worker whose kubelet does not work.
+ */
+async function upgradeCanary(run: RunState, deadlineMs: number): Promise<void> {
+  try {
+    await tryCanary(run, deadlineMs);
+  } catch (error) {
+    if (!hasCode(error, "NODE_LEFT_KUBERNETES")) throw error;
+    await replan(run);
+    requireAllowed(run.planned);
+    await tryCanary(run, deadlineMs);
+  }
+}
+
+async function tryCanary(run: RunState, deadlineMs: number): Promise<void> {
+  const canary = await findCanary(run);
+  if (canary === undefined) return;
+  if (!isWorker(canary)) return upgradeAlone(run, canary, deadlineMs);
+  await detectingRemoval(run, canary.node, async () => {
+    await upgradeAlone(run, canary, deadlineMs);
+    await throwIfDeleted(run.ports.kubernetes, canary);
+  });
 }
 
 async function findCanary(run: RunState): Promise<NodePatch | undefined> {

@@ -4,14 +4,12 @@ import type { UpgradeNode } from "../../model/plan";
 import { recordAdded, replan } from "../replan";
 import { locatePrimaries } from "../workloads/primaries";
 import { upgradeAndAwaitReplicas } from "../node/upgrade-node";
-import { hasStoredBaseline, releaseBaseline } from "../workloads/stored-baselines";
-import { requireRecovery } from "../workloads/workload-baseline";
 import { pendingTurns, requireAllowed, changeKey, containedFirst } from "../progress";
 import type { RunState } from "../run-state";
 import { releaseWorkers } from "../drain/autoscalers";
-import { isDeleted } from "../drain/cordon";
-import { isStop, throwIfStopped } from "../stopping";
+import { throwIfStopped } from "../stopping";
 import { groupReader } from "../../plan/requested";
+import { detectingRemoval } from "./removed-worker";
 import { dueSoak, hasUnsoakedPods, lacksSoakWithPods, soak } from "./soak";
 import { checkTurn, nextWorker, workerLimit } from "./worker-turns";
 import type { WorkloadRef } from "../../workloads/workload";
@@ -228,24 +226,14 @@ function start(roll: Roll, change: UpgradeNode, last: readonly WorkloadRef[]): v
   roll.pauseMs = minPauseMs;
 }
 
-async function upgradeWorker(
+function upgradeWorker(
   { run, deadlineMs }: Roll,
   change: UpgradeNode,
   last: readonly WorkloadRef[],
 ): Promise<void> {
-  const { node } = change;
-  try {
-    await upgradeAndAwaitReplicas(run, change, { last, deadlineMs });
-  } catch (error) {
-    if (isStop(error) || !(await isDeleted(run.ports.kubernetes, node))) throw error;
-    // The applications that its drain disrupted must recover all the same.
-    if (hasStoredBaseline(run, node)) {
-      if (hasCode(error, "NODE_HAS_LESS", "LAST_REPLICA_NOT_BACK")) throw error;
-      await requireRecovery(run, [node]);
-      await releaseBaseline(run, node);
-    }
-    throw new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node }, cause: error });
-  }
+  return detectingRemoval(run, change.node, () =>
+    upgradeAndAwaitReplicas(run, change, { last, deadlineMs }),
+  );
 }
 
 async function waitForChange(roll: Roll, isBlocked: boolean): Promise<void> {

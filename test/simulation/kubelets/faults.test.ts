@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
+import { leaveCluster } from "../../../simulator/cluster/node/join-and-leave";
 import { persistentConfiguration } from "../../../simulator/cluster/sequences/configuration-work";
 import { patchImages } from "../../../simulator/in-process/talosctl/patch";
 import { secret } from "../cases/existing-stack";
@@ -145,6 +146,30 @@ describe("a kubelet under which running pods fail", () => {
     assert.equal(stack.applied("kubelet", patch).length, 1);
     for (const fix of fixes) fix();
     await assertEnds(stack, guarded, "done");
+  });
+});
+
+describe("the first kubelet's node, if an autoscaler removes it", () => {
+  function remove(stack: KubeletStack, times: number, afterMs: number): void {
+    stack.onApplied("kubelet", patch, times, (node) =>
+      stack.clock.after(afterMs, () => leaveCluster(stack.sim, stack.node(node))),
+    );
+  }
+
+  for (const afterMs of [0, 25_000])
+    it(`is followed by another that is observed for as long, after ${afterMs} ms`, async () => {
+      const stack = await kubeletStack();
+      stack.breakPods({ afterSeconds: 30 });
+      remove(stack, 1, afterMs);
+      await assertEnds(stack, guarded, "ROLLED_BACK");
+      assert.equal(stack.applied("kubelet", patch).length, 2);
+    });
+
+  it("stops the run if the second one is removed too", async () => {
+    const stack = await kubeletStack();
+    for (const times of [1, 2]) remove(stack, times, 0);
+    await assertEnds(stack, guarded, "NODE_LEFT_KUBERNETES");
+    assert.equal(stack.applied("kubelet", patch).length, 2);
   });
 });
 

@@ -145,9 +145,10 @@ describe("a healthy Kubernetes upgrade", () => {
     ["kube-apiserver", 1, false],
     ["kube-proxy", 3, false],
     ["kubelet", 1, false],
+    ["kubelet", 1, true],
     ["kubelet", 2, true],
   ] as const)
-    it(`continues if an autoscaler removes a worker at ${component} ${times}`, async () => {
+    it(`continues if an autoscaler removes ${isThatNode ? "that" : "another"} worker at ${component} ${times}`, async () => {
       const stack = await kubeletStack();
       stack.onApplied(component, patch, times, (node) => {
         leaveCluster(stack.sim, stack.node(isThatNode ? node : "demo-worker-3"));
