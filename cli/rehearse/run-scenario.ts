@@ -21,6 +21,7 @@ import { virtualClock } from "../../simulator/cluster/clocks";
 import type { Fault, NodeFaultKind } from "../../simulator/cluster/fault";
 import { armFault } from "../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
+import { liveApiServers } from "../../simulator/kubernetes-api/kubernetes-api";
 import { restoreReleases } from "./saved-releases";
 import type { ClusterCopy } from "./cluster-copy";
 import { buildSimulated } from "./copy/build-cluster";
@@ -47,6 +48,8 @@ export interface ScenarioResult extends Scenario {
     { readonly code: string; readonly why: string; readonly next: Message } | undefined;
   /** Whether the simulator's invariant checker saw etcd lose quorum. */
   readonly lostQuorum: boolean;
+  /** For how long no simulated API server was ready. */
+  readonly apiDowntimeMs: number;
 }
 
 /** Describes the first difference between the simulated plan and the live cluster's; undefined if they match. */
@@ -64,7 +67,8 @@ export async function differenceInPlan(copy: ClusterCopy): Promise<string | unde
 /** Simulates one upgrade in virtual time. */
 export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promise<ScenarioResult> {
   const { sim, ports, request, settle, takeSnapshot, plan } = setUpSimulation(copy, scenario.seed);
-  for (const fault of scenario.faults) armFault(sim, fault as Fault);
+  for (const fault of scenario.faults) injectFailure(sim, fault);
+  const apiDowntimeMs = measureApiDowntime(sim);
   const checker = attachChecker(sim, [neverBelowQuorum], {});
   const snapshot = await settle(takeSnapshot());
   const upgrade = {
@@ -99,7 +103,43 @@ export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promis
     report,
     problem: result.kind === "done" ? undefined : describeProblem(result.error),
     lostQuorum: sim.violations.length > 0,
+    apiDowntimeMs: apiDowntimeMs(),
   };
+}
+
+function injectFailure(sim: SimulatedCluster, fault: Scenario["faults"][number]): void {
+  if (fault.kind === "kubelet-not-ready") breakNewKubelet(sim, fault.node);
+  else armFault(sim, fault as Fault);
+}
+
+/** The node is not Ready for as long as it has another kubelet than now. */
+function breakNewKubelet(sim: SimulatedCluster, node: string): void {
+  const readImage = (): string | undefined => sim.nodes.get(node)?.kubelet.image;
+  const working = readImage();
+  let isBroken = false;
+  let repair: (() => void) | undefined;
+  sim.listeners.add(() => {
+    const hasNewKubelet = readImage() !== working;
+    if (hasNewKubelet === isBroken) return;
+    // Arming or clearing a fault calls this listener again.
+    isBroken = hasNewKubelet;
+    if (isBroken) repair = armFault(sim, { kind: "kubelet-not-ready", node });
+    else repair?.();
+  });
+}
+
+/** Returns a function that reads the total so far. */
+function measureApiDowntime(sim: SimulatedCluster): () => number {
+  let totalMs = 0;
+  let downSince: number | undefined;
+  const update = (): number => {
+    const now = sim.clock.now();
+    totalMs += now - (downSince ?? now);
+    downSince = liveApiServers(sim).length === 0 ? now : undefined;
+    return totalMs;
+  };
+  sim.listeners.add(update);
+  return update;
 }
 
 /** A copy has no Rook objects, from which the run would learn which nodes to leave untainted. */

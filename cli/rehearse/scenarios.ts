@@ -10,6 +10,7 @@ export const failures = {
   "boot-fallback": "falls back to its old version",
   "pull-fails": "cannot pull images",
   "eviction-refused": "cannot be drained",
+  "kubelet-not-ready": "is not Ready with its new kubelet",
 } as const satisfies Partial<Record<NodeFaultKind, string>>;
 
 export type FailureKind = keyof typeof failures;
@@ -28,6 +29,15 @@ function rebootedNodes({ nodes, plan }: ClusterCopy): readonly CopiedNode[] {
   return [...subjects]
     .flatMap((name) => byName.get(name) ?? [])
     .toSorted((left, right) => rank(left) - rank(right));
+}
+
+/** The nodes whose kubelets the plan changes, workers first. */
+function kubeletNodes({ nodes, plan }: ClusterCopy): readonly CopiedNode[] {
+  const hop = plan.map(parseSavedChange).find(({ node }) => node === undefined);
+  if (hop === undefined) return [];
+  return nodes
+    .filter(({ kubernetesVersion }) => kubernetesVersion !== hop.to)
+    .toSorted((left, right) => Number(right.role === "worker") - Number(left.role === "worker"));
 }
 
 /** The only node of a cluster is not drained, and a reboot installs nothing. */
@@ -54,6 +64,7 @@ export function distinctScenarios(copy: ClusterCopy): readonly FailureScenario[]
   const busy = new Set(copy.workloads.flatMap(({ pods = [] }) => pods.map(({ node }) => node)));
   const busyWorker = nodes.find(({ role, name }) => role === "worker" && busy.has(name));
   const targets: readonly (readonly [FailureKind, CopiedNode | undefined])[] = [
+    ["kubelet-not-ready", kubeletNodes(copy)[0]],
     ["node-stays-down", controlPlane],
     ["node-stays-down", worker],
     ["boot-fallback", controlPlane ?? worker],
@@ -63,6 +74,17 @@ export function distinctScenarios(copy: ClusterCopy): readonly FailureScenario[]
   return targets.flatMap(([kind, node]) =>
     node !== undefined && applies(kind, copy) ? { kind, node: node.name } : [],
   );
+}
+
+/** Each failure on each node where it can happen. */
+function allScenarios(copy: ClusterCopy): readonly FailureScenario[] {
+  const ofReboot = (Object.keys(failures) as FailureKind[]).filter(
+    (kind) => kind !== "kubelet-not-ready" && applies(kind, copy),
+  );
+  return [
+    ...rebootedNodes(copy).flatMap(({ name }) => ofReboot.map((kind) => ({ kind, node: name }))),
+    ...kubeletNodes(copy).map(({ name }) => ({ kind: "kubelet-not-ready", node: name }) as const),
+  ];
 }
 
 /**
@@ -76,14 +98,9 @@ export function planRuns(copy: ClusterCopy, count?: number): readonly Scenario[]
     faults,
   }));
   if (count === undefined) return runs;
-  const others = rebootedNodes(copy)
-    .flatMap(({ name }) =>
-      (Object.keys(failures) as FailureKind[]).map((kind) => ({ kind, node: name })),
-    )
-    .filter(
-      ({ kind, node }) =>
-        applies(kind, copy) && !distinct.some((each) => each.kind === kind && each.node === node),
-    );
+  const others = allScenarios(copy).filter(
+    ({ kind, node }) => !distinct.some((each) => each.kind === kind && each.node === node),
+  );
   for (let seed = 1; runs.length < count; seed += 1) {
     const scenario = seed % 2 === 0 ? others.shift() : undefined;
     runs.push({ seed, faults: scenario === undefined ? [] : [scenario] });

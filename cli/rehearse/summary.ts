@@ -84,7 +84,7 @@ function medianUpgrade(
   isRedundant: boolean,
 ): SimulatedUpgrade | undefined {
   const byLength = runs
-    .map(({ report }) => ({ report, picture: chartOf(report) }))
+    .map((run) => ({ ...run, picture: chartOf(run.report) }))
     .toSorted((left, right) => left.picture.length - right.picture.length);
   const median = byLength[Math.floor(byLength.length / 2)];
   if (median === undefined) return undefined;
@@ -93,9 +93,8 @@ function medianUpgrade(
   const controlPlane = controlPlaneOf(copy);
   const servers = nodes.filter(({ name }) => controlPlane.includes(name));
   const outageMs = servers.reduce((sum, row) => sum + timeRebooting(row), 0);
-  // A Kubernetes hop restarts the only API server too. The node's verifications are the estimate for that.
-  const [only] = controlPlane.length === 1 ? servers : [];
-  const apiOutageMs = only ? timeSpent(only, "reboots") + timeSpent(only, "settles") : outageMs;
+  // Of two API servers, one keeps running during a reboot, but etcd has no quorum.
+  const apiOutageMs = controlPlane.length === 1 ? median.apiDowntimeMs : outageMs;
   return {
     report,
     durationMs: picture.length,

@@ -30,4 +30,26 @@ describe("runScenario", () => {
       assert.equal(await differenceInPlan(own), undefined);
       assert.equal((await runScenario(own, { seed: 0, faults: [] })).problem, undefined);
     });
+
+  const kubernetesPatch = (more = {}): ClusterCopy => ({
+    ...copy,
+    nodes: copy.nodes.filter(({ name }) => name === "cp-a" || name === "w-b"),
+    arguments: { talosVersion: "1.12.4", kubernetesVersion: "1.35.4", ...more },
+    plan: ["Kubernetes: 1.35.1 → 1.35.4"],
+  });
+
+  for (const [rollbackOnFailure, code] of [
+    [false, "KUBERNETES_NOT_UPGRADED"],
+    [true, "ROLLED_BACK"],
+  ] as const)
+    it(`ends with ${code} if a new kubelet is not Ready`, async () => {
+      const faults = [{ kind: "kubelet-not-ready", node: "w-b" }] as const;
+      const result = await runScenario(kubernetesPatch({ rollbackOnFailure }), { seed: 0, faults });
+      assert.equal(result.problem?.code, code);
+    });
+
+  it("counts the restart of the only API server as downtime, but not the observation of kubelets", async () => {
+    const { apiDowntimeMs } = await runScenario(kubernetesPatch(), { seed: 0, faults: [] });
+    assert.ok(apiDowntimeMs > 0 && apiDowntimeMs < 30_000, `${apiDowntimeMs} ms`);
+  });
 });

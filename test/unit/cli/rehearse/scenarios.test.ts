@@ -29,8 +29,13 @@ describe("planRuns", () => {
     assert.equal(faultsOf({ workloads }).at(-1), "eviction-refused w-b");
   });
 
-  it("injects faults only into nodes that are rebooted", () => {
-    assert.deepEqual(faultsOf({ plan: ["Kubernetes: 1.35.1 → 1.35.2"] }), [""]);
+  it("breaks a worker's new kubelet, and with more runs those of the other nodes", () => {
+    const plan = ["Kubernetes: 1.35.1 → 1.35.2"];
+    assert.deepEqual(faultsOf({ plan }), ["", "kubelet-not-ready w-a"]);
+    assert.equal(faultsOf({ plan }, 50).filter((each) => each !== "").length, copy.nodes.length);
+  });
+
+  it("injects the failures of a reboot only into nodes that are rebooted", () => {
     const faults = faultsOf({ plan: ["w-b: 1.12.4 → 1.13.0"] }, 50).filter((each) => each !== "");
     assert.deepEqual([faults.length, faults.every((each) => each.endsWith(" w-b"))], [4, true]);
   });
