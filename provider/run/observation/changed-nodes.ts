@@ -35,9 +35,15 @@ export function awaitingRepair(run: RunState): ReadonlySet<string> {
   return new Set(isAwaited ? regressions.map(({ subject }) => subject) : []);
 }
 
-/** The parallel workers whose change has begun, and that are not back in service yet. */
-export function changingNodes({ progress: { hop, nodes } }: RunState): readonly string[] {
-  return (hop?.nodes ?? []).map(({ node }) => node).filter((node) => nodes.inFlight.has(node));
+/** The parallel workers whose change has begun, and that are not under observation yet. */
+export function changingNodes(run: RunState): readonly string[] {
+  const { hop, nodes, upgraded } = run.progress;
+  // A node is back in service a while before its observation starts.
+  const isBack = ({ node, verified }: ChangedNode): boolean =>
+    verified === undefined && upgraded.get(node)?.to === hop?.to && !isRolledBack(run, node);
+  return (hop?.nodes ?? [])
+    .filter((changed) => nodes.inFlight.has(changed.node) || isBack(changed))
+    .map(({ node }) => node);
 }
 
 /** A downgrade is the way back, which no comparison may hold up. */

@@ -46,8 +46,8 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
     const evidence = { ...regression.evidence, ...compareNodes(run, changed, { before, after }) };
     const values = { node: observed.node, change: describeChange(run, observed) };
     const toError = (): UpgradeError => new UpgradeError("CHANGED_NODE_REBOOTED", { values });
-    // The nodes that were changed later have had less time to fail.
-    const exposed = [...changed.map(({ node }) => node), ...changingNodes(run)];
+    // The nodes that were changed later have had less time to fail. A parallel worker may have finished during the wait.
+    const exposed = [...observedNodes(run, stage).map(({ node }) => node), ...changingNodes(run)];
     return [{ ...regression, evidence, exposed, toError }];
   }
   return [];

@@ -5,7 +5,13 @@ import { type PollResult, waitFor } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { perRun, type RunState } from "../run-state";
 import { stopError } from "../stopping";
-import { isDowngraded, isReplaced, observedNodes, runsChange } from "./changed-nodes";
+import {
+  changingNodes,
+  isDowngraded,
+  isReplaced,
+  observedNodes,
+  runsChange,
+} from "./changed-nodes";
 import {
   type Comparison,
   compareNode,
@@ -272,10 +278,7 @@ async function findExposed(run: RunState, confirmed: readonly Case[]): Promise<r
   const signals = new Set(confirmed.map(({ loss }) => loss.signal));
   const firstAt = Math.min(...confirmed.map(({ subject }) => subject.before.at));
   const isRecent = timeOfDay(run.ports.clock) - firstAt < recentMs;
-  const { hop, nodes } = run.progress;
-  const rebooting = (hop?.nodes ?? [])
-    .map(({ node }) => node)
-    .filter((node) => nodes.inFlight.has(node));
+  const rebooting = changingNodes(run);
   const exposed = [...new Set([...broken, ...(signals.has("pod-network") ? rebooting : [])])];
   const others = subjectsOf(run, observedNodes(run, "ending")).filter(
     ({ node }) => !broken.includes(node),

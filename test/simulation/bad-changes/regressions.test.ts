@@ -31,6 +31,20 @@ function reboot({ sim, node }: ApplicationStack, name: string): void {
   actAs(sim, "kernel", () => operations.reboot(sim, node(name), "default"));
 }
 
+function panicAfterEachBoot(stack: ApplicationStack, afterMs: number): void {
+  const boots = new Set<string>();
+  stack.sim.listeners.add(() => {
+    for (const node of stack.changed().map(stack.node)) {
+      const { bootId } = node;
+      if (!node.isUp || boots.has(bootId)) continue;
+      boots.add(bootId);
+      stack.clock.after(afterMs, () => {
+        if (node.bootId === bootId && node.stage === "running") reboot(stack, node.name);
+      });
+    }
+  });
+}
+
 describe("an application that fails on the new Talos", () => {
   for (const [shape, exitsAfter, more] of [
     ["3+0", 5, {}],
@@ -341,20 +355,18 @@ describe("a changed node that goes down by itself", () => {
   ] as const)
     it(`ends with ${code} if it keeps rebooting`, async () => {
       const stack = await stackWithApplications("3+3", { rollbackOnFailure });
-      const boots = new Set<string>();
-      stack.sim.listeners.add(() => {
-        for (const node of stack.changed().map(stack.node)) {
-          const { bootId } = node;
-          if (!node.isUp || boots.has(bootId)) continue;
-          boots.add(bootId);
-          stack.clock.after(2 * minuteMs, () => {
-            if (node.bootId === bootId && node.stage === "running") reboot(stack, node.name);
-          });
-        }
-      });
+      panicAfterEachBoot(stack, 2 * minuteMs);
       await assertJob(stack, code, { nodes: [0, 1, 2].map(stack.host) });
       assert.equal(stack.changed().length, changed);
     });
+
+  it("is rolled back with a parallel worker that has finished during the wait", async () => {
+    const stack = await stackWithApplications("1+5, two at once", rollback);
+    stack.add("Deployment", "app", 3);
+    panicAfterEachBoot(stack, 4 * minuteMs);
+    await assertJob(stack, "ROLLED_BACK");
+    assert.deepEqual(stack.changed(), []);
+  });
 
   for (const [title, index, isChanged] of [
     ["an upgraded", 0, true],
