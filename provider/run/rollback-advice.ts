@@ -78,7 +78,10 @@ function adviceAfterRollback(run: Run): Message | undefined {
   if (run.hop?.kind === "kubernetes") return kubernetesPatchAdvice(run, "ROLLED_BACK");
   const current = { ...run, live: run.snapshot.nodes };
   const { nodes = [] } = run.hop ?? {};
-  const passed = nodes.filter(({ hasFailed }) => !hasFailed).map(({ node }) => node);
+  // A node whose rollback has cleared the change does not count as failed.
+  const isBack = (changed: ChangedNode): boolean =>
+    runsPreviousVersion(changed, current) || runsPreviousConfiguration(changed, current);
+  const passed = nodes.filter((each) => !each.hasFailed && !isBack(each)).map(({ node }) => node);
   const lines: Message[] = [];
   if (passed.length > 0)
     lines.push(`These nodes passed earlier, and keep the change: ${listed(passed)}.`);

@@ -258,6 +258,27 @@ describe("a pod that fails for another reason than the release", () => {
     await assertJob(stack, "done");
   });
 
+  it("does not have its node listed among those with the change after the counter-test", async () => {
+    const stack = await stackWithApplications("3+0", {
+      ...rollback,
+      workers: { soakSeconds: 3_600 },
+    });
+    let failing: readonly string[] = [];
+    stack.add("DaemonSet", "app", 0, everywhere);
+    const kill = stack.program("app", {
+      selects: (pod) => pod.metadata.labels?.app === "app" && nodeNameOf(pod) === stack.host(0),
+      behave: ({ node }) => (failing.includes(node.name) ? crash : {}),
+    });
+    stack.afterHosts("uncordon", 1, () =>
+      stack.clock.after(minuteMs, () => {
+        failing = stack.changed();
+        kill();
+      }),
+    );
+    assert.doesNotMatch(await assertJob(stack, "ROLLBACK_DID_NOT_HELP"), /keep the change/);
+    assert.deepEqual(stack.changed(), []);
+  });
+
   it("is not tested while its image is being pulled", async () => {
     const stack = await stackWithApplications("1+2", rollback);
     stack.add("Deployment");
