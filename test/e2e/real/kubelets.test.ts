@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
-import { setTimeout } from "node:timers/promises";
 import { installServices } from "../../bench/requests/install-services";
-import { startClient } from "../../bench/requests/start-client";
 import { fail, succeed } from "../../integration/engine/support/engine";
 import { runTalosctl } from "../accept/commands";
 import {
@@ -16,15 +14,17 @@ import {
   type Kubectl,
   openUpgrades,
   requireSuccess,
+  until,
   useRealNodes,
 } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
+import { underTraffic } from "./under-traffic";
 import { skipBecause } from "../../support/skip-because";
 
-const talos = "1.13.0";
+const previousMinor = "1.34.0";
 const minor = "1.35.0";
 
-// Each test starts from the .0 release of the running minor. Nodes that are reused also need images of its .1 release.
+// Nodes that are reused need images of the .0 and .1 releases of their minor.
 describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no health checks", function () {
   this.timeout(longestMs);
   const real = useRealNodes(
@@ -32,11 +32,12 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
     "3+1",
     "--traffic",
     "--kubernetes",
-    `1.34.0,1.34.1,${minor}`,
+    `${previousMinor},1.34.1,${minor}`,
   );
   let upgrades: CheckedUpgrades;
   let kubectl: Kubectl;
   let running: string;
+  let talos: string;
 
   before(() => installServices(real()));
 
@@ -45,17 +46,28 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
     kubectl = await upgrades.inNamespace("kube-system");
     // It holds the version of an earlier test back.
     await kubectl("delete lease pulumi-talos-upgrade --ignore-not-found");
-    const [kubelet = ""] = [...(await readKubelets(kubectl)).values()].toSorted();
-    running = kubelet.replace(/\d+$/, "0");
-    const images = await kubectl("get pods --output jsonpath={..image}");
-    if (images.includes(`kube-apiserver:v${nextPatch()}`))
-      await talosctl(["upgrade-k8s", "--to", running]);
+    [running = ""] = [...(await readKubelets(kubectl)).values()].toSorted();
+    [talos = ""] = /(?<=Talos \(v)[\d.]+/.exec(await kubectl("get nodes --output wide")) ?? [];
   });
 
   afterEach(() => upgrades.engine.remove());
 
-  function nextPatch(): string {
-    return running.replace(/0$/, "1");
+  /** Returns the nodes to the .0 release of their minor, and returns the .1 release. */
+  async function prepareNextPatch(): Promise<string> {
+    running = running.replace(/\d+$/, "0");
+    const next = running.replace(/0$/, "1");
+    const images = await kubectl("get pods --output jsonpath={..image}");
+    if (images.includes(`kube-apiserver:v${next}`))
+      await talosctl(["upgrade-k8s", "--to", running]);
+    return next;
+  }
+
+  async function setKubelets(version: string): Promise<void> {
+    const { controlPlanes, workers } = real().nodes;
+    const patch = { machine: { kubelet: { image: `ghcr.io/siderolabs/kubelet:v${version}` } } };
+    const flags = ["--mode=no-reboot", `--patch=${JSON.stringify(patch)}`];
+    await upgrades.talosctl([...controlPlanes, ...workers], "patch", "machineconfig", ...flags);
+    await until(`the kubelets to run ${version}`, () => assertKubelets(version).then(() => true));
   }
 
   async function talosctl(command: readonly string[]): Promise<void> {
@@ -75,33 +87,13 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
     assert.doesNotMatch(await kubectl("get nodes"), /Disabled|NotReady/);
   }
 
-  /** Prints the duration and the failed requests, and requires that every service responds afterwards. */
-  async function underTraffic(work: () => Promise<unknown>): Promise<void> {
-    const stopClient = await startClient(real().nodes);
-    const startedAt = Date.now();
-    const [result] = await Promise.allSettled([work()]);
-    const endedAt = Date.now();
-    await setTimeout(15_000);
-    const routes = await stopClient();
-    const failures = routes.flatMap((route) => route.failures);
-    const sent = routes.reduce((sum, route) => sum + route.sent, 0);
-    console.error(
-      `${Math.round((endedAt - startedAt) / 1_000)} s; ${failures.length} of ${sent} requests failed`,
-    );
-    if (result.status === "rejected") throw result.reason;
-    assert.deepEqual(
-      failures.filter((at) => at > endedAt + 5_000),
-      [],
-    );
-  }
-
   /** Returns how long each kubelet had the fault. */
   async function assertUndone(fault: KubeletFault, version: string): Promise<readonly number[]> {
     const { directory } = real().nodes;
     const repair = await breakKubelets(kubectl, { directory, talosVersion: talos, version, fault });
     let durations: ReadonlyMap<string, number>;
     try {
-      await underTraffic(async () =>
+      await underTraffic(real().nodes, async () =>
         assert.match(fail(await upgrades.up().ended), /Code: ROLLED_BACK/),
       );
       await assertKubelets(running);
@@ -114,8 +106,20 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
     return [...durations.values()];
   }
 
-  it("talosctl alone: installs a patch, for comparison", async () => {
-    const version = nextPatch();
+  // It also pulls the images, so that the next two tests can be compared.
+  it("killed run: finishes after a kill between two kubelets", async () => {
+    const version = await prepareNextPatch();
+    request(version, "minor");
+    await underTraffic(real().nodes, async () => {
+      await upgrades.killUpAt(new RegExp(`: runs kubelet ${version}`));
+      succeed(await upgrades.up().ended);
+    });
+    await assertKubelets(version);
+  });
+
+  // The way back is the same work, and saves the next test its preparation.
+  it("talosctl alone: installs the other patch release, for comparison", async () => {
+    const version = running.replace(/\d+$/, (patch) => (patch === "0" ? "1" : "0"));
     const snapshot = `${upgrades.engine.directory}/etcd.snapshot`;
     const commands = [
       ["health"],
@@ -123,49 +127,45 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
       ["upgrade-k8s", "--to", version],
       ["health"],
     ];
-    await underTraffic(async () => {
+    await underTraffic(real().nodes, async () => {
       for (const command of commands) await talosctl(command);
     });
     await assertKubelets(version);
   });
 
   it("healthy patch: finishes", async () => {
-    request(nextPatch(), "minor");
-    await underTraffic(async () => succeed(await upgrades.up().ended));
-    await assertKubelets(nextPatch());
+    const version = await prepareNextPatch();
+    request(version, "minor");
+    await underTraffic(real().nodes, async () => succeed(await upgrades.up().ended));
+    await assertKubelets(version);
   });
 
   it("failing probes: reach one kubelet, and are undone within three minutes", async () => {
-    request(nextPatch(), "minor");
-    const [ms = NaN, ...others] = await assertUndone(failingProbes, nextPatch());
+    const version = await prepareNextPatch();
+    request(version, "minor");
+    const [ms = NaN, ...others] = await assertUndone(failingProbes, version);
     assert.deepEqual(others, []);
     assert.ok(ms < 180_000);
   });
 
   it("failing new pods: are found by a drain, and undone", async () => {
-    request(nextPatch(), "always");
-    await assertUndone(failingNewPods, nextPatch());
-  });
-
-  it("killed run: finishes after a kill between two kubelets", async () => {
-    request(nextPatch(), "minor");
-    await underTraffic(async () => {
-      await upgrades.killUpAt(new RegExp(`: runs kubelet ${nextPatch()}`));
-      succeed(await upgrades.up().ended);
-    });
-    await assertKubelets(nextPatch());
-  });
-
-  it("reverted minor: returns one kubelet from 1.35 to 1.34", async function () {
-    if (running === minor) skipBecause(this, `the nodes already run ${minor}`);
-    request(minor, "never");
-    assert.equal((await assertUndone(failingProbes, minor)).length, 1);
+    const version = await prepareNextPatch();
+    request(version, "always");
+    await assertUndone(failingNewPods, version);
   });
 
   it("drained minor: finishes", async function () {
-    if (running === minor) skipBecause(this, `the nodes already run ${minor}`);
+    if (running.startsWith("1.35.")) skipBecause(this, `the nodes already run ${running}`);
     request(minor, "minor");
-    await underTraffic(async () => succeed(await upgrades.up().ended));
+    await underTraffic(real().nodes, async () => succeed(await upgrades.up().ended));
     await assertKubelets(minor);
+  });
+
+  it("reverted minor: returns one kubelet from 1.35 to 1.34", async () => {
+    running = previousMinor;
+    await setKubelets(running);
+    await until("a healthy cluster", () => talosctl(["health"]).then(() => true));
+    request(minor, "never");
+    assert.equal((await assertUndone(failingProbes, minor)).length, 1);
   });
 });

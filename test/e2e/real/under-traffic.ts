@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { setTimeout } from "node:timers/promises";
+import { startClient } from "../../bench/requests/start-client";
+import type { RealCluster } from "./real-cluster";
+
+/** Prints the duration and the failed requests, and requires that every service responds afterwards. */
+export async function underTraffic(
+  nodes: RealCluster,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  const stopClient = await startClient(nodes);
+  const startedAt = Date.now();
+  const [result] = await Promise.allSettled([work()]);
+  const endedAt = Date.now();
+  await setTimeout(15_000);
+  const routes = await stopClient();
+  const failures = routes.flatMap((route) => route.failures);
+  const sent = routes.reduce((sum, route) => sum + route.sent, 0);
+  const secondsAt = (at: number): number => Math.round((at - startedAt) / 1_000);
+  console.error(`${secondsAt(endedAt)} s; ${failures.length} of ${sent} requests failed`);
+  for (const route of routes.filter((each) => each.failures.length > 0))
+    console.error(
+      `${route.service} through ${route.balancer} failed at`,
+      [...new Set(route.failures.map(secondsAt))].join(),
+    );
+  if (result.status === "rejected") throw result.reason;
+  assert.deepEqual(
+    failures.filter((at) => at > endedAt + 5_000),
+    [],
+  );
+}
