@@ -44,17 +44,17 @@ export function reportRegression(
   const { openSince } = memory(run);
   const id = idOf(regression);
   store(run, regression);
-  if (isCleared(regression)) {
-    openSince.delete(id);
-    announceEnd(run, id);
-    return;
-  }
-  const openMs = run.ports.clock.now() - getOrCreate(openSince, id, () => since);
-  if (!isFailing(regression) || openMs < announceAfterMs) return;
   // After a rollback, the upgrade no longer waits, and the run's error reports the result.
   const { nodes } = regression;
   const isUndone = nodes.length > 0 && nodes.every((node) => isRolledBack(run, node));
-  if (!isUndone) announceRegression(run, id, regression);
+  if (isCleared(regression)) {
+    openSince.delete(id);
+    if (!isUndone) announceEnd(run, id);
+    return;
+  }
+  const openMs = run.ports.clock.now() - getOrCreate(openSince, id, () => since);
+  if (isFailing(regression) && openMs >= announceAfterMs && !isUndone)
+    announceRegression(run, id, regression);
 }
 
 /** Reports that something works with the change. It need not have failed. */

@@ -70,6 +70,24 @@ describe("a release that takes something from a node whose pods stay ready", () 
       assertUndone(stack);
     });
 
+  for (const [code, outcomes] of [
+    ["done", [false, true]],
+    ["ROLLED_BACK", [false]],
+  ] as const)
+    it(`is reported to webhooks as cleared only if it ends without a rollback: ${code}`, async () => {
+      const hooks = { afterRun: [{ webhook: "https://chat.example/hook" }] };
+      const { stack, request } = await arrange(addAgent, { rollbackOnFailure: true, hooks });
+      const repair = breakNetwork(stack);
+      const regressions = () => stack.posts.filter((post) => post.includes('"regression"'));
+      const poll = () => (regressions().length > 0 ? repair() : stack.clock.after(5_000, poll));
+      if (code === "done") poll();
+      await assertEnds(stack, request, code);
+      assert.deepEqual(
+        regressions().map((post) => post.includes('"cleared"')),
+        outcomes,
+      );
+    });
+
   it("is not excused by a new NetworkPolicy that selects other pods", async () => {
     const more = { rollbackOnFailure: true, nodes: undefined };
     const { stack, request } = await arrange(withMovedPods, more);
