@@ -120,21 +120,31 @@ function workerConcurrency(
 
 /**
  * Formats the progress of a run: `2/5 done, ~4 min`. Each upgrade of a node and each of Kubernetes counts as one; new
- * work raises the total. `doneBefore` counts the work of the interrupted run that this one resumes.
+ * work raises the total, and a node that is rolled back no longer counts as done.
+ * `doneBefore` counts the work of the interrupted run that this one resumes.
  */
 export function progressFormatter(
   estimate: (plan: Pick<Plan, "hops">) => number,
   doneBefore = 0,
 ): (plan: Pick<Plan, "hops">) => { readonly text: string; readonly count: string } {
   let done = doneBefore;
-  let before: number | undefined;
+  let before: ReadonlySet<string> = new Set();
+  const seen = new Set<string>();
   return (plan) => {
-    const left = plan.hops.reduce((sum, { changes }) => sum + changes.length, 0);
-    if (before !== undefined) done += Math.max(0, before - left);
-    before = left;
+    const pending = plan.hops.flatMap(workKeys);
+    const left = pending.length;
+    const undone = pending.filter((key) => seen.has(key) && !before.has(key)).length;
+    const finished = Math.max(0, before.size + undone - left);
+    done = Math.max(0, done + finished - undone);
+    before = new Set(pending);
+    for (const key of pending) seen.add(key);
     const count = `${done}/${done + left} done`;
     return { count, text: left === 0 ? count : `${count}, ${approximately(estimate(plan))}` };
   };
+}
+
+function workKeys({ kind, to, changes }: Hop): readonly string[] {
+  return changes.map((change) => `${kind} ${to} ${"node" in change ? change.node : ""}`);
 }
 
 /**

@@ -68,8 +68,11 @@ describe("the default durations", () => {
   });
 });
 
-const plansOf = (...sizes: readonly number[]) => ({
-  hops: sizes.map((size) => ({ changes: Array.from({ length: size }) }) as unknown as Hop),
+/** Each argument is a hop, with one letter for each pending node. */
+const plansOf = (...hops: readonly string[]) => ({
+  hops: hops.map(
+    (nodes) => ({ changes: Array.from(nodes, (node) => ({ node })) }) as unknown as Hop,
+  ),
 });
 
 describe("progressFormatter", () => {
@@ -80,23 +83,31 @@ describe("progressFormatter", () => {
 
   it("reports progress across all hops and the remaining time", () => {
     const format = textFormatter(({ hops }) => hops.length * 120_000);
-    assert.equal(format(plansOf(1, 5)), "0/6 done, ~4 min");
-    assert.equal(format(plansOf(5)), "1/6 done, ~2 min");
-    assert.equal(format(plansOf(3)), "3/6 done, ~2 min");
+    assert.equal(format(plansOf("k", "abcde")), "0/6 done, ~4 min");
+    assert.equal(format(plansOf("abcde")), "1/6 done, ~2 min");
+    assert.equal(format(plansOf("cde")), "3/6 done, ~2 min");
     assert.equal(format(plansOf()), "6/6 done");
   });
 
   it("continues the count of an earlier run", () => {
     const format = textFormatter(() => 60_000, 2);
-    assert.equal(format(plansOf(3)), "2/5 done, ~1 min");
-    assert.equal(format(plansOf(2)), "3/5 done, ~1 min");
+    assert.equal(format(plansOf("cde")), "2/5 done, ~1 min");
+    assert.equal(format(plansOf("de")), "3/5 done, ~1 min");
   });
 
   it("counts nodes that join during the run", () => {
     const format = textFormatter(() => 60_000);
-    format(plansOf(2));
-    assert.equal(format(plansOf(1)), "1/2 done, ~1 min");
-    assert.equal(format(plansOf(3)), "1/4 done, ~1 min");
+    format(plansOf("ab"));
+    assert.equal(format(plansOf("b")), "1/2 done, ~1 min");
+    assert.equal(format(plansOf("bcd")), "1/4 done, ~1 min");
+  });
+
+  it("does not count a node that was rolled back", () => {
+    const format = textFormatter(() => 60_000);
+    format(plansOf("abcd"));
+    assert.equal(format(plansOf("bcd")), "1/4 done, ~1 min");
+    assert.equal(format(plansOf("abcd")), "0/4 done, ~1 min");
+    assert.equal(format(plansOf("bcd")), "1/4 done, ~1 min");
   });
 });
 
