@@ -136,15 +136,14 @@ export async function upgradeNode(
   await pauseBefore(run, change.node);
   const started = ports.clock.now();
 
+  const procedure = procedureFor(change);
   await check(turn);
   const events = startNodeEvents(ports, change);
   try {
-    if (isPatch(change)) await changeKubelet(turn, change);
-    else await changeSystem(turn);
+    await procedure.apply(turn);
   } catch (thrown) {
     const error = await explainFailure(turn, thrown);
-    const cleanUp = isPatch(change) ? undoKubelet : undo;
-    await cleanUp(turn, error).catch((failure: unknown) => {
+    await procedure.undo(turn, error).catch((failure: unknown) => {
       ports.reporter.warn(`${change.node}: the clean-up did not finish: ${reasonOf(failure)}`);
     });
     events.failed(error);
@@ -156,6 +155,22 @@ export async function upgradeNode(
   // A reboot says little about how long the next upgrade will take.
   if (hasPart(turn.parts, "system"))
     progress.timings.push({ kind, ms: ports.clock.now() - started });
+}
+
+/** What a turn does after its checks, and how it cleans up after a failure. */
+interface Procedure {
+  readonly apply: (turn: NodeTurn) => Promise<void>;
+  readonly undo: (turn: NodeTurn, error: unknown) => Promise<void>;
+}
+
+function procedureFor(change: UpgradeNode): Procedure {
+  if (!isPatch(change)) return { apply: changeSystem, undo };
+  switch (change.part.kind) {
+    case "kubelet":
+      return { apply: (turn) => changeKubelet(turn, change), undo: undoKubelet };
+    case "control-plane":
+      throw new Error("The control plane is patched by patch-control-plane.ts, without a turn.");
+  }
 }
 
 async function changeSystem(turn: NodeTurn): Promise<void> {
