@@ -1,6 +1,7 @@
 import { hasClusterChanges } from "../../model/plan";
 import { requireBackup, requireReadableCluster, type RunState, type Step } from "../run-state";
 import { backUpUnlessRetry } from "../backup";
+import { startInstallerPulls } from "./images";
 
 /** Required before the first change: an etcd snapshot, read back and verified by `ensureBackup`. */
 export const backUpEtcd: Step = {
@@ -13,7 +14,10 @@ export const backUpEtcd: Step = {
     hasClusterChanges(planned.plan) || (progress.hop?.nodes.length ?? 0) > 0,
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.backupMs,
-  action: backUpUnlessRetry,
+  action: (run) => {
+    startInstallerPulls(run);
+    return backUpUnlessRetry(run);
+  },
   verify: requireTaken,
 };
 

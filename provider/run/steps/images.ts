@@ -1,9 +1,9 @@
-import { requireBackup, type RunState, type Step } from "../run-state";
+import { perRun, requireBackup, type RunState, type Step } from "../run-state";
 import { disables } from "../../model/node";
 import { isRebootOnly, type Plan, type UpgradeNode } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
-import { pendingNodes } from "../progress";
+import { changeKey, pendingNodes } from "../progress";
 import { isDeleted } from "../drain/cordon";
 import { throwIfStopped } from "../stopping";
 import { type ImagePull, notPulled, pullImage } from "../node/pull-image";
@@ -107,10 +107,58 @@ export const pullInstallerImages: Step = {
   isDue: (run) => pendingImages(run).length > 0,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
-  action: (run, deadlineMs) => pullAll(run, pendingImages(run), deadlineMs),
+  action: finishInstallerPulls,
   // `pullImage` verifies each pull.
   verify: () => Promise.resolve(),
 };
+
+/** The pulls of the first hop's installers, which start before their step. */
+interface EarlyPulls {
+  /** The `changeKey` of each node's change. */
+  readonly changes: ReadonlySet<string>;
+  readonly finished: Promise<void>;
+  readonly cancellation: AbortController;
+}
+
+const earlyPulls = perRun((): { started?: EarlyPulls } => ({}));
+
+/**
+ * Lets the nodes pull their installers while etcd is backed up. `pullInstallerImages` reports the result. A registry
+ * may depend on a beforeRun hook, or on a node that an earlier run has left cordoned, so those runs do not pull early.
+ */
+export function startInstallerPulls(run: RunState): void {
+  const { request, unresolved, snapshot, stopping } = run;
+  const hasLeftoverCordon = snapshot.nodes.some(({ cordonState }) => cordonState !== undefined);
+  if (request.hooks.beforeRun.length > 0 || unresolved.isUnverified || hasLeftoverCordon) return;
+  const pending = pendingImages(run);
+  const cancellation = new AbortController();
+  const signal = AbortSignal.any([stopping.signal, cancellation.signal]);
+  const cancellable = { ...run, stopping: { ...stopping, signal } };
+  const finished = pullAll(cancellable, pending, request.timeouts.nodeMs);
+  // A pull can fail before anything awaits it.
+  finished.catch(() => undefined);
+  earlyPulls(run).started = { changes: new Set(pending.map(changeKey)), finished, cancellation };
+}
+
+async function finishInstallerPulls(run: RunState, deadlineMs: number): Promise<void> {
+  const early = takeEarlyPulls(run);
+  await early?.finished;
+  const remaining = pendingImages(run).filter((change) => !early?.changes.has(changeKey(change)));
+  await pullAll(run, remaining, deadlineMs);
+}
+
+/** Ends the early pulls of a run that has not reached their step, so that no talosctl outlives the run. */
+export async function cancelInstallerPulls(run: RunState): Promise<void> {
+  const early = takeEarlyPulls(run);
+  early?.cancellation.abort();
+  await early?.finished.catch(() => undefined);
+}
+
+function takeEarlyPulls(run: RunState): EarlyPulls | undefined {
+  const { started } = earlyPulls(run);
+  delete earlyPulls(run).started;
+  return started;
+}
 
 function pendingImages(run: RunState): readonly UpgradeNode[] {
   return [
@@ -132,7 +180,7 @@ export async function pullAll(
     work: async (change) => {
       throwIfStopped(run, `before ${change.node} got its image`);
       // A pull that fails on one node is likely to fail on the others. Pulls in progress are allowed to finish.
-      if (failures.size > 0) return;
+      if (failures.size > 0 || run.stopping.signal.aborted) return;
       const outcome = await pullImage(run, change, deadlineMs);
       if (outcome === undefined) return;
       // An autoscaler may have removed the node since the plan. The checks report a missing control-plane node.

@@ -11,7 +11,7 @@ import { dueSoak, hasUnsoakedPods, soak } from "../workers/soak";
 import { isStop } from "../stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
 import { recordSoak } from "../begun-hop";
-import { deferEndpointNode } from "../etcd/endpoint-node";
+import { rankFirstNodes } from "../node/first-node";
 import type { Version } from "../../model/version";
 
 /** One node at a time. The loop plans again before the next. */
@@ -53,7 +53,7 @@ async function chooseNext(
   const contained = changes.find(({ node }) => run.progress.nodes.outOfService.has(node));
   if (contained !== undefined) return contained;
   const [failed, ...others] = changes.filter((change) => leavesFailedVersion(run, change));
-  const candidates = await deferEndpointNode(run, failed ? [failed, ...others] : changes);
+  const candidates = await rankFirstNodes(run, failed ? [failed, ...others] : changes);
   return chooseControlPlaneNode(run.ports.talos, candidates, await locatePrimaries(run));
 }
 
