@@ -327,7 +327,7 @@ function referencePage(): string {
     bulleted(checks.map(titled)),
     "## Hazards\n\nA step with a hazard runs only if the argument `allow` lists that hazard.",
     bulleted(hazards.map(describeHazard)),
-    "## Errors\n\nError codes are stable. A message has the actual names for placeholders such as `<node>`, says what has changed so far, and often gives a more specific remedy than this page. Prefer the commands of the message, which keep your settings. Those below are for a stack `prod` with the template's defaults. See also [Recovery](operations.md).",
+    "## Errors\n\nError codes are stable. A message has the actual names for placeholders such as `<node>`, says what has changed so far, and often gives a more specific remedy than this page. Prefer the commands of the message, which keep your settings. Those below are for a stack `prod` with the template's defaults. After a remedy for a failed `pulumi up`, run it again: it skips what is done. See also [Recovery](operations.md).",
     ...(Object.keys(catalogue) as ErrorCode[]).toSorted().map(describeError),
   ].join("\n\n");
 }
@@ -354,14 +354,20 @@ function templateStack(): CurrentStack {
   return { name: "prod", settings: new Map(settings) };
 }
 
+/** Most remedies end with this, so the page says it once. */
+const finalRetry =
+  /(?:, then|\. Then) run pulumi up --stack prod again(?:: it skips what is done)?\.$/;
+
 function describeError(code: ErrorCode): string {
   const { title, why } = explain(code, placeholders);
   const causes = errorCauses[code] ?? [escapeMarkdown(render(why))];
   const items = causes.map((item) => {
     const [cause, values] = typeof item === "string" ? [item, {}] : item;
-    const remedy = escapeMarkdown(
-      render(explain(code, { ...commandPlaceholders, ...values }).next, templateStack()),
-    ).replace(/\n */g, "<br>");
+    const advice = render(
+      explain(code, { ...commandPlaceholders, ...values }).next,
+      templateStack(),
+    );
+    const remedy = escapeMarkdown(advice.replace(finalRetry, ".")).replace(/\n */g, "<br>");
     return `**Cause:** ${cause}\\\n  **Remedy:** ${remedy}`;
   });
   return [`### ${code}`, title, bulleted(items)].join("\n\n");
