@@ -129,8 +129,10 @@ export function deadlineMsOf(run: RunState, { pod, symptom }: PodFault): number 
 }
 
 /** Before 1.35, a kubelet that restarts reports its pods as unready until it has probed them (KEP-4781). */
-function maxFlapMs({ probeFailureMs = 0 }: PodFacts): number {
-  return Math.max(usualStartMs, probeFailureMs) + 15_000;
+function maxFlapMs({ probeFailureMs = 0, isMirror }: PodFacts): number {
+  const flapMs = Math.max(usualStartMs, probeFailureMs) + 15_000;
+  // On healthy real nodes, static pods stayed unready for about 30 s, which leaves no margin for a slow machine.
+  return isMirror ? Math.max(flapMs, maxUnreadyMs) : flapMs;
 }
 
 /** Reverting a kubelet takes seconds and restarts no pod, so it is the best test of a pod that has only lost its readiness. */
