@@ -45,6 +45,7 @@ const elsewhere: Readonly<Record<string, string>> = {
   "talosctl patch machineconfig": "test/simulation/kubelets/faults.test.ts",
   "talosctl rollback": "test/simulation/cases/overrides.test.ts",
   "talosctl rollback -n <address>": "test/simulation/cases/overrides.test.ts",
+  "talosctl upgrade-k8s": "test/integration/wire/suites/kubernetes-upgrades.ts",
   "kubectl describe node": "test/integration/contract/kubernetes-suite.ts",
   "npx --no-install pulumi-talos-upgrade status": "test/integration/engine/operations.slow.test.ts",
   "npm run update-package -- <checkout, tarball or git+URL>":
