@@ -1,5 +1,6 @@
 import { parseArgs } from "node:util";
 import { measureBackups } from "./measure-backups";
+import { measureBadRelease } from "./measure-bad-release";
 import { measureChecks, measureObservations } from "./measure-observations";
 import { measureEvictions } from "./measure-evictions";
 import { measureLargePreview, measureSoak } from "./measure-large-cluster";
@@ -13,13 +14,13 @@ import { measureSimulation } from "./measure-simulation";
 import { measureStacks } from "./measure-stacks";
 import { measureTraffic } from "./measure-traffic";
 import { describeTable, type Table } from "./table";
-import { measureRequests } from "./measure-requests";
+import { measurePlainLoop, measureRequests } from "./measure-requests";
 import { measureKubernetesHop } from "./measure-kubernetes-hop";
 
 interface BenchOptions {
   /** Size of the measured backup. */
   readonly backupMebibytes: number;
-  /** How often `large` and the groups on real nodes measure each side. */
+  /** How often `large` and the groups on real nodes, except `bad-release`, measure each side. */
   readonly rounds: number;
 }
 
@@ -41,11 +42,16 @@ const measurements = {
   backups: measureBackups,
   real: measureReal,
   requests: measureRequests,
+  "plain-loop": measurePlainLoop,
+  "bad-release": measureBadRelease,
   hop: measureKubernetesHop,
 } satisfies Record<string, (options: BenchOptions) => Promise<readonly Table[]>>;
 
-/** Skipped by default: all are slow, `backups` needs 10 GiB of disk, and the last three start real nodes as root. */
-const onlyByName: readonly string[] = ["large", "rolls", "backups", "real", "requests", "hop"];
+/** These need root. */
+const onRealNodes = ["real", "requests", "plain-loop", "bad-release", "hop"];
+
+/** Skipped by default: all are slow, and `backups` needs 10 GiB of disk. */
+const onlyByName: readonly string[] = ["large", "rolls", "backups", ...onRealNodes];
 
 /**
  * `npm run bench [-- --only <name>]… [--backup-mib <size>] [--rounds <number>]` prints figures and ratios. It fails only if

@@ -1,6 +1,3 @@
-import { join } from "node:path";
-import { execa } from "execa";
-import { projectRoot } from "../../scripts/project-root";
 import { type ApplicationCluster, otherTalos } from "../e2e/real/install-database";
 import { succeed } from "../integration/engine/support/engine";
 import { median, onRealNodes } from "./real-nodes";
@@ -8,8 +5,9 @@ import { type Phase, phases, timePhases } from "./real-phases";
 import type { Route } from "./requests/client-process";
 import { installServices, resetPlacement } from "./requests/install-services";
 import { nodeNames } from "./requests/services";
+import { runShellLoop } from "./requests/shell-loop";
+import { startClient } from "./requests/start-client";
 import { ratio, type Table } from "./table";
-import { runScript, startClient } from "./requests/start-client";
 
 /** Upgrades all nodes to this version of Talos. */
 type Procedure = (cluster: ApplicationCluster, talos: string) => Promise<void>;
@@ -17,6 +15,13 @@ type Procedure = (cluster: ApplicationCluster, talos: string) => Promise<void>;
 interface Measured {
   readonly times: Readonly<Record<Phase, number>>;
   readonly routes: readonly Route[];
+}
+
+/** The rounds of each procedure, by its name. */
+type Results = ReadonlyMap<string, readonly Measured[]>;
+
+interface Options {
+  readonly rounds: number;
 }
 
 const pulumiUp: Procedure = async ({ upgrades }, talos) => {
@@ -27,38 +32,42 @@ const pulumiUp: Procedure = async ({ upgrades }, talos) => {
   succeed(await upgrades.up().ended);
 };
 
-function shellLoop(...args: readonly string[]): Procedure {
-  const loop = join(projectRoot(), "test/bench/requests/loop");
-  return async ({ nodes: { directory }, upgrades }, talos) => {
-    const options = { cwd: directory, env: upgrades.environment, timeout: 1_800_000 };
-    await execa(runScript, [directory, loop, talos, ...args], options);
-  };
+const carefulLoop: Procedure = (cluster, talos) => runShellLoop(cluster, talos, "careful");
+const plainLoop: Procedure = (cluster, talos) => runShellLoop(cluster, talos, "plain");
+
+const maxRatio = 1.05;
+
+/** Compares the failed requests and the duration of `pulumi up` with those of the careful loop. */
+export async function measureRequests({ rounds }: Options): Promise<readonly Table[]> {
+  const results = await runRounds({ "pulumi up": pulumiUp, "careful loop": carefulLoop }, rounds);
+  const [ours = NaN, loop = NaN] = [...results.values()].map((all) => median(all.map(seconds)));
+  const table = tabulate(results, rounds);
+  const comparison = ["pulumi up ÷ loop", "", ratio(ours, loop, maxRatio)];
+  return [{ ...table, rows: [...table.rows, comparison] }];
 }
 
-/** With an odd number of them, each changes its direction from round to round. */
-const procedures: Readonly<Record<string, Procedure>> = {
-  "pulumi up": pulumiUp,
-  "careful loop": shellLoop("careful"),
-  "plain loop": shellLoop(),
-};
+/** Counts the requests that fail if nothing moves replicas or traffic off a node. */
+export async function measurePlainLoop({ rounds }: Options): Promise<readonly Table[]> {
+  return [tabulate(await runRounds({ "plain loop": plainLoop }, rounds), rounds)];
+}
 
-/** Counts the requests that fail while real nodes are upgraded back and forth. */
-export function measureRequests({
-  rounds,
-}: {
-  readonly rounds: number;
-}): Promise<readonly Table[]> {
+/** Upgrades real nodes back and forth. The order is reversed in every second round, so that each procedure goes both ways. */
+function runRounds(
+  procedures: Readonly<Record<string, Procedure>>,
+  rounds: number,
+): Promise<Results> {
   return onRealNodes(["--talos", "1.13.0,1.13.4", "--traffic"], async (cluster) => {
     await installServices(cluster);
     const results = new Map<string, readonly Measured[]>();
+    const entries = Object.entries(procedures);
     for (let round = 1; round <= rounds; round += 1) {
-      for (const [name, procedure] of Object.entries(procedures)) {
+      for (const [name, procedure] of round % 2 === 1 ? entries : entries.toReversed()) {
         const measured = await measure(cluster, procedure);
         process.stdout.write(`Round ${round}, ${name}: ${describeMeasured(measured)}\n`);
         results.set(name, [...(results.get(name) ?? []), measured]);
       }
     }
-    return [tabulate([...results.values()], rounds)];
+    return results;
   });
 }
 
@@ -106,15 +115,15 @@ function describeBursts(times: readonly number[]): string {
     .join(", ");
 }
 
-function tabulate(results: readonly (readonly Measured[])[], rounds: number): Table {
+function tabulate(byProcedure: Results, rounds: number): Table {
+  const results = [...byProcedure.values()];
   const row = (title: string, figure: (measured: Measured) => number): readonly string[] => [
     title,
     ...results.map((all) => median(all.map(figure)).toFixed(0)),
   ];
-  const [ours = NaN, careful = NaN, plain = NaN] = results.map((all) => median(all.map(seconds)));
   return {
     title: `Requests during a Talos upgrade of real 3+1 nodes, medians of ${rounds} rounds`,
-    columns: ["", ...Object.keys(procedures)],
+    columns: ["", ...byProcedure.keys()],
     rows: [
       row("requests", sent),
       row("failed via MetalLB", (each) => failed(each, "MetalLB")),
@@ -122,7 +131,6 @@ function tabulate(results: readonly (readonly Measured[])[], rounds: number): Ta
       ["failed in each round", ...results.map((all) => all.map((each) => failed(each)).join(", "))],
       row("duration in seconds", seconds),
       ...phases.map((phase) => row(`  ${phase}`, ({ times }) => times[phase])),
-      ["pulumi up ÷ loop", "", ratio(ours, careful, 1), ratio(ours, plain)],
     ],
   };
 }

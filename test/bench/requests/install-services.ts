@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { until } from "../../e2e/real/checked-upgrades";
+import { resetDaemonSetBackoff } from "../../e2e/real/daemon-set-backoff";
 import type { ApplicationCluster } from "../../e2e/real/install-database";
 import type { RealCluster } from "../../e2e/real/real-cluster";
 import { addressPool, nodeNames, serviceObjects, services } from "./services";
@@ -75,6 +76,8 @@ export async function resetPlacement({ upgrades }: ApplicationCluster): Promise<
       });
     }
   };
+  // Otherwise each measurement would wait longer for its DaemonSets than the one before.
+  await resetDaemonSetBackoff(kubectl);
   await scaleTo([]);
   for (const [index, node] of nodeNames.entries()) {
     await kubectl(`cordon ${nodeNames.filter((other) => other !== node).join(" ")}`);

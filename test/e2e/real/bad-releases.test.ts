@@ -12,6 +12,7 @@ import {
   podNetwork,
 } from "./bad-releases";
 import { type Kubectl, openUpgrades, until, useRealNodes } from "./checked-upgrades";
+import { resetDaemonSetBackoff } from "./daemon-set-backoff";
 import type { ApplicationCluster } from "./install-database";
 import { longestMs } from "./real-cluster";
 
@@ -120,15 +121,4 @@ async function forgetUpgrade({ nodes, upgrades }: ApplicationCluster): Promise<v
   await resetDaemonSetBackoff(kubectl);
   await upgrades.talosctl(nodes.controlPlanes.slice(0, 1), "health");
   await until("all pods", async () => !/ 0\/\d/.test(await kubectl(`get pods ${activePods}`)));
-}
-
-/** The controller replaces a pod that a shutdown has failed more slowly after each reboot, until the DaemonSet's spec changes. */
-async function resetDaemonSetBackoff(kubectl: Kubectl): Promise<void> {
-  const columns = "custom-columns=:.metadata.namespace,:.metadata.name,:.spec.revisionHistoryLimit";
-  const rows = await kubectl(`get daemonsets --all-namespaces --no-headers --output ${columns}`);
-  for (const row of rows.trim().split("\n")) {
-    const [namespace = "", name = "", limit] = row.split(/ +/);
-    const patch = JSON.stringify({ spec: { revisionHistoryLimit: Number(limit) + 1 } });
-    await kubectl(`--namespace ${namespace} patch daemonset ${name} --patch ${patch}`);
-  }
 }
