@@ -84,6 +84,8 @@ export async function findBroken(run: RunState, version: Version): Promise<reado
       const results = await Promise.all(
         changed.map((each) => isBroken(run, each, { seen, version })),
       );
+      // A patch changes a node's components together. Without an API server, none of them can be shown to work.
+      if (seen === undefined && results.includes(true)) return changed;
       return changed.filter((_, index) => results[index]);
     });
   return (await Promise.all(byNode)).flat();

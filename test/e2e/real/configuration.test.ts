@@ -50,7 +50,8 @@ describe("Kubernetes images in the machine configuration of real Talos nodes", f
     assert.match(output, /logged: Error: unknown flag: --removed-flag/);
     assert.equal((await runKubectl(access, ["get", "--raw=/version"])).isGood, false);
 
-    const [command = ""] = /talosctl .*patch .*'$/m.exec(output) ?? [];
+    const [command = ""] =
+      /(?:talosctl .*patch .*' &&\s+)*talosctl .*patch .*'$/m.exec(output) ?? [];
     await execa("sh", ["-c", command], {
       env: { PATH: `${dirname(access.talosctl)}:/usr/bin:/bin`, TALOSCONFIG: access.talosconfig },
     });

@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
+import { controlPlaneNames } from "../../../provider/model/node";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
 import { leaveCluster } from "../../../simulator/cluster/node/join-and-leave";
 import { persistentConfiguration } from "../../../simulator/cluster/sequences/configuration-work";
 import { patchImages } from "../../../simulator/in-process/talosctl/patch";
+import { assertRuns } from "../assertions";
 import { secret } from "../cases/existing-stack";
 import {
   hourMs,
@@ -259,6 +261,23 @@ describe("a bad control plane", () => {
       assert.equal(stack.applied("kube-scheduler", old).length, 1);
       await assertUndoneAndHeld(stack, guarded);
     });
+
+  for (const controlPlanes of [1, 3])
+    for (const components of [["kube-apiserver"], ["kube-scheduler"], controlPlaneNames])
+      it(`is undone by the printed commands on ${controlPlanes} nodes: ${components.join(", ")}`, async () => {
+        const stack = await kubeletStack({ controlPlanes, workers: 1 });
+        const { sim, nodes } = stack;
+        for (const component of components)
+          injectDefect(sim, { kind: "component-crashes", component, kubernetesVersion: patch });
+        const text = await assertEnds(stack, upgrade, "COMPONENT_NOT_READY");
+        for (const [, address, images = ""] of text.matchAll(/machineconfig -n (\S+) .*?'(.*?)'/g))
+          patchImages(sim, nodes.find((node) => node.address === address) ?? assert.fail(), images);
+        await stack.wait(120_000);
+
+        const [, kubernetesVersion] = /config set kubernetesVersion (\S+)/.exec(text) ?? [];
+        await assertEnds(stack, { kubernetesVersion }, "done");
+        assertRuns(sim, { talosVersion: "1.13.4", kubernetesVersion: old });
+      });
 
   it("keeps every kubelet from changing if a Deployment dies, also in the next job", async () => {
     const stack = await kubeletStack();
