@@ -40,7 +40,7 @@ interface PendingUpgrade {
   readonly given: Arguments;
 }
 
-type Cluster = Pick<OpenCluster, "name" | "kubernetes" | "inspection">;
+type Cluster = Pick<OpenCluster, "name" | "kubernetes" | "inspection" | "endpointAddresses">;
 
 /** Reads the workloads of a live cluster and copies it, without measured durations. Throws PortError. */
 export async function readCopy(cluster: Cluster, upgrade: PendingUpgrade): Promise<ClusterCopy> {
@@ -48,6 +48,7 @@ export async function readCopy(cluster: Cluster, upgrade: PendingUpgrade): Promi
   const live = await readWorkloads(cluster, upgrade);
   const { workloads, pdbs, gaps } = copyWorkloads(live);
   const leader = snapshot.etcd.find(({ memberId, leaderId }) => memberId === leaderId)?.node;
+  const endpointAddresses = (await cluster.endpointAddresses?.()) ?? [];
   const tainted = new Set(live.nodes.filter(isTainted).map(({ node }) => node));
   // A run that cannot read Rook's objects taints no node.
   const untainted = await nodesThatRookWouldSkip(cluster.kubernetes, snapshot.nodes).catch(
@@ -66,6 +67,7 @@ export async function readCopy(cluster: Cluster, upgrade: PendingUpgrade): Promi
       ...(hasUserVolumes(node) && { hasUserVolumes: true }),
       ...((untainted?.has(node.name) ?? true) && { staysUntainted: true }),
       ...(node.name === leader && { leadsEtcd: true }),
+      ...(endpointAddresses.includes(node.address) && { isEndpoint: true }),
     })),
     workloads: await withSurgeObstacles(cluster.kubernetes, live, workloads),
     pdbs,

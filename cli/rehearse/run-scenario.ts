@@ -90,6 +90,7 @@ export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promis
         reporter: recording.reporter,
       },
       clusterName: copy.cluster,
+      endpointAddresses: () => Promise.resolve(simulatedEndpoint(sim, copy)),
       toolVersion: "",
       stopping: createStopping({ clock: ports.clock, deadlineMs: undefined }),
       observe: takeSnapshot,
@@ -105,6 +106,13 @@ export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promis
     lostQuorum: sim.violations.length > 0,
     apiDowntimeMs: apiDowntimeMs(),
   };
+}
+
+/** The addresses that the nodes behind the cluster's Kubernetes endpoint have in the simulator. */
+function simulatedEndpoint(sim: SimulatedCluster, { nodes }: ClusterCopy): readonly string[] {
+  return nodes
+    .filter(({ isEndpoint }) => isEndpoint)
+    .flatMap(({ name }) => sim.nodes.get(name)?.address ?? []);
 }
 
 function injectFailure(sim: SimulatedCluster, fault: Scenario["faults"][number]): void {

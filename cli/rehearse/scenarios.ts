@@ -20,10 +20,12 @@ export interface FailureScenario {
   readonly node: string;
 }
 
-/** The nodes that the plan reboots, in the order of the upgrade: control plane first, the etcd leader last in it. */
+/** The nodes that the plan reboots, control plane first. The etcd leader and the Kubernetes endpoint do not start an upgrade. */
 function rebootedNodes({ nodes, plan }: ClusterCopy): readonly CopiedNode[] {
-  const rank = ({ role, leadsEtcd }: CopiedNode): number =>
-    role === "worker" ? 2 : Number(leadsEtcd === true);
+  const rank = ({ role, leadsEtcd, isEndpoint }: CopiedNode): number => {
+    if (role === "worker") return 3;
+    return Number(leadsEtcd === true) + Number(isEndpoint === true);
+  };
   const subjects = new Set(plan.flatMap((line) => parseSavedChange(line).node ?? []));
   const byName = new Map(nodes.map((node) => [node.name, node]));
   return [...subjects]

@@ -260,6 +260,7 @@ function anonymousNode(node: CopiedNode, { workerGroups }: Request, names: Names
     hasStagedConfiguration: node.hasStagedConfiguration,
     hasUserVolumes: node.hasUserVolumes,
     leadsEtcd: node.leadsEtcd,
+    isEndpoint: node.isEndpoint,
   };
 }
 

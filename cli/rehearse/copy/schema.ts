@@ -62,6 +62,8 @@ const node = z.object({
   hasUserVolumes: flag,
   /** Of the control-plane nodes it is upgraded last. */
   leadsEtcd: flag,
+  /** The Kubernetes endpoint resolves to its address, so it is not upgraded first. */
+  isEndpoint: flag,
 });
 
 const pod = z.object({

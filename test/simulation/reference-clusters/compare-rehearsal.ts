@@ -47,7 +47,11 @@ function resultOf(outcome: string, report: UpgradeReport | undefined): Result {
 }
 
 /** Copies the cluster as `rehearse --save` does, and reads that file again. */
-export async function copyOf({ sim, clock }: CaseCluster, given: Properties): Promise<ClusterCopy> {
+export async function copyOf(
+  { sim, clock }: CaseCluster,
+  given: Properties,
+  endpoint: readonly string[] = [],
+): Promise<ClusterCopy> {
   const parsed = parseRequest(
     { ...given, talosconfig: "none", backup: { directory: "/backups" } },
     { environment: {}, programDirectory: "/", temporaryDirectories: [] },
@@ -57,7 +61,12 @@ export async function copyOf({ sim, clock }: CaseCluster, given: Properties): Pr
   const ports = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
   const snapshot = await runInVirtualTime({ clock }, observe(ports, request));
   const inspection = { talos: ports.talosInspection, kubernetes: ports.kubernetesInspection };
-  const cluster = { name: sim.options.clusterName, kubernetes: ports.kubernetes, inspection };
+  const cluster = {
+    name: sim.options.clusterName,
+    kubernetes: ports.kubernetes,
+    inspection,
+    endpointAddresses: () => Promise.resolve(endpoint),
+  };
   const { plan } = makePlan(snapshot, request);
   const copy = await runInVirtualTime(
     { clock },

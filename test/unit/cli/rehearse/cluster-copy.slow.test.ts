@@ -245,6 +245,18 @@ const cases: Readonly<Record<string, Case>> = {
 };
 
 describe("readCopy", () => {
+  it("does not start a rehearsal with the node that is the Kubernetes endpoint", async () => {
+    const cluster = caseCluster({ workers: 1, workloads: [], talosVersion: "1.13.0" });
+    const request = { upgradeType: "os", talosVersion: "1.13.9" };
+    const [usualFirst = ""] = (await rehearse(await copyOf(cluster, request))).order;
+    const { address } = cluster.sim.nodes.get(usualFirst) ?? assert.fail();
+
+    const copy = await copyOf(cluster, request, [address]);
+    const rehearsed = await rehearse(copy);
+    assert.equal(rehearsed.order.indexOf(usualFirst), 1);
+    assert.deepEqual(await rehearseAnonymously(copy), rehearsed);
+  });
+
   for (const [title, { install, fails, paused = [], named = [], ...given }] of Object.entries(
     cases,
   ))

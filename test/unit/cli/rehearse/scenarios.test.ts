@@ -24,6 +24,15 @@ describe("planRuns", () => {
     ]);
   });
 
+  it("does not take the Kubernetes endpoint for the earliest node", () => {
+    const nodes = copy.nodes.map((node) => ({
+      ...node,
+      isEndpoint: node.name === "cp-a",
+      leadsEtcd: node.name === "cp-b",
+    }));
+    assert.equal(faultsOf({ nodes })[1], "node-stays-down cp-c");
+  });
+
   it("refuses evictions on a worker that has pods", () => {
     const workloads = copy.workloads.map((each) => ({ ...each, pods: [{ node: "w-b" }] }));
     assert.equal(faultsOf({ workloads }).at(-1), "eviction-refused w-b");
