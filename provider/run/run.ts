@@ -203,6 +203,7 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   await abandonTaints(run);
   await cleanUp(run, "The afterRun hooks did not finish", finishHooks(run, error));
   const isObserved = await observeAfterFailure(run);
+  run.progress.notes.push(...describeUnreportedKubelets(run));
   const facts = factsOf(run, started);
   const nodes = [...facts.before.nodes, ...facts.snapshot.nodes];
   // The last observation may be the first to show the other writer.
@@ -270,6 +271,17 @@ function describeUnfinished({ progress }: RunState): readonly string[] {
     .filter(({ node, to }) => progress.upgraded.get(node)?.to !== to)
     .filter(({ node }) => !progress.upgraded.get(node)?.isRolledBack)
     .map(describeBegun);
+}
+
+/** If a new kubelet does not start, its Node keeps the old version, although the machine configuration has changed. */
+function describeUnreportedKubelets({ progress, snapshot }: RunState): readonly string[] {
+  const { hop } = progress;
+  if (hop === undefined) return [];
+  const reported = new Map(snapshot.nodes.map((node) => [node.name, node.kubeletVersion]));
+  return hop.nodes
+    .filter(({ patched }) => patched?.kind === "kubelet" && patched.isApplied)
+    .filter(({ node }) => progress.patched.get(node) === "apply" && reported.get(node) !== hop.to)
+    .map(({ node }) => `the kubelet image of ${node} was set to ${hop.to}`);
 }
 
 function describeUnseen({ progress, planned }: RunState): readonly string[] {

@@ -247,6 +247,21 @@ describe("a kubelet that is not Ready", () => {
   });
 });
 
+describe("a kubelet that never reports its new version", () => {
+  for (const rollbackOnFailure of [false, true])
+    it(`is listed as a change unless it was undone, with rollbackOnFailure ${rollbackOnFailure}`, async () => {
+      const stack = await kubeletStack({ workers: 1 });
+      armFault(stack.sim, { kind: "kubelet-other-version", node: "demo-worker-1", version: old });
+      const code = rollbackOnFailure ? "ROLLED_BACK" : "KUBERNETES_NOT_UPGRADED";
+      const text = await assertEnds(stack, { ...upgrade, rollbackOnFailure }, code);
+      const changes = /^Changed so far: (.*)/m.exec(text)?.[1]?.split("; ") ?? assert.fail(text);
+      const isListed = changes.some(
+        (each) => each.includes("demo-worker-1") && each.includes(patch),
+      );
+      assert.equal(isListed, !rollbackOnFailure, text);
+    });
+});
+
 describe("a bad control plane", () => {
   for (const controlPlanes of [1, 3])
     it(`is reverted on the first of ${controlPlanes} nodes if its API server does not start`, async () => {
