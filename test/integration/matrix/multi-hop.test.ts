@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { kubernetesVersionsOf } from "../../../scripts/demo/outcome";
+import { isKubernetesUp } from "../../../simulator/kubernetes-api/kubernetes-api";
 import { farHops } from "../../support/multi-hop-plan";
+import { waitUntil } from "../wire/wait-until";
 import { nodeAt, useWireCluster, type WireCluster } from "../wire/wire-cluster";
 
 /**
@@ -15,6 +17,9 @@ describe("talosctl 1.13.0 performs every hop from Talos 1.9.5 with Kubernetes 1.
     kubernetes: { from: "1.30.4", to: "1.36.1" },
   };
   const cluster = useWireCluster(pair, { sim: { controlPlanes: 1, workers: 0 }, factor: 0.02 });
+
+  // talosctl upgrade can return before the only API server has started again.
+  beforeEach(() => waitUntil("the API server runs", () => isKubernetesUp(cluster().simulator.sim)));
 
   for (const hop of farHops) {
     it(hop, async function () {
