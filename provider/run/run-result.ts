@@ -65,8 +65,12 @@ export function describeChanges(
       const talosVersion = booted.get(earlier.name)?.to ?? earlier.talosVersion;
       return { earlier, node: { ...earlier, talosVersion } };
     });
+  const proxies = kubeProxyChanges(before, now);
+  const moves = [...stayed, ...unread].flatMap((pair) =>
+    movesOf(pair, proxies.get(pair.node.name)),
+  );
   return [
-    ...describeMoves([...stayed, ...unread].flatMap(movesOf), names.size),
+    ...describeMoves(moves, names.size),
     ...stayed.flatMap(({ earlier, node }) => cordonChanges(earlier, node)),
     ...pairs.flatMap(({ earlier, node }) => arrival(earlier, node, gone)),
     ...removed.map(({ name }) => `${name} has left the cluster`),
@@ -102,22 +106,45 @@ interface Move {
   readonly text: string;
 }
 
-function movesOf({ earlier, node }: Pair): readonly Move[] {
+function movesOf({ earlier, node }: Pair, proxy: Part | undefined): readonly Move[] {
   const moved = (what: string, from: string, to: string): Move[] =>
     from === to ? [] : [{ node: node.name, text: `${what} ${from} → ${to}` }];
   return [
     ...moved("Talos", earlier.talosVersion, node.talosVersion),
     ...moved("schematic", earlier.schematic?.id ?? "none", node.schematic?.id ?? "none"),
-    ...kubernetesParts(earlier, node).flatMap(({ name, from, to }) => moved(name, from, to)),
+    ...kubernetesParts(earlier, node, proxy).flatMap(({ name, from, to }) => moved(name, from, to)),
   ];
 }
 
+/** A Kubernetes component on one node, with its versions before and after. */
+interface Part {
+  readonly name: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+/** The kube-proxy pods whose version has changed, by node name. */
+function kubeProxyChanges(
+  before: ClusterSnapshot,
+  now: ClusterSnapshot,
+): ReadonlyMap<string, Part> {
+  const earlier = new Map(before.kubeProxy.map(({ node, version }) => [node, version]));
+  const latest = new Map(now.kubeProxy.map(({ node, version }) => [node, version]));
+  const changes = new Map<string, Part>();
+  for (const [node, to] of latest) {
+    const from = earlier.get(node);
+    if (from !== undefined && from !== to) changes.set(node, { name: "kube-proxy", from, to });
+  }
+  return changes;
+}
+
 /** Merged into one part named Kubernetes if all of the node's components made the same version change. */
-function kubernetesParts(earlier: Node, now: Node) {
-  const components = now.components.flatMap(({ name, version: to }) => {
+function kubernetesParts(earlier: Node, now: Node, proxy: Part | undefined): readonly Part[] {
+  const components = now.components.flatMap(({ name, version: to }): Part[] => {
     const from = earlier.components.find((component) => component.name === name)?.version;
     return from === undefined ? [] : [{ name, from, to }];
   });
+  if (proxy !== undefined) components.push(proxy);
   const kubelet = { name: "kubelet", from: earlier.kubeletVersion, to: now.kubeletVersion };
   const isOne = components.every(({ from, to }) => from === kubelet.from && to === kubelet.to);
   return isOne ? [{ ...kubelet, name: "Kubernetes" }] : [...components, kubelet];

@@ -51,6 +51,29 @@ describe("describeChanges", () => {
     ]);
   });
 
+  const upgraded = buildSnapshot({ controlPlaneNodes: 1, workers: 1, kubernetesVersion: "1.35.1" });
+  for (const [situation, now, expected] of [
+    [
+      "lists kube-proxy if it has changed before the kubelets",
+      { ...before, kubeProxy: upgraded.kubeProxy },
+      ["kube-proxy 1.34.1 → 1.35.1 on all 2 nodes"],
+    ],
+    [
+      "omits a kube-proxy pod that is being replaced",
+      { ...before, kubeProxy: upgraded.kubeProxy.slice(1) },
+      ["kube-proxy 1.34.1 → 1.35.1 on demo-worker-1"],
+    ],
+    [
+      "counts kube-proxy as part of Kubernetes once the node is upgraded",
+      upgraded,
+      ["Kubernetes 1.34.1 → 1.35.1 on all 2 nodes"],
+    ],
+  ] as const) {
+    it(situation, () => {
+      assert.deepEqual(describeChanges(before, now), expected);
+    });
+  }
+
   it("reports new and uncordoned nodes", () => {
     const cordoned = withNode(before, "demo-worker-1", { unschedulable: true });
     assert.deepEqual(describeChanges(cordoned, before), ["demo-worker-1 is schedulable again"]);
