@@ -106,7 +106,7 @@ export const runErrors = {
     why: ({ component = "", to = "", nodes = "", log = "" }) =>
       `${component} ${to} is not ready on ${nodes}. ${log}`,
     next: ({ restore = "talosctl patch machineconfig" }) =>
-      msg`Restore its previous image, which works without the Kubernetes API: ${restore}\nThen fix the cause in the machine configuration of every control-plane node, and ${again}`,
+      msg`If a scheduled job runs this stack, suspend it, or it may install the version again. Restore the previous images, which works without the Kubernetes API: ${restore}\nThen fix the cause in the machine configuration of every control-plane node, and ${again}`,
   },
   SCHEMATIC_NOT_KEPT: {
     title: "An image would remove the extensions of a node.",
