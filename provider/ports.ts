@@ -116,6 +116,7 @@ export interface TalosApi extends Installer, InventoryReader, NodeLogs {
   extensions(node: string): Promise<readonly ExtensionFacts[]>;
   /** The active machine configuration as YAML. Secret: it holds the cluster's keys. */
   machineConfiguration(node: string): Promise<string>;
+  versionedConfiguration(node: string): Promise<VersionedConfiguration>;
   /** The one on disk, which the next boot activates. Undefined if Talos does not serve it. Secret. */
   persistentConfiguration(node: string): Promise<string | undefined>;
   nodename(node: string): Promise<string>;
@@ -233,6 +234,14 @@ export interface Talosctl {
   stageConfiguration(node: string, text: string, options: CommandOptions): Promise<CommandResult>;
   /** Applies a strategic merge patch to the active machine configuration, without a reboot. That discards a staged one. */
   patchConfiguration(node: string, patch: string, options: CommandOptions): Promise<CommandResult>;
+  /** Replaces the active machine configuration, without a reboot. The text is secret. */
+  applyConfiguration(node: string, text: string, options: CommandOptions): Promise<CommandResult>;
+  /** Patches a text with the client for this node, without contacting it. Undefined if that fails. The texts are secret. */
+  patchOffline(
+    node: string,
+    input: { readonly text: string; readonly patch: string },
+    options: CommandOptions,
+  ): Promise<string | undefined>;
   /** Transfers etcd leadership away from the node. Requires the os:admin role. */
   forfeitLeadership(node: string, options: CommandOptions): Promise<CommandResult>;
   pullImage(node: string, image: string, options: PullOptions): Promise<CommandResult>;
@@ -242,6 +251,14 @@ export interface Talosctl {
     how: { readonly mode: ValidationMode },
     options: CommandOptions,
   ): Promise<CommandResult>;
+}
+
+/** The active machine configuration. */
+export interface VersionedConfiguration {
+  /** Secret. */
+  readonly text: string;
+  /** Counts the writes since the node's boot (v1.9 to v1.14 …/runtime/v1alpha2/v1alpha2_state.go, SetConfig). */
+  readonly version: number;
 }
 
 export interface KubernetesNodeFacts {

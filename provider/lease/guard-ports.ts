@@ -194,6 +194,12 @@ function guardTalosctl(ports: Ports, heldLease: HeldLease): Talosctl {
         () => talosctl.stageConfiguration(node, text, options),
         options,
       ),
+    applyConfiguration: (node, text, options) =>
+      guarded(
+        `the configuration of ${node}`,
+        () => talosctl.applyConfiguration(node, text, options),
+        options,
+      ),
     patchConfiguration: (node, patch, options) =>
       guarded(
         `the configuration of ${node}`,

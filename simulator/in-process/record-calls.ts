@@ -72,6 +72,10 @@ export function withCallLogging<Ports extends ActingPorts>(
         record(`stages a configuration on ${node}`);
         return talosctl.stageConfiguration(node, text, options);
       },
+      applyConfiguration: (node, text, options) => {
+        record(`applies a configuration to ${node}`);
+        return talosctl.applyConfiguration(node, text, options);
+      },
       patchConfiguration: (node, patch, options) => {
         record(`patches the configuration of ${node}`);
         return talosctl.patchConfiguration(node, patch, options);

@@ -164,6 +164,11 @@ function machineReads(
         requireAdministrator(sim);
         return machineConfig;
       }),
+    versionedConfiguration: (node) =>
+      query(node, ({ machineConfig: text, machineConfigVersion: version }) => {
+        requireAdministrator(sim);
+        return { text, version };
+      }),
     persistentConfiguration: (node) =>
       query(node, (found) => {
         requireAdministrator(sim);

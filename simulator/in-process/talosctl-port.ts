@@ -28,7 +28,7 @@ import { upgrade } from "./talosctl/upgrade";
 import { upgradeKubernetes } from "./talosctl/upgrade-kubernetes";
 import { reboot, rollback } from "../cluster/operations/power";
 import { applyConfiguration } from "../cluster/operations/apply-configuration";
-import { patchImages } from "./talosctl/patch";
+import { patchImages, patchText } from "./talosctl/patch";
 
 /** How talosctl can misbehave after its operation succeeded. */
 export type TalosctlFault =
@@ -64,6 +64,13 @@ export function talosctlPort(context: TalosctlContext): Talosctl {
       await body(cutShort(command, name));
       await misbehave(context.fault(name) ?? exitFault(context.sim, name), command);
     });
+  const applyConfig =
+    (mode: "staged" | "no-reboot"): Talosctl["applyConfiguration"] =>
+    (node, yaml, options) =>
+      run("apply-config", options, async (command) => {
+        await command.wait(callMs);
+        applyConfiguration(command.sim, nodeAt(command.sim, node), { yaml, mode, dryRun: false });
+      });
   return {
     path: "talosctl (simulated)",
     version: () => Promise.resolve(clientVersion),
@@ -90,19 +97,13 @@ export function talosctlPort(context: TalosctlContext): Talosctl {
         if (revertsBootEntry) rollback(command.sim, nodeAt(command.sim, node));
         else reboot(command.sim, nodeAt(command.sim, node), rebootMode);
       }),
-    stageConfiguration: (node, yaml, options) =>
-      run("apply-config", options, async (command) => {
-        await command.wait(callMs);
-        applyConfiguration(command.sim, nodeAt(command.sim, node), {
-          yaml,
-          mode: "staged",
-          dryRun: false,
-        });
-      }),
+    stageConfiguration: applyConfig("staged"),
+    applyConfiguration: applyConfig("no-reboot"),
+    patchOffline: (_node, { text, patch }) => Promise.resolve(patchText(text, patch)),
     patchConfiguration: (node, patch, options) =>
       run("patch", options, async (command) => {
         await command.wait(callMs);
-        patchImages(command.sim, nodeAt(command.sim, node), patch);
+        patchImages(command.sim, nodeAt(command.sim, node), patch, clientVersion);
       }),
     upgradeKubernetes: (task, options) =>
       run("upgrade-k8s", options, (command) =>

@@ -57,6 +57,8 @@ function talosOf(snapshot: ClusterSnapshot): TalosApi {
       })),
     extensions: (address) => at(address, extensionsOf),
     machineConfiguration: (address) => at(address, configurationOf),
+    versionedConfiguration: (address) =>
+      at(address, (node) => ({ text: configurationOf(node), version: 1 })),
     persistentConfiguration: (address) => at(address, () => undefined),
     nodename: (address) => at(address, ({ name }) => name),
     nodeId: (address) => at(address, ({ nodeId = "" }) => nodeId),

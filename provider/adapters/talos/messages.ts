@@ -76,7 +76,7 @@ export const data = { bytes: bytes(2) };
 
 export const resourceResponse = {
   resource: message(1, {
-    metadata: message(1, { id: text(3) }),
+    metadata: message(1, { id: text(3), version: text(4) }),
     spec: message(2, { yamlSpec: text(2) }),
   }),
 };

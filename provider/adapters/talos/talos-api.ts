@@ -46,6 +46,12 @@ export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosAp
     ...installerCalls(client),
     ...clusterReads(resources),
     ...nodeReads(resources),
+    versionedConfiguration: async (node) => {
+      const kind = resourceKinds.machineConfigs;
+      const { metadata, spec } = await (await client()).resource({ node }, kind, "v1alpha1");
+      const text = unwrapMachineConfiguration(spec?.yamlSpec ?? "");
+      return { text, version: Number(metadata?.version) };
+    },
     inventory: async (node) =>
       inventoryFacts(await requestInventory(client, node), timeOfDay(options.clock)),
     otherEndpoints: otherEndpointsFinder(access.endpoints, resources),

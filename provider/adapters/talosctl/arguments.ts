@@ -55,8 +55,17 @@ export function rollbackArguments(target: CommandTarget): string[] {
   return ["rollback", ...connectionFlags(target)];
 }
 
-export function stageArguments(target: CommandTarget, path: string): string[] {
-  return ["apply-config", ...connectionFlags(target), "--mode", "staged", "--file", path];
+export function applyArguments(
+  target: CommandTarget,
+  path: string,
+  mode: "staged" | "no-reboot",
+): string[] {
+  return ["apply-config", ...connectionFlags(target), "--mode", mode, "--file", path];
+}
+
+/** Patches the file in place, which keeps its permissions (v1.9.6 cmd/talosctl/cmd/mgmt/machineconfig/patch.go). */
+export function offlinePatchArguments(path: string, patch: string): string[] {
+  return ["machineconfig", "patch", path, "--patch", patch, "--output", path];
 }
 
 /** The patch holds only images (v1.9.5 and v1.13.0 cmd/talosctl/cmd/talos/patch.go). */

@@ -229,7 +229,7 @@ function notFound(search: {
     ...usable.map(({ path, version }) =>
       defectOf(version, request) === undefined
         ? `${path} (${version})`
-        : `${path} (${version}, whose upgrade-k8s is defective)`,
+        : `${path} (${version}, which cannot upgrade Kubernetes safely)`,
     ),
     ...unusable.map((path) => `${path} (not usable)`),
   ];

@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
@@ -7,19 +7,20 @@ import type { CommandResult, Talosctl } from "../../ports";
 import { FileError, unusableFile } from "../../ports/file-error";
 import type { ChildOptions, Supervision } from "../system/run-child";
 import {
+  applyArguments,
   type CommandTarget,
   etcdSnapshotArguments,
   forfeitLeadershipArguments,
   healthArguments,
   imagePullArguments,
+  offlinePatchArguments,
+  patchArguments,
   rebootArguments,
+  rollbackArguments,
   upgradeArguments,
   upgradeKubernetesArguments,
   validateArguments,
   versionArguments,
-  rollbackArguments,
-  stageArguments,
-  patchArguments,
 } from "./arguments";
 import { exec, explainFailure } from "./exec";
 
@@ -58,6 +59,8 @@ export function talosctl(options: TalosctlOptions): Talosctl {
     node,
     endpoints,
   });
+  const withFile = <T>(text: string, use: (path: string) => Promise<T>): Promise<T> =>
+    withPrivateFile(dirname(options.talosconfigPath), text, use);
 
   return {
     path: options.path,
@@ -89,9 +92,14 @@ export function talosctl(options: TalosctlOptions): Talosctl {
       return run(argv, { ...command, graceMs: 0 });
     },
     stageConfiguration: (node, text, command) =>
-      withPrivateFile(dirname(options.talosconfigPath), text, (path) =>
-        run(stageArguments(target(node), path), command),
-      ),
+      withFile(text, (path) => run(applyArguments(target(node), path, "staged"), command)),
+    applyConfiguration: (node, text, command) =>
+      withFile(text, (path) => run(applyArguments(target(node), path, "no-reboot"), command)),
+    patchOffline: (_node, { text, patch }, command) =>
+      withFile(text, async (path) => {
+        const { exitCode } = await run(offlinePatchArguments(path, patch), command);
+        return exitCode === 0 ? readFile(path, "utf8") : undefined;
+      }),
     patchConfiguration: (node, patch, command) => run(patchArguments(target(node), patch), command),
     upgradeKubernetes: async ({ node, ...task }, command) =>
       run(
@@ -107,7 +115,7 @@ export function talosctl(options: TalosctlOptions): Talosctl {
       run(imagePullArguments(target(node), image, namespace), command),
     // Unsupervised: it only reads one file and finishes faster than the supervisor starts.
     validateConfiguration: (text, { mode }, command) =>
-      withPrivateFile(dirname(options.talosconfigPath), text, async (path) =>
+      withFile(text, async (path) =>
         withExplanation(
           await exec({ ...program, arguments: validateArguments(path, mode) }, command),
         ),

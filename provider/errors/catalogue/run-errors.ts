@@ -108,6 +108,19 @@ export const runErrors = {
     next: ({ restore = "talosctl patch machineconfig" }) =>
       msg`If a scheduled job runs this stack, suspend it, or it may install the version again. Restore the previous images, which works without the Kubernetes API: ${restore}\nThen fix the cause in the machine configuration of every control-plane node, and ${again}`,
   },
+  CONFIGURATION_DAMAGED: {
+    title: "More than the Kubernetes images changed in a machine configuration.",
+    why: ({ node = "", fields = "", outcome = "" }) => {
+      if (outcome === "concurrent")
+        return `${node} lost a document while both talosctl and someone else wrote its configuration, so nothing was restored. Changed: ${fields}.`;
+      const result = outcome === "restored" ? "has been restored" : "could not be restored";
+      return `talosctl's patch also changed ${fields} on ${node}. The previous configuration ${result}.`;
+    },
+    next: ({ address = "<address>", outcome = "" }) =>
+      outcome === "restored"
+        ? msg`Check the node's workloads, and report this with your talosctl version. The next run avoids the command that failed, so ${again}`
+        : msg`Unless you intended the change, apply the node's configuration again, from your repository or this run's backup: talosctl apply-config -n ${address} --file <file>. Then ${again}`,
+  },
   SCHEMATIC_NOT_KEPT: {
     title: "An image would remove the extensions of a node.",
     why: ({ node = "", image = "", schematic = "" }) =>

@@ -17,6 +17,8 @@ import { readMatrix } from "./matrix-file";
 import { chooseHopClients } from "./hop-clients";
 import { readTalosconfig } from "./read-access";
 import { desiredVersions } from "../../model/desired-system";
+import { documentLossFixedIn, mayLoseDocuments } from "../../model/lossy-talosctl";
+import { configuredVersion, imageEntries } from "../../model/changes/kubernetes-images";
 
 interface TalosctlPorts {
   readonly files: Files;
@@ -123,20 +125,34 @@ function highestTarget({ request, snapshot }: TalosctlSelection): Version | unde
   return highestVersion(desiredVersions(nodes, { ...keptImage, ...request }));
 }
 
-/** The known defects are in `upgrade-k8s`, so any client will do while Kubernetes stays. */
+/** The known defects are in `upgrade-k8s` and `patch`, so any client will do while Kubernetes stays. */
 async function defectiveClients(
   { request, snapshot }: TalosctlSelection,
   { files }: Pick<TalosctlPorts, "files">,
 ): Promise<readonly DefectiveClients[]> {
+  if (!("kubeProxy" in snapshot)) return [];
   const { kubernetesVersion: target, supportMatrix } = request;
-  if (target === undefined || !("kubeProxy" in snapshot)) return [];
-  if (kubernetesVersionsOf(snapshot).every((version) => version === target)) return [];
+  const isUpgraded =
+    target !== undefined && kubernetesVersionsOf(snapshot).some((version) => version !== target);
+  if (!isUpgraded && !hasMixedImages(snapshot)) return [];
   const { talos } = await readMatrix(supportMatrix, files);
-  return talos.flatMap(({ oldestTalosctl: fixedIn, latest }) =>
-    fixedIn === undefined
-      ? []
-      : { fixedIn, replacement: isOlder(latest, fixedIn) ? fixedIn : latest },
+  const fixes = isUpgraded ? talos.flatMap(({ oldestTalosctl }) => oldestTalosctl ?? []) : [];
+  if ([...talosVersionsOf(snapshot), request.talosVersion ?? []].flat().some(mayLoseDocuments))
+    fixes.push(documentLossFixedIn);
+  return fixes.map((fixedIn) => {
+    const latest = talos.find(({ minor }) => minor === minorOf(fixedIn))?.latest ?? fixedIn;
+    return { fixedIn, replacement: isOlder(latest, fixedIn) ? fixedIn : latest };
+  });
+}
+
+/** A rollback may be due although nothing runs the new version, because a component that fails to start reports none. */
+function hasMixedImages({ nodes }: ClusterSnapshot): boolean {
+  const versions = nodes.flatMap((node) =>
+    imageEntries(node.configuration?.images ?? {}).flatMap(
+      ([name]) => configuredVersion(node, name) ?? [],
+    ),
   );
+  return new Set(versions).size > 1;
 }
 
 /**
@@ -202,6 +218,9 @@ export function freshTalosctl({ text, read, open }: FreshTalosctl): Talosctl {
     reboot: (...given) => run(given[0].node, (client) => client.reboot(...given)),
     stageConfiguration: (...given) =>
       run(given[0], (client) => client.stageConfiguration(...given)),
+    applyConfiguration: (...given) =>
+      run(given[0], (client) => client.applyConfiguration(...given)),
+    patchOffline: (...given) => run(given[0], (client) => client.patchOffline(...given)),
     patchConfiguration: (...given) =>
       run(given[0], (client) => client.patchConfiguration(...given)),
     forfeitLeadership: (...given) => run(given[0], (client) => client.forfeitLeadership(...given)),

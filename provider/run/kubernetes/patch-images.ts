@@ -1,7 +1,6 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { imageEntries, newImages } from "../../model/changes/kubernetes-images";
 import type { NodePatch } from "../../model/changes/parts";
-import { imagePatch, joinPatches } from "../../model/configuration-patch";
 import { type KubernetesImages, lockAnnotation, type Node } from "../../model/node";
 import { configurationReader, readStaged } from "../../observe/configuration-reader";
 import type { CommandOptions } from "../../ports";
@@ -15,6 +14,7 @@ import { throwIfStopped } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 import { whyPatchIsIrreversible } from "../../plan/irreversible";
 import type { ChangedNode, RecordedPatch } from "../../model/unresolved";
+import { guardedPatch } from "./guarded-patch";
 
 const patchMs = 60_000;
 const maxAttempts = 3;
@@ -58,7 +58,7 @@ export async function preparePatch(run: RunState, known: Node, change: NodePatch
 /**
  * Writes the new images into the machine configuration of a node that `preparePatch` has returned.
  *
- * @throws UpgradeError KUBERNETES_NOT_UPGRADED, CLUSTER_CALL_FAILED.
+ * @throws UpgradeError KUBERNETES_NOT_UPGRADED, CONFIGURATION_DAMAGED, CLUSTER_CALL_FAILED.
  */
 export async function applyPatch(
   run: RunState,
@@ -98,25 +98,21 @@ function requireNothingNewlyStaged({ before }: RunState, { name, staged }: Node)
   });
 }
 
-/** The argument of `talosctl patch machineconfig` that sets the images, in whichever documents the node has them. */
-function imagesPatch(node: Node, images: KubernetesImages): string {
-  return joinPatches(imageEntries(images).map(([name, image]) => imagePatch(node, name, image)));
-}
-
-/** Returns why the machine configuration lacks the images; undefined if it has them, whatever talosctl's exit code. */
+/**
+ * Returns why the machine configuration lacks the images; undefined if it has them, whatever talosctl's exit code.
+ *
+ * @throws UpgradeError CONFIGURATION_DAMAGED, CLUSTER_CALL_FAILED.
+ */
 export async function setImages(
   run: RunState,
   known: Node,
   images: KubernetesImages,
   options: Pick<CommandOptions, "withoutLease"> = {},
 ): Promise<string | undefined> {
-  const { talosctl, clock } = run.ports;
+  const { clock } = run.ports;
   let node = known;
   for (let attempt = 1; ; attempt += 1) {
-    const result = await talosctl.patchConfiguration(node.address, imagesPatch(node, images), {
-      ...options,
-      deadlineMs: patchMs,
-    });
+    const result = await guardedPatch(run, node, images, { ...options, deadlineMs: patchMs });
     node = await readConfigured(run, node);
     const configured = node.configuration?.images ?? {};
     if (imageEntries(images).every(([name, image]) => configured[name] === image)) return undefined;

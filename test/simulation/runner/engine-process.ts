@@ -94,7 +94,7 @@ export function startProcess(options: ProcessOptions): EngineProcess {
   const inner = severable(
     inProcessPorts(sim, {
       ...{
-        talosctlVersion: "1.13.0",
+        talosctlVersion: options.talosctlVersion ?? "1.13.0",
         files,
         onLine,
         process: options.name,

@@ -169,11 +169,13 @@ const cases: readonly { name: string; fields: Fields; bytes: Buffer; expected: o
     fields: messages.resourceResponse,
     bytes: encode(GetResponseSchema, {
       resource: {
-        metadata: { id: "machine", type: "a", labels: { b: "c" }, finalizers: ["d"] },
+        metadata: { id: "machine", version: "7", type: "a", labels: { b: "c" }, finalizers: ["d"] },
         spec: { yamlSpec: "e: f", protoSpec: Buffer.from("g") },
       },
     }),
-    expected: { resource: { metadata: { id: "machine" }, spec: { yamlSpec: "e: f" } } },
+    expected: {
+      resource: { metadata: { id: "machine", version: "7" }, spec: { yamlSpec: "e: f" } },
+    },
   },
 ];
 

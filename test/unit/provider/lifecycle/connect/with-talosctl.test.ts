@@ -79,17 +79,18 @@ describe("withTalosctl", () => {
     assert.equal(existsSync(dirname(path)), false);
   });
 
-  describe("with talosctl 1.14.0, whose upgrade-k8s can time out", () => {
+  describe("with a defective talosctl", () => {
     const scriptOf = (version: string) => `#!/bin/sh\necho "Talos v${version}"\n`;
     const newest = bundledPatch("talos", "1.14");
 
-    /** The version that is chosen for an upgrade to Talos 1.14.0, or the error code. */
+    /** The version that is chosen for an upgrade to the Talos of that client, or the error code. */
     async function chosenVersion(
       kubernetesVersion: string,
       others: { onPath?: string; released?: string },
+      { client = "1.14.0", nodes = "1.13.0" } = {},
     ) {
       const root = mkdtempSync(join(directory, "clients-"));
-      const searchPath = ["1.14.0", others.onPath ?? []].flat().map((version) => {
+      const searchPath = [client, others.onPath ?? []].flat().map((version) => {
         mkdirSync(join(root, version));
         writeFileSync(join(root, version, "talosctl"), scriptOf(version), { mode: 0o755 });
         return join(root, version);
@@ -101,10 +102,10 @@ describe("withTalosctl", () => {
         [`/v${released}/${name}`]: serveFile(scriptOf(released)),
       });
       const request = buildRequest({
-        ...{ talosVersion: "1.14.0", kubernetesVersion },
+        ...{ talosVersion: client, kubernetesVersion },
         talosconfig: { kind: "content", content: talosconfig },
       });
-      const snapshot = buildSnapshot({ talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
+      const snapshot = buildSnapshot({ talosVersion: nodes, kubernetesVersion: "1.35.1" });
       const environment = () => ({
         ...{ talosctl: undefined, etcd: undefined, etcdutl: undefined, searchPath },
         ...{ talosReleases: server.address, cacheDirectory: join(root, "cache"), variables: {} },
@@ -125,6 +126,15 @@ describe("withTalosctl", () => {
         assert.equal(await chosenVersion(kubernetesVersion, others), expected);
       });
     }
+
+    for (const [client, nodes, others, expected] of [
+      ["1.12.4", "1.11.5", {}, "TALOSCTL_TOO_OLD"],
+      ["1.12.0", "1.11.5", { onPath: "1.12.5" }, "1.12.5"],
+      ["1.12.4", "1.12.0", {}, "1.12.4"],
+    ] as const)
+      it(`patches Talos ${nodes} with ${expected} if it finds ${client}`, async () => {
+        assert.equal(await chosenVersion("1.35.4", others, { client, nodes }), expected);
+      });
   });
 
   describe("per hop", () => {
@@ -180,8 +190,8 @@ describe("withTalosctl", () => {
       ["1.9.5 1.10.9 1.11.6 1.12.7 1.13.0", "1.11.0 1.13.0", "1.11.0 1.11.0 1.13.0 1.13.0 1.13.0"],
       [
         "1.9.5 1.10.9 1.11.6 1.12.7 1.13.0",
-        "1.10.0 1.12.0 1.13.0",
-        "1.10.0 1.12.0 1.13.0 1.13.0 1.13.0",
+        "1.10.0 1.12.5 1.13.0",
+        "1.10.0 1.12.5 1.13.0 1.13.0 1.13.0",
       ],
       ["1.12.0 1.13.0", "1.14.8 1.15.0", "1.14.8 1.14.8"],
       // Without an older client, the newest one is used unless it is known to fail: 1.15 cannot pull images on 1.12.
