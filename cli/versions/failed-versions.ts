@@ -26,8 +26,6 @@ export function findFailedVersions({
   const earlier = [...held, ...(history?.rejected ?? [])].filter(({ component, version }) =>
     runningVersions(snapshot, component).some((running) => running !== version),
   );
-  const open = findWayBack(state.lastHop, { urn: undefined });
-  return open === undefined
-    ? earlier
-    : [...earlier, { component: open.kind, version: open.failed }];
+  const open = findWayBack(state.lastHop, { urn: undefined })?.upgrades.at(-1);
+  return open === undefined ? earlier : [...earlier, { component: open.kind, version: open.to }];
 }

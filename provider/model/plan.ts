@@ -203,6 +203,8 @@ export interface Plan {
   readonly ungated?: Hop;
   /** These nodes must reboot before any installer runs on them. Absent if there are none. */
   readonly installations?: readonly PendingInstallation[];
+  /** The Kubernetes version that stays, because the requested one is of an earlier minor. */
+  readonly keptKubernetes?: Version;
   readonly hazards: readonly Hazard[];
   /** Plain sentences for the preview: sorted by order of execution, no times, no secrets. */
   readonly lines: readonly string[];

@@ -18,8 +18,8 @@ export interface BegunHop {
   readonly from?: Version | undefined;
   /** The stack that ran it, as `project/stack`. */
   readonly stack?: string | undefined;
-  /** The failed hop that it undoes, or whose rollback it precedes. */
-  readonly reverts?: WayBack | undefined;
+  /** Every upgrade that this stack has begun since its last success, including this hop's, oldest first. */
+  readonly upgrades?: readonly BegunUpgrade[] | undefined;
   /** False for a rollback, and for a change of the image alone. */
   readonly isUpgrade: boolean;
   /** The newest version of each component that was requested when its last hop began. */
@@ -53,15 +53,18 @@ export interface BegunHop {
   readonly soak?: { readonly node: string; readonly since?: number | undefined } | undefined;
 }
 
-/** The downgrade that undoes a failed hop, and so needs no entry in `allow`. */
-export interface WayBack {
+/** A change to a newer version, on one node or on several. */
+export interface BegunUpgrade {
   readonly kind: "talos" | "kubernetes";
-  /** The version that the hop installed. */
-  readonly failed: Version;
-  /** The version that it started from. For Talos, that of each node counts. */
-  readonly from?: Version | undefined;
-  /** The nodes whose Talos it changed. */
-  readonly nodes: readonly Pick<ChangedNode, "node" | "from" | "systemUuid" | "nodeId">[];
+  readonly from: Version;
+  readonly to: Version;
+}
+
+/** A failed update. The downgrades that undo it need no entry in `allow`. */
+export interface WayBack {
+  /** The kind of the hop that has failed, or that has begun to repair it. */
+  readonly kind: Hop["kind"];
+  readonly upgrades: readonly BegunUpgrade[];
 }
 
 /** What a node ran before a hop, which a rollback returns it to. */

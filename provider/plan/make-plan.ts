@@ -46,14 +46,14 @@ import { describePlan } from "./lines/describe";
 import { conflictRefusals, misspeltPinRefusals } from "./overrides";
 import { pathRequest } from "./requested";
 import { desiredSystem, selects } from "../model/desired-system";
-import { findPathOrWayBack, takesOnlyWayBack } from "./way-back";
+import { findKeptKubernetes, findPathOrWayBack, takesOnlyWayBack } from "./way-back";
 import { planHops, planUngated } from "./plan-hops";
 import { rebootEtcdRefusals, revertedRefusals, stagedRefusals } from "./reboot-refusals";
 import type { ChangedNode, WayBack } from "../model/unresolved";
 import type { PendingInstallation, Rejection } from "../model/fallback";
 import { installationRefusals } from "./pending-installations";
 import { acceptingNames, allowEntries } from "../model/allow";
-import { downgradesOnlyFrom, talosDowngrades } from "./path/downgrades";
+import { downgradesOnlyFrom, takesOnlyRequestedBack } from "./path/downgrades";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { markIrreversible } from "./irreversible";
 
@@ -90,6 +90,16 @@ export function makePlan(
   request: Request,
   context: PlanContext = {},
 ): Planned {
+  const keptKubernetes = findKeptKubernetes(request, {
+    snapshot: observed,
+    wayBack: context.wayBack,
+  });
+  if (keptKubernetes === undefined) return planRequest(observed, request, context);
+  const planned = planRequest(observed, { ...request, kubernetesVersion: undefined }, context);
+  return { ...planned, plan: { ...planned.plan, keptKubernetes } };
+}
+
+function planRequest(observed: ClusterSnapshot, request: Request, context: PlanContext): Planned {
   const { fallbacks = fallbacksOnNodes(observed), matrix = builtInMatrix } = context;
   const { installations = pendingInstallations(observed) } = context;
   const snapshot = withFallbacks(observed, fallbacks);
@@ -163,8 +173,7 @@ function allowRefusals(
   const { retryFallback } = request;
   const allow = [...request.allow];
   const isWayBack =
-    wayBack !== undefined &&
-    takesOnlyWayBack(hops, pathRequest(snapshot, request), { snapshot, wayBack });
+    wayBack !== undefined && takesOnlyWayBack(hops, pathRequest(snapshot, request), wayBack);
   if (isWayBack || areDowngradesNamed(hops, snapshot, request)) allow.push("downgrade");
   const blocking = blockingFallbacks(hops, held, request);
   const retried = [...retryFallback, ...blocking.map((each) => acceptingNames(each)[0])];
@@ -180,10 +189,7 @@ function allowRefusals(
   ];
 }
 
-/**
- * Whether `downgrade-from` entries cover every downgrade of the hops. To return to supported versions, a path can also
- * take back nodes that are not ahead of the request.
- */
+/** Whether `downgrade-from` entries cover every downgrade of the hops. */
 function areDowngradesNamed(
   hops: readonly Hop[],
   snapshot: ClusterSnapshot,
@@ -191,17 +197,7 @@ function areDowngradesNamed(
 ): boolean {
   if (request.downgradeFrom === undefined) return false;
   const path = pathRequest(snapshot, request);
-  if (!downgradesOnlyFrom(request.downgradeFrom, path)) return false;
-  const targets = new Map(talosDowngrades(path).map(({ node, target }) => [node.name, target]));
-  const changes = hops
-    .filter(({ hazards }) => hazards.includes("downgrade"))
-    .flatMap((hop) => hop.changes);
-  return changes.every((change) => {
-    if (!("node" in change)) return false;
-    if (!isOlder(change.to, change.from)) return true;
-    const target = targets.get(change.node);
-    return target !== undefined && !isOlder(change.to, target);
-  });
+  return downgradesOnlyFrom(request.downgradeFrom, path) && takesOnlyRequestedBack(hops, path);
 }
 
 function changesOf(hops: readonly Hop[], parts: PlanParts): readonly PendingChange[] {

@@ -1,78 +1,92 @@
-import { isSameMachine } from "../model/node";
+import type { Component } from "../model/gate";
 import type { Hop } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
-import type { ClusterSnapshot } from "../model/snapshot";
+import type { Request } from "../model/request";
+import { apiServerVersionsOf, type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import type { WayBack } from "../model/unresolved";
-import { isOlder, minorOf } from "../model/version";
-import { kubernetesDowngrades, talosDowngrades } from "./path/downgrades";
+import { highestVersion, isOlder, minorDistance, type Version } from "../model/version";
+import type { Downgrade } from "../model/allow";
+import { kubernetesDowngrades, takesOnlyRequestedBack, talosDowngrades } from "./path/downgrades";
 import { findPath } from "./path/find-path";
 import type { Path, PathRequest } from "./path/search-space";
+import { pathRequest } from "./requested";
 
 interface PathFacts {
-  readonly snapshot: Pick<ClusterSnapshot, "nodes">;
+  readonly snapshot: ClusterSnapshot;
   readonly matrix: SupportMatrix;
   readonly wayBack: WayBack | undefined;
 }
 
-/** `findPath`, which may also take the way back from a failed hop. All other limits of a downgrade still apply. */
+/** `findPath`, which may also take the way back from a failed update. All other limits of a downgrade still apply. */
 export function findPathOrWayBack(request: PathRequest, facts: PathFacts): Path {
-  const { matrix, wayBack } = facts;
-  if (wayBack === undefined || !requestsWayBack(request, wayBack, facts))
-    return findPath(request, matrix);
-  const isTalos = wayBack.kind === "talos";
-  const others = isTalos ? kubernetesDowngrades(request) : talosDowngrades(request);
-  if (others.length === 0)
-    return findPath({ ...request, allow: [...request.allow, "downgrade"] }, matrix);
-  const path = findPath(request, matrix);
-  if (path.kind !== "refused") return path;
-  // Only the other component is in the way. The refusal of this one would offer to install the failed version.
-  const own = isTalos ? "TALOS_DOWNGRADE" : "KUBERNETES_DOWNGRADE";
-  const refusals = path.refusals.filter(({ code }) => code !== own);
-  return refusals.length === 0 ? path : { ...path, refusals };
+  const { snapshot, matrix, wayBack } = facts;
+  if (wayBack === undefined) return findPath(request, matrix);
+  const afterFailure = { ...request, failedUpdate: wayBack };
+  if (!requestsWayBack(request, wayBack)) return findPath(afterFailure, matrix);
+  const { kubernetes } = request;
+  const abandonsMinor = kubernetes !== undefined && mayAbandonMinor(snapshot, kubernetes);
+  return findPath(
+    { ...afterFailure, abandonsMinor, allow: [...request.allow, "downgrade"] },
+    matrix,
+  );
 }
 
-/** Whether the hops downgrade nothing else. To return to supported versions, a path can take back more than was requested. */
+/** Whether the hops downgrade nothing but what the failed update has upgraded. */
 export function takesOnlyWayBack(
   hops: readonly Hop[],
   request: PathRequest,
-  facts: Omit<PathFacts, "matrix">,
-): boolean {
-  const { wayBack } = facts;
-  if (wayBack === undefined || !requestsWayBack(request, wayBack, facts)) return false;
-  const downgrades = hops.filter(({ hazards }) => hazards.includes("downgrade"));
-  return downgrades.every((hop) => hop.kind === wayBack.kind && returnsToStart(hop, wayBack));
-}
-
-function returnsToStart(hop: Hop, { kind, from, nodes }: WayBack): boolean {
-  if (kind === "kubernetes") return hop.to === from;
-  return hop.changes.every((change) => {
-    if (!isOlder(change.to, change.from)) return true;
-    return (
-      "node" in change && nodes.some((each) => each.node === change.node && each.from === change.to)
-    );
-  });
-}
-
-/** Whether each requested downgrade of the hop's component undoes a change of that hop. */
-function requestsWayBack(
-  request: PathRequest,
   wayBack: WayBack,
-  { snapshot }: Pick<PathFacts, "snapshot">,
 ): boolean {
-  const { kind, failed, from, nodes } = wayBack;
-  if (kind === "kubernetes") {
-    const isPatch = from !== undefined && minorOf(from) === minorOf(failed);
-    const running = request.nodes.flatMap(({ kubernetes }) => kubernetes);
-    const isOfHop = running.every((version) => version === failed || version === from);
-    return isPatch && isOfHop && request.kubernetes === from;
-  }
-  const downgrades = talosDowngrades(request);
-  const undone = downgrades.filter(({ node: { name }, running, target }) => {
-    const changed = nodes.find(({ node }) => node === name);
-    const live = snapshot.nodes.find((node) => node.name === name);
-    if (changed?.from !== target || running !== failed || live === undefined) return false;
-    const { systemUuid = "", nodeId } = changed;
-    return isSameMachine(live, { systemUuid, ...(nodeId !== undefined && { nodeId }) });
-  });
-  return undone.length > 0 && undone.length === downgrades.length;
+  return requestsWayBack(request, wayBack) && takesOnlyRequestedBack(hops, request);
+}
+
+/**
+ * The Kubernetes version that stays although the failed update is reverted, because its minor cannot go back. Undefined
+ * unless Talos has a part in that update, whose way back the refusal of Kubernetes would block.
+ */
+export function findKeptKubernetes(
+  request: Request,
+  { snapshot, wayBack }: Omit<PathFacts, "matrix">,
+): Version | undefined {
+  const { kubernetesVersion: target } = request;
+  if (wayBack === undefined || target === undefined) return undefined;
+  const running = highestVersion(kubernetesVersionsOf(snapshot)) ?? target;
+  if (minorDistance(target, running) <= 0 || mayAbandonMinor(snapshot, target)) return undefined;
+  const path = pathRequest(snapshot, request);
+  const revertsTalos = wayBack.upgrades.some(
+    ({ kind, from }) => kind === "talos" && from === request.talosVersion,
+  );
+  const isDue = wayBack.kind === "talos" || talosDowngrades(path).length > 0;
+  return revertsTalos && isDue && requestsWayBack(path, wayBack) ? running : undefined;
+}
+
+/**
+ * Whether only some API servers have left the version's minor. The others still read everything that is stored, and
+ * no component depends on the new minor (Kubernetes Version Skew Policy).
+ */
+function mayAbandonMinor(snapshot: ClusterSnapshot, version: Version): boolean {
+  const others = snapshot.nodes.flatMap(({ components, kubeletVersion }) => [
+    kubeletVersion,
+    ...components.filter(({ name }) => name !== "kube-apiserver").map((pod) => pod.version),
+  ]);
+  if (others.some((other) => minorDistance(version, other) > 0)) return false;
+  const distances = apiServerVersionsOf(snapshot).map((each) => minorDistance(version, each));
+  return Math.min(...distances) === 0 && Math.max(...distances) === 1;
+}
+
+/** Whether the request has downgrades, and each of them undoes the failed update. */
+function requestsWayBack(request: PathRequest, wayBack: WayBack): boolean {
+  const { kubernetes: target } = request;
+  const results = talosDowngrades(request).map((each) => undoes(wayBack, "talos", each));
+  const running = highestVersion(kubernetesDowngrades(request).flatMap((node) => node.kubernetes));
+  if (running !== undefined && target !== undefined)
+    results.push(undoes(wayBack, "kubernetes", { running, target }));
+  return results.length > 0 && results.every(Boolean);
+}
+
+function undoes(wayBack: WayBack, component: Component, { running, target }: Downgrade): boolean {
+  const upgrades = wayBack.upgrades.filter(({ kind }) => kind === component);
+  // The way down may stop at other patches than the way up.
+  const isOfUpdate = upgrades.some(({ to }) => !isOlder(to, running));
+  return isOfUpdate && upgrades.some(({ from }) => from === target);
 }

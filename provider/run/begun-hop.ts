@@ -11,6 +11,7 @@ import {
   findRepair,
   ifSameHop,
   isFailureOfHop,
+  isRollback,
   mayTolerate,
   type RepairFacts,
 } from "../state/repair";
@@ -49,13 +50,14 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   const goal = targetOf(planned.plan)[kind];
   const repair = findRepair(repairFacts(run));
   const tolerated = checkIds(run, (repair && tolerance(run).failing) ?? []);
+  const leadsToRepair = repair !== undefined || planned.plan.hops.some(isRollback);
   progress.begun.push(change);
   progress.confirmed = undefined;
   updateHop(run, {
     ...hop,
     ...wayBackFields(progress.hop, {
       from: (same ?? change).from,
-      hops: planned.plan.hops,
+      change: { kind, from: change.from, to: change.to },
       request: run.request,
     }),
     isUpgrade: same?.isUpgrade === true || isOlder(change.from, change.to),
@@ -66,7 +68,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     ...(kind === "talos" && followedKubernetes(progress.hop, same)),
     tolerated,
     // Any other hop has got past the failure.
-    failure: repair && progress.hop?.failure && { checks: tolerated },
+    failure: leadsToRepair ? progress.hop?.failure && { checks: tolerated } : undefined,
     nodes: [...(others ?? []), ...("node" in change ? [changedNode(run, change)] : [])],
     regressions: remainingRegressions(
       progress.hop,

@@ -223,9 +223,9 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
 
 /** With no Kubernetes hop left, every component must run the requested version. */
 function requestedIfReached({ planned, request }: RunState): Version | undefined {
-  const { hops, waiting = [] } = planned.plan;
+  const { hops, waiting = [], keptKubernetes } = planned.plan;
   const isMoving = [...hops, ...waiting].some(({ kind }) => kind === "kubernetes");
-  return isMoving ? undefined : request.kubernetesVersion;
+  return isMoving || keptKubernetes !== undefined ? undefined : request.kubernetesVersion;
 }
 
 /** A run that finishes a rollback has begun with the system that failed. */

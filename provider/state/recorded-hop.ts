@@ -10,6 +10,7 @@ import { controlPlaneNames } from "../model/node";
 import { patchKinds } from "../model/fallback";
 
 const maxNodes = 64;
+const maxUpgrades = 32;
 /** A quarter of the run record. */
 const maxLength = 16_384;
 /** The newest nodes may not have been compared with their baselines yet. */
@@ -76,13 +77,14 @@ const changedNode = z.object({
   ),
 });
 
-const wayBack = z.object({
+const upgrade = z.object({ kind: z.enum(components), from: version, to: version });
+
+/** The failed hop that a rollback of release 0.6.0 undoes. */
+const revertedHop = z.object({
   kind: z.enum(components),
   failed: version,
   from: orAbsent(version),
-  nodes: validItems(
-    z.object({ node: word, from: version, systemUuid: orAbsent(word), nodeId: orAbsent(word) }),
-  ).transform((nodes) => nodes.slice(-maxNodes)),
+  nodes: validItems(z.object({ from: version })),
 });
 
 const tag = z.string().regex(/^\w[\w.-]{0,127}(?:@sha\d{3}:[0-9a-f]{64,128})?$/);
@@ -103,7 +105,8 @@ export const hopSchema = z.object({
   to: version,
   from: orAbsent(version),
   stack: orAbsent(z.string().max(512)),
-  reverts: orAbsent(wayBack),
+  upgrades: orAbsent(z.array(upgrade).transform((all) => all.slice(0, maxUpgrades))),
+  reverts: orAbsent(revertedHop),
   isUpgrade: flag,
   goal: targetSchema.catch({}),
   isRepair: flag,
@@ -123,15 +126,22 @@ export const hopSchema = z.object({
 
 /** Earlier releases recorded only that the run failed, which then counts for its hop. */
 export function readHop(
-  { failure, patchedNodes, ...stored }: z.infer<typeof hopSchema>,
+  { failure, reverts, patchedNodes, ...stored }: z.infer<typeof hopSchema>,
   hasRunFailed: boolean,
 ): BegunHop {
   const converted = stored.nodes.flatMap(convertVerdicts);
   const changed = patchedNodes?.slice(-maxNodes) ?? stored.nodes;
   const nodes = changed.map(({ fault: _fault, loss: _loss, ...node }) => node);
   const hop = { ...stored, nodes, ...(converted.length > 0 && { regressions: converted }) };
+  if (reverts !== undefined)
+    return { ...hop, upgrades: revertedUpgrades(reverts), failure: failure ?? { checks: [] } };
   const known = failure === undefined && hasRunFailed ? {} : failure;
   return known ? { ...hop, failure: known } : hop;
+}
+
+function revertedUpgrades(hop: z.infer<typeof revertedHop>): BegunHop["upgrades"] {
+  const starts = new Set([hop, ...hop.nodes].flatMap(({ from }) => from ?? []));
+  return [...starts].map((from) => ({ kind: hop.kind, from, to: hop.failed }));
 }
 
 interface StoredHop extends Omit<BegunHop, "failure"> {

@@ -1,42 +1,52 @@
-import type { Hop } from "../model/plan";
+import type { TargetVersions } from "../model/gate";
 import type { Request } from "../model/request";
-import type { BegunHop, WayBack } from "../model/unresolved";
+import type { BegunHop, BegunUpgrade, WayBack } from "../model/unresolved";
 import { parseUrn } from "../model/urn";
-import type { Version } from "../model/version";
-import { isRollback } from "./repair";
+import { isOlder, type Version } from "../model/version";
 
 type Requester = Pick<Request, "urn">;
 
-/** Undefined unless a run has failed on the last hop, or has begun to undo such a hop. A stop or a kill is no failure. */
+/** Undefined unless a run has failed on the last hop, or on one that it repairs. A stop or a kill is no failure. */
 export function findWayBack(hop: BegunHop | undefined, request: Requester): WayBack | undefined {
-  if (hop === undefined || isOfOtherStack(hop, request)) return undefined;
-  if (hop.reverts !== undefined) return hop.reverts;
-  if (hop.kind === "reboot" || !hop.isUpgrade || hop.failure === undefined) return undefined;
-  const changed = hop.kind === "talos" ? hop.nodes : [];
-  const nodes = changed.map(({ node, from, systemUuid, nodeId }) => ({
-    node,
-    from,
-    systemUuid,
-    nodeId,
-  }));
-  return { kind: hop.kind, failed: hop.to, from: hop.from, nodes };
+  if (hop?.failure === undefined || isOfOtherStack(hop, request)) return undefined;
+  const upgrades = upgradesOf(hop);
+  return upgrades.length === 0 ? undefined : { kind: hop.kind, upgrades };
+}
+
+/** The versions from which the unfinished update started. A component that it has not upgraded is absent. */
+export function versionsBeforeUpdate(hop: BegunHop | undefined): TargetVersions {
+  const newestFirst = upgradesOf(hop).toReversed();
+  return Object.fromEntries(newestFirst.map(({ kind, from }) => [kind, from]));
+}
+
+/** Earlier releases recorded only the last hop. */
+function upgradesOf(hop: BegunHop | undefined): readonly BegunUpgrade[] {
+  if (hop?.upgrades !== undefined) return hop.upgrades;
+  if (hop === undefined || hop.kind === "reboot") return [];
+  const { kind, to } = hop;
+  const starts = new Set([hop.from ?? to, ...hop.nodes.map(({ from }) => from)]);
+  return [...starts].filter((from) => isOlder(from, to)).map((from) => ({ kind, from, to }));
 }
 
 interface NextChange {
   /** The version that its hop started from. */
   readonly from: Version | undefined;
-  /** The pending hops, including its own. */
-  readonly hops: readonly Hop[];
+  /** It may also be a downgrade, or keep the version. */
+  readonly change: BegunUpgrade;
   readonly request: Requester;
 }
 
-/** What the record of the next hop needs for `findWayBack`. It replaces the record of the failed hop. */
+/** What the record of the next change needs for `findWayBack`. It replaces the record of the last hop. */
 export function wayBackFields(
   last: BegunHop | undefined,
-  { from, hops, request }: NextChange,
-): Pick<BegunHop, "from" | "stack" | "reverts"> {
-  const reverts = hops.some(isRollback) ? findWayBack(last, request) : undefined;
-  return { from, stack: stackOf(request), reverts };
+  { from, change, request }: NextChange,
+): Pick<BegunHop, "from" | "stack" | "upgrades"> {
+  const upgrades = last === undefined || isOfOtherStack(last, request) ? [] : [...upgradesOf(last)];
+  const isKnown = upgrades.some(
+    (each) => each.kind === change.kind && each.from === change.from && each.to === change.to,
+  );
+  if (!isKnown && isOlder(change.from, change.to)) upgrades.push(change);
+  return { from, stack: stackOf(request), upgrades };
 }
 
 /** A second stack that still requests the old version would undo every retry of the first. */

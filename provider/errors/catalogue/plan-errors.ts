@@ -69,13 +69,15 @@ export const inputsErrors = {
 const supportErrors = {
   TALOS_DOWNGRADE: {
     title: "The requested Talos version is older than the running one.",
-    why: ({ to = "", running = "", nodes = "" }) =>
-      `talosVersion ${to} is older than ${running}, which runs on ${nodes}.`,
+    why: ({ to = "", running = "", nodes = "", also = optional() }) =>
+      `talosVersion ${to} is older than ${running}, which runs on ${nodes}. ${also}`.trim(),
     next: ({
       running = "",
       keep = optionalMessage(),
-      advice = msg`No hazard in allow permits this downgrade`,
+      advice = optionalMessage("No hazard in allow permits this downgrade"),
+      instead = optionalMessage(),
     }) =>
+      instead ||
       msg`${setInstead(keep, "upgrade and reboot the other nodes")} talosVersion: "${running}" or a newer version (${configSetCommand("talosVersion", running || "<version>")}). ${sentence(advice)}`,
   },
   KUBERNETES_DOWNGRADE: {
@@ -86,7 +88,9 @@ const supportErrors = {
       running = "",
       keep = optionalMessage(),
       advice = msg`Kubernetes cannot be downgraded to an earlier minor version, regardless of allow`,
+      instead = optionalMessage(),
     }) =>
+      instead ||
       msg`${setInstead(keep, "upgrade the whole cluster, which cannot return to an earlier minor")} kubernetesVersion: "${running}" or a newer version (${configSetCommand("kubernetesVersion", running || "<version>")}). ${sentence(advice)}`,
   },
   TALOS_UNKNOWN: {

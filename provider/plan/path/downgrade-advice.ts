@@ -1,9 +1,15 @@
-import { chain, configSetCommand, nodeFlag, overrideName } from "../../errors/commands";
+import {
+  allowCommand,
+  chain,
+  configSetCommand,
+  nodeFlag,
+  overrideName,
+} from "../../errors/commands";
 import { joinMessages, type Message, msg } from "../../errors/message";
 import { downgradeEntry } from "../../model/allow";
 import type { SupportMatrix } from "../../model/releases";
 import { counted, listed } from "../../model/text";
-import { compareVersions, isOlder, type Version } from "../../model/version";
+import { compareVersions, isOlder, minorOf, type Version } from "../../model/version";
 import { allowLine, allowListLine } from "../refusal";
 import { downgradesOnlyFrom, kubernetesDowngrades, talosDowngrades } from "./downgrades";
 import { hasPath } from "./search";
@@ -37,6 +43,30 @@ export function allowDowngradeLine(request: PathRequest): Message {
   const versions = talosVersions(talosDowngrades(request).map(({ node }) => node));
   if (!downgradesOnlyFrom(versions, request)) return allowLine(request.allow, ["downgrade"]);
   return allowListLine([...request.allow, ...versions.map(downgradeEntry)]);
+}
+
+/** How to go back with both components, or with Talos alone if Kubernetes has reached another minor. */
+export function downgradeBothAdvice(request: PathRequest, kubernetes: Version): Message {
+  if (minorOf(request.kubernetes ?? kubernetes) === minorOf(kubernetes))
+    return msg`To downgrade both, set: ${allowDowngradeLine(request)}.`;
+  const versions = talosVersions(talosDowngrades(request).map(({ node }) => node));
+  const commands = chain([
+    configSetCommand("kubernetesVersion", kubernetes),
+    allowCommand(request.allow, ...versions.map(downgradeEntry)),
+  ]);
+  return msg`Kubernetes cannot return to an earlier minor. To downgrade only Talos, run: ${commands}`;
+}
+
+/** Replaces the usual advice, to request the running version, if that would spread a version that has failed. */
+export function unlessFailed(
+  { failedUpdate }: PathRequest,
+  running: Version,
+  advice: Message,
+): { readonly instead?: Message } {
+  if (failedUpdate?.upgrades.at(-1)?.to !== running) return {};
+  return {
+    instead: msg`The upgrade to ${running} has failed. To go forward, request a fixed release. ${advice}.`,
+  };
 }
 
 /** Each node takes one command. */

@@ -78,6 +78,7 @@ function nextKubernetes(state: ClusterState, space: SearchSpace): KubernetesPoin
   const highest = state.kubernetes.at(-1);
   if (requested === undefined || lowest === undefined || highest === undefined) return undefined;
   if (state.kubernetes.length === 1 && lowest === requested) return undefined;
+  if (space.request.abandonsMinor === true) return requested;
   const minor = targetMinor(lowest, highest, requested);
   const stop = minor === undefined ? undefined : space.kubernetesStops.get(minor);
   if (stop === undefined || stop.rank >= highest.rank) return stop;

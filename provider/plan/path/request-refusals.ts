@@ -17,6 +17,8 @@ import { adviceFor, formatPair } from "./nearest-pair";
 import {
   allowDowngradeLine,
   describeNodes,
+  downgradeBothAdvice,
+  unlessFailed,
   keepKubernetesAdvice,
   keepTalosAdvice,
   nodesAhead,
@@ -33,11 +35,25 @@ export interface RequestContext {
 
 /** Refusals that do not depend on the path: the request is a downgrade, or its versions are incompatible. */
 export function requestRefusals(context: RequestContext): readonly Refusal[] {
-  return [
-    ...talosDowngrade(context),
-    ...kubernetesDowngrade(context),
-    ...incompatibleVersions(context),
-  ];
+  return [...downgradeRefusals(context), ...incompatibleVersions(context)];
+}
+
+/** A commit that has raised both versions is reverted as a whole, so it gets one refusal with one remedy. */
+function downgradeRefusals(context: RequestContext): readonly Refusal[] {
+  const { request, matrix, start } = context;
+  const [talos] = talosDowngrade(context);
+  const [kubernetes] = kubernetesDowngrade(context);
+  const ahead = describeNodesAhead(request);
+  const running = start.kubernetes.at(-1)?.version;
+  if (!talos?.hazard || !kubernetes || !ahead || !running)
+    return [talos, kubernetes].filter((refusal) => refusal !== undefined);
+  const values = {
+    ...ahead,
+    also: `kubernetesVersion ${request.kubernetes ?? ""} is older than ${running} too.`,
+    instead: msg`If the request is out of date, request the running versions or newer ones. ${downgradeBothAdvice(request, running)}`,
+  };
+  const { nearest } = adviceFor(request, matrix, "");
+  return [refuse({ code: "TALOS_DOWNGRADE", values, hazard: kubernetes.hazard, nearest })];
 }
 
 /** The nodes without an override that run a newer Talos than requested, for the message. Undefined if there are none. */
@@ -65,7 +81,12 @@ function talosDowngrade(context: RequestContext): Refusal[] {
   return [
     refuse({
       code: "TALOS_DOWNGRADE",
-      values: { ...ahead, advice, keep: keepTalosAdvice({ ...request, kubernetes }, matrix) },
+      values: {
+        ...ahead,
+        advice,
+        keep: keepTalosAdvice({ ...request, kubernetes }, matrix),
+        ...unlessFailed(request, ahead.running, advice),
+      },
       hazard: canBeAllowed ? "downgrade" : undefined,
       nearest: adviceFor(request, matrix, "").nearest,
     }),
@@ -80,6 +101,7 @@ function kubernetesDowngrade({ request, matrix, space, start }: RequestContext):
   const nodes =
     ahead.length === request.nodes.length ? "the cluster" : describeNodes(ahead, request);
   const isPatch = highest.minor === requested.minor;
+  if (request.abandonsMinor === true) return [];
   if (isPatch && request.allow.includes("downgrade")) return [];
   const advice = isPatch
     ? msg`To downgrade within the minor anyway, set: ${allowLine(request.allow, ["downgrade"])}`
@@ -93,6 +115,7 @@ function kubernetesDowngrade({ request, matrix, space, start }: RequestContext):
         nodes,
         advice,
         keep: keepKubernetesAdvice(request),
+        ...unlessFailed(request, highest.version, advice),
       },
       hazard: isPatch ? "downgrade" : undefined,
       nearest: adviceFor(request, matrix, "").nearest,

@@ -24,6 +24,7 @@ import {
   intermediateVersion,
   talosMinorOf,
 } from "../../releases/matrix";
+import type { WayBack } from "../../model/unresolved";
 
 /** A version in the search, parsed once so that the search compares only numbers. */
 interface Point<Entry> {
@@ -189,6 +190,10 @@ export interface PathRequest {
   /** Undefined if Kubernetes is not upgraded. */
   readonly kubernetes: Version | undefined;
   readonly allow: readonly Hazard[];
+  /** Present after a failure. The component that has failed is repaired first. */
+  readonly failedUpdate?: WayBack;
+  /** The API servers that have begun a new minor may return from it. Default: false. */
+  readonly abandonsMinor?: boolean;
   /** The length of `overrides`, for advice that adds one. Default: 0. */
   readonly overrideCount?: number;
   /** Absent unless a component is so far ahead of the control plane that one hop cannot reach its version. */

@@ -72,8 +72,19 @@ function bestMove(state: ClusterState, space: SearchSpace, remaining: Remaining)
       return cost !== undefined && compareCosts(cost, best) === 0;
     })
     .toSorted(compareMoves);
+  const repair = cheapest.find((move) => repairsFailure(move, state, space));
+  if (repair !== undefined) return repair;
   const talos = cheapest.find((move) => move.kind === "talos");
   return talos !== undefined && savesReboots(talos, state, space) ? talos : cheapest[0];
+}
+
+/** Whether the move leaves a version that the failed update has installed, of the component that has failed. */
+function repairsFailure(move: Move, state: ClusterState, { request }: SearchSpace): boolean {
+  if (request.failedUpdate?.kind !== move.kind) return false;
+  const left = move.kind === "talos" ? move.moving.map(({ talos }) => talos) : state.kubernetes;
+  return request.failedUpdate.upgrades
+    .filter(({ kind, to }) => kind === move.kind && to !== move.to.version)
+    .some(({ to }) => left.some(({ version }) => version === to));
 }
 
 /** A hop that activates staged configurations goes first. It stays first once it has begun, although they are gone. */

@@ -80,14 +80,8 @@ describe("requesting the version that a failed hop started from", () => {
       "TALOS_DOWNGRADE",
     ],
     ["a second stack", () => failedStack(upgrade), { __urn: urn("other") }, "TALOS_DOWNGRADE"],
-    ["a node that was upgraded manually", withManualUpgrade, {}, "TALOS_DOWNGRADE"],
+    ["a node that was upgraded further manually", withManualUpgrade, {}, "TALOS_DOWNGRADE"],
     ["a run that was only killed", killedStack, {}, "TALOS_DOWNGRADE"],
-    [
-      "a Kubernetes hop that succeeded before",
-      () => failedStack({ ...upgrade, kubernetesVersion: "1.35.4" }),
-      versions,
-      "KUBERNETES_DOWNGRADE",
-    ],
     [
       "a Kubernetes minor",
       () => failedStack({ ...checkAgainst("1.36.1"), kubernetesVersion: "1.36.1" }),
@@ -104,7 +98,7 @@ describe("requesting the version that a failed hop started from", () => {
 
   async function withManualUpgrade(): Promise<Stack> {
     const stack = await failedStack(upgrade);
-    armFault(stack.sim, { kind: "operator-upgrades", node: worker, talosVersion: "1.13.4" });
+    armFault(stack.sim, { kind: "operator-upgrades", node: worker, talosVersion: "1.13.6" });
     return stack;
   }
 

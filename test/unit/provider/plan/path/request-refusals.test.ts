@@ -18,7 +18,7 @@ const rows = rowsOf(`
   a lower Talos      | 1.13.4/1.35.4 | 1.12.0/1.35.4 | skip-talos-minor | TALOS_DOWNGRADE:downgrade | talosVersion 1.12.0 … 1.13.4 … 5 nodes. Set talosVersion: "1.13.4" … (pulumi config set talosVersion 1.13.4). … allow: ["skip-talos-minor", "downgrade-from:1.13.4"] … pulumi config set allow '["skip-talos-minor","downgrade-from:1.13.4"]'
   which is allowed   | 1.13.4/1.35.4 | 1.12.0/1.35.4 | downgrade | |
   no hazard helps behind an etcd minor | 1.11.4/1.33.4 | 1.10.9/1.33.4 | | TALOS_DOWNGRADE: | allow cannot … etcd minor … running Kubernetes.
-  Talos may go down where Kubernetes never may | 1.13.4/1.35.4 | 1.12.0/1.34.1 | | TALOS_DOWNGRADE:downgrade KUBERNETES_DOWNGRADE: |
+  Talos may go down where Kubernetes never may | 1.13.4/1.35.4 | 1.12.0/1.34.1 | | TALOS_DOWNGRADE: |
   a newer Talos on excluded nodes | newer excluded | 1.12.3/1.34.1 | | |
   a lower patch of Kubernetes | 1.13.4/1.35.4 | 1.13.4/1.35.1 | | KUBERNETES_DOWNGRADE:downgrade | kubernetesVersion 1.35.1 … 1.35.4 … Set kubernetesVersion: "1.35.4" … (pulumi config set kubernetesVersion 1.35.4). … allow: ["downgrade"] … pulumi config set allow '["downgrade"]'
   which is allowed   | 1.13.4/1.35.4 | 1.13.4/1.35.1 | downgrade | |
@@ -30,7 +30,7 @@ const rows = rowsOf(`
   a Kubernetes that excluded nodes refuse | older excluded | 1.13.6/1.36.3 | | KUBERNETES_UNSUPPORTED: | locked … Talos 1.11.0 … 1.29 to 1.34, not 1.36.3. Set talosVersion: "1.13.6" and kubernetesVersion: "1.34.11", … (pulumi config set kubernetesVersion 1.34.11).
   no pair can be reached: talosVersion      | 1.12.5/1.29.3 | 1.13.0/- | | TALOS_REFUSES_KUBERNETES: | 1.29.3. Set a talosVersion … it.
   no pair can be reached: kubernetesVersion | 1.12.5/1.29.3 | -/1.36.1 | | KUBERNETES_UNSUPPORTED: | 1.36.1. Set a kubernetesVersion … range.
-  all refusals at once | 1.13.4/1.35.4 | 1.12.0/1.29.1 | | TALOS_DOWNGRADE:downgrade KUBERNETES_DOWNGRADE: TALOS_REFUSES_KUBERNETES: |
+  all refusals at once | 1.13.4/1.35.4 | 1.12.0/1.29.1 | | TALOS_DOWNGRADE: TALOS_REFUSES_KUBERNETES: |
 `);
 
 describe("requestRefusals", () => {
