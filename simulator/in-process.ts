@@ -38,6 +38,7 @@ import { describeEvent } from "../provider/model/progress-event";
 import { liveApiServers } from "./kubernetes-api/kubernetes-api";
 import { defectsOfKind } from "./cluster/defects/passive-defects";
 import type { KubernetesEndpoint } from "../provider/ports/endpoints";
+import { HttpFailure } from "../provider/adapters/kubernetes/http-exchange";
 
 export interface InProcessOptions {
   /** Version of the simulated talosctl, which determines the upgrade API that it uses. */
@@ -154,11 +155,13 @@ function simulatedClient(
     const url = parseUrl(path);
     try {
       const request = { method, url, body: body ?? { mediaType: "", value: undefined } };
-      const response = handleRequest(setting, request).body;
+      const { code, body: response } = handleRequest(setting, request);
+      // Only a proxied pod fails without a Status.
+      if (code >= 400) throw new HttpFailure(code, JSON.stringify(response), {});
       onObjects?.((response as { items?: unknown[] }).items?.length ?? 1, "request");
       return response;
     } catch (error) {
-      throw toHttpFailure(error);
+      throw error instanceof HttpFailure ? error : toHttpFailure(error);
     }
   };
   const client: KubernetesClient = {

@@ -1,3 +1,4 @@
+import semver from "semver";
 import type { Role } from "../../provider/model/node";
 import { isAtLeastMinor } from "../../provider/model/version";
 import { timestampOf, type SimulatedClock } from "./clocks";
@@ -38,6 +39,7 @@ export const defaultDurations: Durations = {
   staticPodsReady: 30_000,
   kubeletRestart: 8_000,
   staticPodRestart: 12_000,
+  apiServerStart: 0,
   podTermination: 3_000,
   podStart: 6_000,
   // kube-controller-manager --node-monitor-grace-period: 40 s up to Kubernetes 1.31, 50 s from 1.32.
@@ -253,7 +255,9 @@ function namespaceObject(name: string): KubernetesObject {
 
 /** Since 1.13, Talos keeps an inventory of what it applies (v1.13.0 …/controllers/k8s/manifest_apply.go). */
 function talosObjects(sim: SimulatedCluster): KubernetesObject[] {
-  const manifests = bootstrapManifests(sim);
+  // Upgrading Talos does not apply its manifests, so a mixed cluster still has those of its oldest version.
+  const [oldest] = semver.sort([...sim.nodes.values()].map(({ running }) => running.talosVersion));
+  const manifests = bootstrapManifests(sim, controlPlanesOf(sim)[0], oldest);
   if (!isAtLeastMinor(sim.options.talosVersion, 13)) return manifests;
   return [...manifests.map(withInventoryAnnotation), inventoryOf(manifests)];
 }

@@ -34,6 +34,8 @@ export interface Durations {
   readonly staticPodsReady: number;
   readonly kubeletRestart: number;
   readonly staticPodRestart: number;
+  /** How much longer than the other static pods a restarted API server is down. */
+  readonly apiServerStart: number;
   readonly podTermination: number;
   /** Until a replaced pod of a workload is Ready elsewhere. */
   readonly podStart: number;
@@ -224,6 +226,18 @@ export const controlPlaneComponents = [
 
 export type ControlPlaneComponentName = (typeof controlPlaneComponents)[number];
 
+/** The life of a pod's container since its node booted. Times are those of the cluster's clock. */
+export interface ContainerRuns {
+  readonly bootId: string;
+  restartCount: number;
+  startedAt: number;
+  /** Present while the kubelet waits before the next start. */
+  restartsAt?: number | undefined;
+  lastRun?: { readonly startedAt: number; readonly finishedAt: number };
+  crashes: number;
+  failsProbe?: boolean;
+}
+
 /** A static pod as the kubelet of its node runs it. */
 export interface SimulatedStaticPod {
   image: string;
@@ -232,6 +246,8 @@ export interface SimulatedStaticPod {
   isReady: boolean;
   /** Not ready because its configuration has changed. Its container keeps running meanwhile. */
   isRestarting?: boolean;
+  /** Present while it is in a crash loop. */
+  runs?: ContainerRuns;
 }
 
 /** One machine. Operations mutate it and notify listeners of each change. */

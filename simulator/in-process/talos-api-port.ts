@@ -188,13 +188,13 @@ function machineReads(
       query(node, ({ images }) => [...images.system].flatMap((name) => [name, pinned(name)])),
     containers: (node) =>
       query(node, (found) =>
-        containersOf(found).map(({ id, image, isRunning }) => ({
+        containersOf(sim, found).map(({ id, image, isRunning }) => ({
           id,
           image,
           state: isRunning ? "running" : "exited",
         })),
       ),
-    containerLog: (node, id) => query(node, (found) => containerLogOf(found, id)),
+    containerLog: (node, id) => query(node, (found) => containerLogOf(sim, found, id)),
     serviceLog: (node, id) => query(node, (found) => serviceLogOf(found, id)),
     kernelLog: (node) => query(node, kernelLogOf),
     diagnostics: (node) =>

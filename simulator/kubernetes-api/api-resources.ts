@@ -54,6 +54,7 @@ const table: Readonly<Record<string, readonly Row[]>> = {
     { kind: "ServiceAccount", plural: "serviceaccounts", shortNames: ["sa"] },
   ],
   "apps/v1": [
+    { kind: "ControllerRevision", plural: "controllerrevisions" },
     { kind: "DaemonSet", plural: "daemonsets", shortNames: ["ds"], subresources: ["status"] },
     { kind: "Deployment", plural: "deployments", shortNames: ["deploy"], subresources: ["status"] },
     { kind: "ReplicaSet", plural: "replicasets", shortNames: ["rs"], subresources: ["status"] },

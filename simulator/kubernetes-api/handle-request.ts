@@ -27,6 +27,7 @@ import {
   updateObject,
 } from "./verbs/write-objects";
 import { toWireJson } from "./wire-times";
+import { proxyHealth } from "./proxy-health";
 
 /** The dependencies of the request handlers. */
 export interface KubernetesApiSetting {
@@ -141,9 +142,7 @@ function handleObject(
   };
   switch (method) {
     case "GET":
-      if (target.resource.kind === "Pod" && target.subresource === "proxy")
-        return { code: 200, body: proxyPod(setting.sim, named, setting.server) };
-      return { code: 200, body: readObject(readableObjects(setting), named) };
+      return handleGet(setting, named, url);
     case "PUT":
       return updated(updateObject(store, named, { body: body.value, isDryRun }));
     case "PATCH": {
@@ -162,6 +161,13 @@ function handleObject(
     default:
       throw methodNotAllowed();
   }
+}
+
+function handleGet(setting: ChangeSetting, named: NamedRequest, url: URL): ApiResponse {
+  if (named.resource.kind !== "Pod" || named.subresource !== "proxy")
+    return { code: 200, body: readObject(readableObjects(setting), named) };
+  const body = proxyPod(setting.sim, named, setting.server);
+  return proxyHealth(setting, named, url) ?? { code: 200, body };
 }
 
 function handleCollection(

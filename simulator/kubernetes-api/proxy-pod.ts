@@ -1,5 +1,5 @@
-import { defectsOfKind } from "../cluster/defects/passive-defects";
-import { isPodReady, nodeNameOf } from "../cluster/kubernetes/read-objects";
+import { dropsPodTraffic } from "../cluster/kubernetes/pod-network";
+import { isPodReady, nodeNameOf, usesHostNetwork } from "../cluster/kubernetes/read-objects";
 import { type LabelSelector, matchesSelector } from "../cluster/kubernetes/selectors";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
@@ -32,7 +32,7 @@ function firstApiServer({ nodes }: SimulatedCluster): SimulatedNode | undefined 
 function isReachable(sim: SimulatedCluster, pod: KubernetesObject, from: SimulatedNode): boolean {
   const host = sim.nodes.get(nodeNameOf(pod) ?? "");
   if (host?.isUp !== true || !isPodReady(pod)) return false;
-  if (host === from) return true;
+  if (host === from || usesHostNetwork(pod)) return true;
   const isIsolated = sim.kubernetes.list("NetworkPolicy").some((policy) => selects(policy, pod));
   return !isIsolated && !dropsPodTraffic(sim, host) && !dropsPodTraffic(sim, from);
 }
@@ -41,10 +41,4 @@ function selects({ metadata, spec }: KubernetesObject, pod: KubernetesObject): b
   if (metadata.namespace !== pod.metadata.namespace) return false;
   const { podSelector = {} } = (spec ?? {}) as { podSelector?: LabelSelector };
   return matchesSelector(podSelector, pod.metadata.labels ?? {});
-}
-
-function dropsPodTraffic(sim: SimulatedCluster, { name, running }: SimulatedNode): boolean {
-  return defectsOfKind(sim, "pod-network-down").some(
-    ({ talosVersion, node = name }) => talosVersion === running.talosVersion && node === name,
-  );
 }

@@ -63,6 +63,12 @@ export type Defect =
   | { readonly kind: "gpu-not-found"; readonly node: string; readonly talosVersion: string }
   /** Nodes that run this Talos version, or only the named one, drop pod traffic to and from other nodes. Their pods stay ready. */
   | { readonly kind: "pod-network-down"; readonly talosVersion: string; readonly node?: string }
+  /** A node drops pod traffic to and from other nodes while it has a ready pod with this image. */
+  | { readonly kind: "image-cuts-pod-network"; readonly image: string }
+  /** kube-proxy of this version is ready, but cannot write its rules. */
+  | { readonly kind: "proxy-cannot-sync"; readonly kubernetesVersion: string }
+  /** `upgrade-k8s` reads the manifests before Talos has rendered kube-proxy's new image, and exits with 0. In-process only. */
+  | { readonly kind: "stale-proxy-manifest" }
   /** A shutdown fails the node's DaemonSet pods, and their controller is in backoff, so it does not delete them. */
   | { readonly kind: "daemon-set-backoff" }
   /** The upgrader reaches the API servers only through the cluster's endpoint. */

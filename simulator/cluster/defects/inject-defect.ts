@@ -32,6 +32,7 @@ import {
   injectPlugin,
   injectOverlappingPdbs,
 } from "./workload-defects";
+import { trackEndpoints } from "../kubernetes/kube-proxy";
 
 type Injector<Kind extends Defect["kind"]> = (
   sim: SimulatedCluster,
@@ -49,6 +50,12 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "last-replicas": injectLastReplicas,
   "plugin-crashes": injectPlugin,
   "pod-network-down": passive,
+  "image-cuts-pod-network": passive,
+  "proxy-cannot-sync": (sim, defect) => {
+    trackEndpoints(sim);
+    return passive(sim, defect);
+  },
+  "stale-proxy-manifest": passive,
   "private-api-servers": passive,
   "daemon-set-backoff": passive,
   "pods-crash": passive,

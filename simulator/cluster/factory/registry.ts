@@ -112,6 +112,7 @@ function findInGithub(
   sim: SimulatedCluster,
   { path, tag, image }: { path: string; tag: string; image: string },
 ): RegistryImage | undefined {
+  if (path.startsWith("siderolabs/flannel")) return { kind: "other" };
   const version = versionOf(tag);
   if (version === undefined) return undefined;
   if (path === "siderolabs/kubelet" && isKubernetesRelease(sim, version))
@@ -122,7 +123,7 @@ function findInGithub(
     !isAmong(talosReleases(sim), version) ||
     semver.minor(version) >= 14
   )
-    return path.startsWith("siderolabs/flannel") ? { kind: "other" } : undefined;
+    return undefined;
   const system = {
     image,
     talosVersion: version,

@@ -3,6 +3,8 @@ import { configurationOf } from "../machine-configuration/read";
 import { controlPlanesOf } from "../nodes";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster } from "../types";
+import { isAtLeastMinor } from "../../../provider/model/version";
+import { addOnTags } from "./shipped-add-ons";
 
 /**
  * What the `Manifests` resources of a control-plane node hold, by default of the first one. Shortened from v1.12.0
@@ -11,14 +13,18 @@ import type { SimulatedCluster } from "../types";
 export function bootstrapManifests(
   sim: SimulatedCluster,
   node = controlPlanesOf(sim)[0],
+  talosVersion = node?.running.talosVersion ?? sim.options.talosVersion,
 ): KubernetesObject[] {
   if (node === undefined) return [];
   const { proxyImage, cluster, disabled } = configurationOf(node);
+  const tags = addOnTags(sim, talosVersion);
   return [
     ...nodeAccess(String(cluster.token)),
-    ...(proxyImage === undefined || disabled.includes("kube-proxy") ? [] : kubeProxy(proxyImage)),
-    ...(disabled.includes("flannel") ? [] : [flannel()]),
-    ...(disabled.includes("coredns") ? [] : [coreDns()]),
+    ...(proxyImage === undefined || disabled.includes("kube-proxy")
+      ? []
+      : kubeProxy(proxyImage, talosVersion)),
+    ...(disabled.includes("flannel") ? [] : [flannel(tags.flannel)]),
+    ...(disabled.includes("coredns") ? [] : [coreDns(tags.coredns)]),
     ...inlineObjects(cluster),
   ];
 }
@@ -77,13 +83,21 @@ function binding(name: string, role: string, subjects: readonly object[]): Kuber
   };
 }
 
-function kubeProxy(image: string): KubernetesObject[] {
+/** Where the host has its kernel modules. Later versions keep `/lib` as a link (siderolabs/talos#10886). */
+export function modulesPath(talosVersion: string): string {
+  return isAtLeastMinor(talosVersion, 10) ? "/usr/lib/modules" : "/lib/modules";
+}
+
+function kubeProxy(image: string, talosVersion: string): KubernetesObject[] {
   const name = "kube-proxy";
   const account = { kind: "ServiceAccount", name, namespace: "kube-system" };
   return [
-    daemonSet(name, { "k8s-app": name, tier: "node" }, [
-      { name, image, command: ["/usr/local/bin/kube-proxy", "--proxy-mode=nftables"] },
-    ]),
+    daemonSet(
+      name,
+      { "k8s-app": name, tier: "node" },
+      [{ name, image, command: ["/usr/local/bin/kube-proxy", "--proxy-mode=nftables"] }],
+      [{ name: "lib-modules", hostPath: { path: modulesPath(talosVersion) } }],
+    ),
     {
       apiVersion: "v1",
       kind: account.kind,
@@ -105,6 +119,7 @@ function daemonSet(
   name: string,
   labels: Record<string, string>,
   containers: readonly Container[],
+  volumes?: readonly object[],
 ): KubernetesObject {
   return {
     apiVersion: "apps/v1",
@@ -123,6 +138,7 @@ function daemonSet(
             { effect: "NoSchedule", operator: "Exists" },
             { effect: "NoExecute", operator: "Exists" },
           ],
+          ...(volumes && { volumes }),
         },
       },
       updateStrategy: { rollingUpdate: { maxUnavailable: 1 }, type: "RollingUpdate" },
@@ -130,11 +146,11 @@ function daemonSet(
   };
 }
 
-function flannel(): KubernetesObject {
+function flannel(tag: string): KubernetesObject {
   return daemonSet("kube-flannel", { "k8s-app": "flannel", tier: "node" }, [
     {
       name: "kube-flannel",
-      image: "ghcr.io/siderolabs/flannel:v0.27.4",
+      image: `ghcr.io/siderolabs/flannel:${tag}`,
       command: ["/opt/bin/flanneld"],
       args: ["--ip-masq", "--kube-subnet-mgr"],
       resources: { requests: { cpu: "100m", memory: "50Mi" } },
@@ -142,7 +158,7 @@ function flannel(): KubernetesObject {
   ]);
 }
 
-function coreDns(): KubernetesObject {
+function coreDns(tag: string): KubernetesObject {
   return {
     apiVersion: "apps/v1",
     kind: "Deployment",
@@ -161,7 +177,7 @@ function coreDns(): KubernetesObject {
           containers: [
             {
               name: "coredns",
-              image: "registry.k8s.io/coredns/coredns:v1.13.1",
+              image: `registry.k8s.io/coredns/coredns:${tag}`,
               args: ["-conf", "/etc/coredns/Corefile"],
               readinessProbe: { httpGet: { path: "/ready", port: 8181, scheme: "HTTP" } },
               resources: { limits: { memory: "170Mi" }, requests: { cpu: "100m", memory: "70Mi" } },

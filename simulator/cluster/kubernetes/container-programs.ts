@@ -1,7 +1,8 @@
 import { reconcileAfter } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { SimulatedCluster, SimulatedNode } from "../types";
-import { backoffMs, type ContainerRuns } from "./crash-loops";
+import type { ContainerRuns, SimulatedCluster, SimulatedNode } from "../types";
+import { backoffMs } from "./crash-loops";
+import { isPodReady } from "./read-objects";
 
 /** What a container does after one start, in seconds. By default it is ready at once, and runs for good. */
 export interface ContainerBehavior {
@@ -22,6 +23,11 @@ export interface ContainerProgram {
   readonly behave?: (start: ContainerStart) => ContainerBehavior;
   /** The time in ContainerCreating. */
   readonly creatingSeconds?: (start: ContainerStart) => number;
+  /** The container does not start while this holds. Like the next two, it is evaluated after every change of the cluster. */
+  readonly cannotStart?: (start: ContainerStart) => boolean;
+  /** Makes a running container exit within this many seconds. */
+  readonly exitsIn?: (running: ContainerStart) => number | false;
+  readonly failsProbe?: (running: ContainerStart) => boolean;
 }
 
 interface Life extends ContainerRuns {
@@ -30,6 +36,7 @@ interface Life extends ContainerRuns {
   readyAt: number;
   unreadyAt: number;
   exitsAt: number;
+  failingSince?: number | undefined;
 }
 
 interface InstalledProgram extends ContainerProgram {
@@ -64,10 +71,34 @@ export function advanceProgram(
   if (program === undefined || now < firstStart) return undefined;
   const life = currentLife(sim, program, { pod, node, crashes: 0 });
   if (life.restartsAt === undefined && now >= life.exitsAt) exit(sim, life);
-  if (life.restartsAt !== undefined && now >= life.restartsAt)
-    start(sim, life, program.behave?.({ pod, node, crashes: life.crashes }) ?? {});
-  life.failsProbe = now < life.readyAt || now >= life.unreadyAt;
+  const container = { pod, node, crashes: life.crashes };
+  const isDue = life.restartsAt !== undefined && now >= life.restartsAt;
+  if (isDue && program.cannotStart?.(container) !== true)
+    start(sim, life, program.behave?.(container) ?? {});
+  if (life.restartsAt === undefined) advanceRunning(sim, program, life, container);
+  const unreadyAt = Math.min(life.unreadyAt, (life.failingSince ?? Infinity) + probeFailureMs);
+  life.failsProbe = now < life.readyAt || now >= unreadyAt;
   return life;
+}
+
+/** By default, a probe fails three times, 10 s apart, before its pod is unready. */
+const probeFailureMs = 25_000;
+
+function advanceRunning(
+  sim: SimulatedCluster,
+  program: ContainerProgram,
+  life: Life,
+  container: ContainerStart,
+): void {
+  const now = sim.clock.now();
+  const seconds = program.exitsIn?.(container) ?? false;
+  if (seconds !== false && now + seconds * 1_000 < life.exitsAt)
+    life.exitsAt = wakeAfter(sim, seconds);
+  if (!program.failsProbe?.(container)) life.failingSince = undefined;
+  else if (life.failingSince === undefined) {
+    life.failingSince = isPodReady(container.pod) ? now : -Infinity;
+    reconcileAfter(sim, probeFailureMs);
+  }
 }
 
 function currentLife(sim: SimulatedCluster, program: InstalledProgram, at: ContainerStart): Life {

@@ -2,20 +2,8 @@ import type { DefectOf } from "../defects/defect";
 import { defectsOfKind } from "../defects/passive-defects";
 import { internalsOf, reconcileAfter } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { SimulatedCluster, SimulatedNode } from "../types";
+import type { ContainerRuns, SimulatedCluster, SimulatedNode } from "../types";
 import { isPodReady, isTerminating, timestampAt } from "./read-objects";
-
-/** The life of a pod's container since its node booted. Times are those of the cluster's clock. */
-export interface ContainerRuns {
-  readonly bootId: string;
-  restartCount: number;
-  startedAt: number;
-  /** Present while the kubelet waits before the next start. */
-  restartsAt?: number | undefined;
-  lastRun?: { readonly startedAt: number; readonly finishedAt: number };
-  crashes: number;
-  failsProbe?: boolean;
-}
 
 const runsByPod = new WeakMap<SimulatedCluster, Map<string, ContainerRuns>>();
 

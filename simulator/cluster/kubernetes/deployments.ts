@@ -129,15 +129,29 @@ function limitsOf(deployment: KubernetesObject): { surge: number; unavailable: n
   return { surge, unavailable: surge === 0 ? Math.max(1, unavailable) : unavailable };
 }
 
+const revisionAnnotation = "deployment.kubernetes.io/revision";
+
+function revisionOf({ metadata }: KubernetesObject): number {
+  return Number(metadata.annotations?.[revisionAnnotation] ?? 0);
+}
+
+function withRevision(object: KubernetesObject, revision: number): KubernetesObject {
+  const annotations = { ...object.metadata.annotations, [revisionAnnotation]: String(revision) };
+  return { ...object, metadata: { ...object.metadata, annotations } };
+}
+
+/** A template that returns keeps its ReplicaSet, with a new revision (Kubernetes: pkg/controller/deployment/sync.go). */
 function ensureReplicaSet(sim: SimulatedCluster, deployment: KubernetesObject): KubernetesObject {
   const { store } = internalsOf(sim);
   const { name, namespace } = deployment.metadata;
   const hash = templateHash(deployment);
   const existing = store.peek("ReplicaSet", namespace, `${name}-${hash}`);
-  if (existing !== undefined) return existing;
+  const newest = Math.max(0, ...replicaSetsOf(sim, deployment).map(revisionOf));
+  const revision = newest + 1;
+  if (existing !== undefined)
+    return revisionOf(existing) < newest ? store.write(withRevision(existing, revision)) : existing;
   const { metadata, spec } = templateOf(deployment);
   const labels = { ...metadata?.labels, "pod-template-hash": hash };
-  const revision = replicaSetsOf(sim, deployment).length + 1;
   return store.create({
     apiVersion: "apps/v1",
     kind: "ReplicaSet",
@@ -145,7 +159,7 @@ function ensureReplicaSet(sim: SimulatedCluster, deployment: KubernetesObject): 
       name: `${name}-${hash}`,
       namespace: namespace ?? "default",
       labels,
-      annotations: { "deployment.kubernetes.io/revision": String(revision) },
+      annotations: { [revisionAnnotation]: String(revision) },
       ownerReferences: [referenceTo(deployment)],
     },
     spec: {
@@ -224,7 +238,8 @@ function startReplica(
 
 function writeStatus(sim: SimulatedCluster, deployment: KubernetesObject): void {
   const replicas = activePodsOf(sim, deployment).length;
-  const updated = activePodsOf(sim, ensureReplicaSet(sim, deployment)).length;
+  const current = ensureReplicaSet(sim, deployment);
+  const updated = activePodsOf(sim, current).length;
   const ready = readyCount(sim, deployment);
   const wanted = replicasOf(deployment);
   const isAvailable = ready >= wanted - limitsOf(deployment).unavailable;
@@ -244,7 +259,7 @@ function writeStatus(sim: SimulatedCluster, deployment: KubernetesObject): void 
       ),
     ],
   };
-  internalsOf(sim).store.write({ ...deployment, status });
+  internalsOf(sim).store.write({ ...withRevision(deployment, revisionOf(current)), status });
 }
 
 /** By cluster and pod UID: whether a ready pod has been ready for `minReadySeconds`. */
@@ -304,8 +319,8 @@ export function placeReplicas(
 /** Simulates the garbage collector: deletes the dependents of deleted DaemonSets and Deployments. */
 export function reconcileOrphans(sim: SimulatedCluster): void {
   const { store } = internalsOf(sim);
-  for (const set of store.peekAll("ReplicaSet"))
-    if (isOrphan(store, set)) store.delete("ReplicaSet", set.metadata.namespace, set.metadata.name);
+  for (const each of [...store.peekAll("ReplicaSet"), ...store.peekAll("ControllerRevision")])
+    if (isOrphan(store, each)) store.delete(each.kind, each.metadata.namespace, each.metadata.name);
   for (const pod of store.peekAll("Pod")) if (isOrphan(store, pod)) terminatePod(sim, pod);
 }
 

@@ -144,3 +144,21 @@ export function isShuttingDown({ isUp, kubelet, stage }: SimulatedNode): boolean
 export function timestampAt(simulatedTime: number): string {
   return new Date(simulationEpoch + simulatedTime).toISOString().replace(/\.\d+Z$/, "Z");
 }
+
+export function imagesOf({ spec }: KubernetesObject): string[] {
+  const { containers = [] } = spec as { containers?: readonly { image: string }[] };
+  return containers.map(({ image }) => image);
+}
+
+export function usesHostNetwork({ spec }: KubernetesObject): boolean {
+  return (spec as { hostNetwork?: boolean }).hostNetwork === true;
+}
+
+/** When the pod's first container started, on the cluster's clock. Undefined unless it is running. */
+export function runningSince({ status }: KubernetesObject): number | undefined {
+  const { containerStatuses } = status as {
+    containerStatuses?: readonly { state: { running?: { startedAt?: string } } }[];
+  };
+  const startedAt = containerStatuses?.[0]?.state.running?.startedAt;
+  return startedAt === undefined ? undefined : Date.parse(startedAt) - simulationEpoch;
+}

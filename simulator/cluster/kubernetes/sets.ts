@@ -13,6 +13,7 @@ import {
 } from "./pods";
 import { isFinished, isPodReady, isTerminating, nodeNameOf, referenceTo } from "./read-objects";
 import { chooseNode, placementMismatch } from "./schedule";
+import { recordRevision } from "./controller-revisions";
 
 /** Simulates the DaemonSet controller: one pod per node, updated one at a time. */
 export function reconcileDaemonSets(sim: SimulatedCluster): void {
@@ -20,6 +21,7 @@ export function reconcileDaemonSets(sim: SimulatedCluster): void {
   for (const set of store.peekAll("DaemonSet")) {
     const seen = [...podsOf(sim, set), ...eligibleNodes(sim, set)];
     unlessSettled(sim, { object: set, seen }, () => {
+      recordRevision(sim, set);
       createMissing(sim, set);
       replaceOutdated(sim, set);
       store.write(withStatus(sim, set));
@@ -61,23 +63,20 @@ function createMissing(sim: SimulatedCluster, set: KubernetesObject): void {
   }
 }
 
-/** maxUnavailable is 1: an outdated pod is deleted only while all others are Ready. Unready pods go first. */
+/**
+ * Outdated pods that are unavailable are all replaced at once. With a maxUnavailable of 1, any other is replaced only
+ * while all pods are ready (Kubernetes: pkg/controller/daemon/update.go).
+ */
 function replaceOutdated(sim: SimulatedCluster, set: KubernetesObject): void {
   const pods = podsOf(sim, set);
   const outdated = pods.filter((pod) => !isUpdated(set, pod) && !isTerminating(pod));
-  const unavailable = pods.filter((pod) => !isPodReady(pod) || isTerminating(pod));
-  const [next] = [...outdated].sort((left, right) => rank(left) - rank(right));
-  if (next === undefined) return;
-  const others = unavailable.filter((pod) => pod !== next);
-  if (others.length === 0) terminatePod(sim, next);
+  const areAllAvailable = pods.every((pod) => isPodReady(pod) && !isTerminating(pod));
+  const next = areAllAvailable ? outdated.slice(0, 1) : outdated.filter((pod) => !isPodReady(pod));
+  for (const pod of next) terminatePod(sim, pod);
 }
 
 function isUpdated(set: KubernetesObject, pod: KubernetesObject): boolean {
   return pod.metadata.labels?.["controller-revision-hash"] === templateHash(set);
-}
-
-function rank(pod: KubernetesObject): number {
-  return isPodReady(pod) ? 1 : 0;
 }
 
 function withStatus(sim: SimulatedCluster, set: KubernetesObject): KubernetesObject {

@@ -4,6 +4,7 @@ import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import { behaviorOf } from "./pod-behavior";
 import { isPodReady } from "./read-objects";
+import { modulesPath } from "./bootstrap-manifests";
 
 interface Container {
   readonly image: string;
@@ -24,6 +25,7 @@ export function startFailure(
 ): string | undefined {
   if (isPodReady(pod)) return undefined;
   if (behaviorOf(pod).crashes === true) return "CrashLoopBackOff";
+  if (lacksModulesPath(node, pod)) return "CreateContainerError";
   const { store } = internalsOf(sim);
   const isMissing = (kind: string, reference: Reference | undefined): boolean =>
     reference !== undefined &&
@@ -41,6 +43,14 @@ export function startFailure(
       return "CreateContainerConfigError";
   }
   return undefined;
+}
+
+/** The root file system is read-only, so the runtime cannot create the missing directory (siderolabs/talos#11250). */
+function lacksModulesPath({ running }: SimulatedNode, { spec }: KubernetesObject): boolean {
+  const { volumes = [] } = spec as { volumes?: readonly { hostPath?: { path: string } }[] };
+  const path = "/usr/lib/modules";
+  const isMounted = volumes.some(({ hostPath }) => hostPath?.path === path);
+  return isMounted && modulesPath(running.talosVersion) !== path;
 }
 
 /** An unready pod whose containers wait for this reason. */

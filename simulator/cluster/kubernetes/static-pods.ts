@@ -12,6 +12,7 @@ import type {
 } from "../types";
 import { silenceOf } from "./node-objects";
 import { buildPod, reportReadiness, withPodReadiness } from "./pods";
+import { withRuns } from "./crash-loops";
 
 /** Updates the mirror pods of the control plane as the kubelets would. */
 export function reconcileStaticPods(sim: SimulatedCluster): void {
@@ -60,7 +61,8 @@ function reconcileStaticPod(sim: SimulatedCluster, identity: StaticPodIdentity):
     return;
   }
   if (existing !== undefined && isFromSameManifest(existing, pod)) {
-    reportReadiness(sim, existing, pod.isReady);
+    if (pod.runs === undefined) reportReadiness(sim, existing, pod.isReady);
+    else store.write(withRuns(withPodReadiness(sim, existing, pod.isReady), pod.runs));
     return;
   }
   // When the manifest changes, the kubelet replaces the mirror pod, which gets a new uid.

@@ -17,6 +17,7 @@ import { updateMachineStatus, setService, stopService } from "../node/services";
 import { runOnNode, type Procedure } from "../procedure";
 import { notifyListeners } from "../record";
 import {
+  type ContainerRuns,
   type ControlPlaneComponentName,
   controlPlaneComponents,
   type SimulatedCluster,
@@ -25,6 +26,8 @@ import {
 import { recordKubeletRestart } from "../kubernetes/kubelet-effects";
 import { defectsOfKind } from "../defects/passive-defects";
 import { imageVersion } from "../compatibility";
+import { backoffMs } from "../kubernetes/crash-loops";
+import { componentRunMs } from "../node/component-programs";
 
 /** What a new configuration changes. */
 interface ConfigurationChange {
@@ -102,8 +105,22 @@ export function followConfiguration(
 /** kubelet starts with the image of the configuration, unless it rejects its settings. */
 export function startKubelet(sim: SimulatedCluster, node: SimulatedNode): void {
   const image = effectiveImage(node, "kubelet");
-  if (startsKubelet(node, image)) registerKubelet(sim, node, image);
-  else setService(sim, node, { id: "kubelet", state: "Failed" });
+  const runMs = componentRunMs(sim, { node, component: "kubelet", image });
+  if (runMs === 0 || !startsKubelet(node, image)) {
+    setService(sim, node, { id: "kubelet", state: "Failed" });
+    return;
+  }
+  registerKubelet(sim, node, image);
+  const { kubeletSpecVersion } = node;
+  const isCurrent = (): boolean => node.kubeletSpecVersion === kubeletSpecVersion;
+  if (runMs < Infinity) runOnNode(sim, node, failKubelet(sim, node, runMs), isCurrent);
+}
+
+/** The kubelet stays down until it is reconfigured or the node reboots. */
+function* failKubelet(sim: SimulatedCluster, node: SimulatedNode, afterMs: number): Procedure {
+  yield afterMs;
+  silenceKubelet(sim, node);
+  setService(sim, node, { id: "kubelet", state: "Failed" });
 }
 
 /** Registers the kubelet. The Node is updated before the service event, after which talosctl polls the Node. */
@@ -137,7 +154,7 @@ export function runStaticPods(sim: SimulatedCluster, node: SimulatedNode): void 
   for (const [component, pod] of node.staticPods) {
     pod.image = effectiveImage(node, component);
     pod.configVersion = node.componentVersions[component];
-    pod.isReady = canRun(sim, node, component);
+    pod.isReady = startContainer(sim, node, component);
     delete pod.isRestarting;
   }
   internalsOf(sim).reconcile();
@@ -150,19 +167,59 @@ export function* restartStaticPod(
   node: SimulatedNode,
   component: ControlPlaneComponentName,
 ): Procedure {
-  const { staticPodRestart } = sim.options.durations;
+  const { staticPodRestart, apiServerStart } = sim.options.durations;
   const version = node.componentVersions[component];
   yield staticPodRestart / 3;
   const stopped = node.staticPods.get(component);
   if (stopped !== undefined) stopped.isRestarting = true;
   setReady(sim, node, component, false);
-  yield (staticPodRestart * 2) / 3;
+  yield (staticPodRestart * 2) / 3 + (component === "kube-apiserver" ? apiServerStart : 0);
   const pod = node.staticPods.get(component);
   if (pod === undefined || node.componentVersions[component] !== version) return;
   pod.image = effectiveImage(node, component);
   pod.configVersion = version;
   delete pod.isRestarting;
-  setReady(sim, node, component, canRun(sim, node, component));
+  setReady(sim, node, component, startContainer(sim, node, component));
+}
+
+/** Returns whether the static pod is ready. If its program lets it exit later, it then enters a crash loop. */
+function startContainer(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  component: ControlPlaneComponentName,
+): boolean {
+  const pod = node.staticPods.get(component);
+  if (pod === undefined) return false;
+  delete pod.runs;
+  const runMs = componentRunMs(sim, { node, component, image: pod.image });
+  if (runMs === 0 || !canRun(sim, node, component)) return false;
+  if (runMs === Infinity) return true;
+  const runs = { bootId: node.bootId, restartCount: 0, startedAt: sim.clock.now(), crashes: 0 };
+  pod.runs = runs;
+  const isCurrent = (): boolean => pod.runs === runs && pod.isRestarting !== true;
+  runOnNode(sim, node, crashLoop(sim, node, component, { runs, runMs }), isCurrent);
+  return true;
+}
+
+function* crashLoop(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  component: ControlPlaneComponentName,
+  { runs, runMs }: { readonly runs: ContainerRuns; readonly runMs: number },
+): Procedure {
+  for (;;) {
+    yield runMs;
+    runs.crashes += 1;
+    const downMs = backoffMs(runs.crashes) + sim.options.durations.podStart;
+    runs.lastRun = { startedAt: runs.startedAt, finishedAt: sim.clock.now() };
+    runs.restartsAt = sim.clock.now() + downMs;
+    setReady(sim, node, component, false);
+    yield downMs;
+    runs.restartCount += 1;
+    runs.startedAt = sim.clock.now();
+    runs.restartsAt = undefined;
+    setReady(sim, node, component, true);
+  }
 }
 
 function canRun(

@@ -29,6 +29,8 @@ import {
   type RunningCommand,
 } from "./command";
 import { applyManifest, pruneManifests } from "./apply-manifests";
+import { defectsOfKind } from "../../cluster/defects/passive-defects";
+import { awaitRollouts, workloadGenerations } from "./await-rollouts";
 
 interface KubernetesTask extends UpgradeKubernetesCommand {
   readonly clientVersion: string;
@@ -66,11 +68,13 @@ export async function upgradeKubernetes(
     for (const target of controlPlane)
       await updateStaticPod(command, { node: target, to, imageOf }, component);
   }
+  const isRenderedLate = skipsKubelets && defectsOfKind(sim, "stale-proxy-manifest").length > 0;
+  const stale = isRenderedLate ? bootstrapManifests(sim, nodeAt(sim, node)) : undefined;
   stdout(`updating kube-proxy to version "${to}"`);
   for (const target of controlPlane) setImage(sim, target, "proxy", imageOf("kube-proxy"));
   if (!skipsKubelets) stdout(`updating kubelet to version "${to}"`);
   for (const target of kubelets) await updateKubelet(command, { node: target, to, imageOf });
-  await syncManifests(command, nodeAt(sim, node), { prune });
+  await syncManifests(command, nodeAt(sim, node), { prune, stale });
 }
 
 /** It uses the kubeconfig from Talos, unless `--endpoint` is given (v1.13.0 pkg/cluster/kubernetes.go). */
@@ -236,45 +240,25 @@ function kubeletProblem(
 /** How long it takes to read and compare the manifests' objects, in milliseconds. */
 const readingTime = 1_000;
 
-/** Applies the target node's manifests, and waits for the DaemonSets. */
+/** Applies the target node's manifests, and waits for the workloads that this has changed. */
 async function syncManifests(
   command: RunningCommand,
   node: SimulatedNode,
-  { prune }: Pick<KubernetesTask, "prune">,
+  {
+    prune,
+    stale,
+  }: Pick<KubernetesTask, "prune"> & { readonly stale: KubernetesObject[] | undefined },
 ): Promise<void> {
   const { sim, stdout } = command;
   stdout("updating manifests");
   // It reads the inventory and every object before it writes the first (go-kubernetes v0.2.36 kubernetes/ssa/apply.go).
   await command.wait(readingTime);
-  const manifests = bootstrapManifests(sim, node);
+  const manifests = stale ?? bootstrapManifests(sim, node);
+  const before = workloadGenerations(sim, manifests);
   for (const wanted of manifests) applyManifest(sim, wanted);
   if (prune) pruneManifests(sim, manifests);
   stdout("waiting for all manifests to be applied");
-  await poll(command, {
-    intervalMs: 2_000,
-    limitMs: 300_000,
-    problem: () => rolloutProblem(command, manifests),
-  });
-}
-
-/** It waits only for what it applied, so not for a leftover DaemonSet. */
-function rolloutProblem(
-  { sim }: RunningCommand,
-  manifests: readonly KubernetesObject[],
-): string | undefined {
-  const kubernetes = kubernetesStore(sim);
-  const sets = manifests
-    .filter(({ kind }) => kind === "DaemonSet")
-    .flatMap(
-      ({ kind, metadata }) => kubernetes.peek(kind, metadata.namespace, metadata.name) ?? [],
-    );
-  const waiting = sets.filter(({ metadata, status }) => {
-    const numbers = (status ?? {}) as Record<string, number | undefined>;
-    if ((numbers.observedGeneration ?? 0) < (metadata.generation ?? 1)) return true;
-    const desired = numbers.desiredNumberScheduled ?? 0;
-    return (numbers.updatedNumberScheduled ?? 0) < desired || (numbers.numberReady ?? 0) < desired;
-  });
-  return waiting.length === 0 ? undefined : `waiting for ${waiting[0]?.metadata.name ?? ""}`;
+  await awaitRollouts(command, before);
 }
 
 /** What `upgrade-k8s` patches, by the path of its image in the machine configuration. */

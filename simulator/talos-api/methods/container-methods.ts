@@ -15,23 +15,28 @@ function isForPods({ namespace, driver }: ContainersRequest | LogsRequest): bool
   return namespace === "k8s.io" && driver === ContainerDriver.CRI;
 }
 
-export function containers({ node }: NodeCall, request: ContainersRequest): ContainersResponse {
-  const all = (isForPods(request) ? containersOf(node) : []).map(({ id, image, isRunning }) => ({
-    id,
-    image,
-    status: isRunning ? "CONTAINER_RUNNING" : "CONTAINER_EXITED",
-  }));
+export function containers(
+  { sim, node }: NodeCall,
+  request: ContainersRequest,
+): ContainersResponse {
+  const all = (isForPods(request) ? containersOf(sim, node) : []).map(
+    ({ id, image, isRunning }) => ({
+      id,
+      image,
+      status: isRunning ? "CONTAINER_RUNNING" : "CONTAINER_EXITED",
+    }),
+  );
   return create(ContainersResponseSchema, { messages: [{ containers: all }] });
 }
 
 export async function logs(
-  { node }: NodeCall,
+  { sim, node }: NodeCall,
   request: LogsRequest,
   send: (frame: Data) => void,
 ): Promise<void> {
   let log = "";
   if (request.namespace === "system") log = serviceLogOf(node, request.id);
-  else if (isForPods(request)) log = containerLogOf(node, request.id);
+  else if (isForPods(request)) log = containerLogOf(sim, node, request.id);
   if (request.tailLines === 0) log = "";
   send(create(DataSchema, { bytes: Buffer.from(log) }));
   return Promise.resolve();

@@ -54,6 +54,9 @@ const seenElsewhere = [
   "pod-network-down",
   "pods-crash",
   "private-api-servers",
+  "image-cuts-pod-network",
+  "proxy-cannot-sync",
+  "stale-proxy-manifest",
 ] as const;
 type SeenHere = Exclude<Defect["kind"], (typeof seenElsewhere)[number]>;
 

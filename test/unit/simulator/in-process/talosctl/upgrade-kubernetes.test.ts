@@ -8,9 +8,23 @@ import { imageVersion } from "../../../../../simulator/cluster/compatibility";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { setImage } from "../../../../../simulator/in-process/talosctl/upgrade-kubernetes";
 import { type StartedCluster, startCluster } from "../start-cluster";
+import { injectDefect } from "../../../../../simulator/cluster/defects/inject-defect";
+import { programContainers } from "../../../../../simulator/cluster/kubernetes/container-programs";
+import {
+  imagesOf,
+  isPodReady,
+  nodeNameOf,
+} from "../../../../../simulator/cluster/kubernetes/read-objects";
+import { shipAddOns } from "../../../../../simulator/cluster/kubernetes/shipped-add-ons";
+import { attachChecker } from "../../../../../simulator/invariants";
+import { atMostOneApiServerDown } from "../../../../../simulator/invariants/api-servers";
 
-function upgrade({ ports, settle }: StartedCluster, to: string): Promise<CommandResult> {
-  const command = { node: "10.5.0.2", to, prune: false };
+function upgrade(
+  { ports, settle }: StartedCluster,
+  to: string,
+  skipsKubelets = false,
+): Promise<CommandResult> {
+  const command = { node: "10.5.0.2", to, prune: false, skipsKubelets };
   return settle(ports.talosctl.upgradeKubernetes(command, { deadlineMs: 3_600_000 }));
 }
 
@@ -23,6 +37,55 @@ function proxyVersions({ kubernetes }: SimulatedCluster): (string | undefined)[]
 }
 
 describe("simulated talosctl upgrade-k8s", () => {
+  for (const addOn of ["coredns", "flannel"])
+    it(`fails on a stuck rollout of ${addOn} only in the call that began it`, async () => {
+      const started = startCluster();
+      shipAddOns(started.sim, () => ({ [addOn]: "bad" }));
+      programContainers(started.sim, {
+        selects: (pod) => imagesOf(pod).some((image) => image.endsWith(":bad")),
+        behave: () => ({ readyAfter: Infinity }),
+      });
+      assert.equal((await upgrade(started, "1.34.3")).exitCode, 1);
+      assert.equal((await upgrade(started, "1.34.3")).exitCode, 0);
+    });
+
+  it("succeeds with a stale manifest, and updates kube-proxy in the next call", async () => {
+    const started = startCluster();
+    injectDefect(started.sim, { kind: "stale-proxy-manifest" });
+    for (const version of ["1.34.1", "1.34.3"]) {
+      assert.equal((await upgrade(started, "1.34.3", true)).exitCode, 0);
+      assert.deepEqual(new Set(proxyVersions(started.sim)), new Set([version]));
+    }
+  });
+
+  it("rolls out a kube-proxy from Talos 1.10 that cannot start on 1.9", async () => {
+    const nodes = [
+      { name: "new", role: "controlplane", talosVersion: "1.10.9" },
+      { name: "old", role: "worker", talosVersion: "1.9.6" },
+    ] as const;
+    const started = startCluster({
+      nodes,
+      controlPlanes: 1,
+      workers: 1,
+      kubernetesVersion: "1.32.1",
+    });
+    const unready = () => started.sim.kubernetes.list("Pod").filter((pod) => !isPodReady(pod));
+    assert.deepEqual(unready(), []);
+    await upgrade(started, "1.32.4");
+    assert.deepEqual(unready().map(nodeNameOf), ["old"]);
+  });
+
+  for (const [apiServerStart, overlaps] of [
+    [0, false],
+    [50_000, true],
+  ] as const)
+    it(`has ${overlaps ? "several slow API servers" : "one fast API server"} down at a time`, async () => {
+      const started = startCluster({ durations: { apiServerStart } });
+      const checker = attachChecker(started.sim, [atMostOneApiServerDown], {});
+      await upgrade(started, "1.35.1");
+      assert.equal(checker.finish().length > 0, overlaps);
+    });
+
   it("updates each component on all control-plane nodes, then each kubelet", async () => {
     const started = startCluster();
     const { sim } = started;

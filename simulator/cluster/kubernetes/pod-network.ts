@@ -1,0 +1,31 @@
+import { defectsOfKind } from "../defects/passive-defects";
+import { internalsOf } from "../internals";
+import type { SimulatedCluster, SimulatedNode } from "../types";
+import { imagesOf, isPodReady, nodeNameOf } from "./read-objects";
+
+type NodeRule = (node: SimulatedNode) => boolean;
+
+const rules = new WeakMap<SimulatedCluster, NodeRule>();
+
+/** Lets a test decide which nodes drop pod traffic, in addition to those with a defect. */
+export function cutPodNetwork(sim: SimulatedCluster, isCutOff: NodeRule): void {
+  rules.set(sim, isCutOff);
+}
+
+/** Whether the node drops pod traffic to and from other nodes. */
+export function dropsPodTraffic(sim: SimulatedCluster, node: SimulatedNode): boolean {
+  const isCutByTalos = defectsOfKind(sim, "pod-network-down").some(
+    ({ talosVersion, node: name = node.name }) =>
+      talosVersion === node.running.talosVersion && name === node.name,
+  );
+  const isCutByImage = defectsOfKind(sim, "image-cuts-pod-network").some(({ image }) =>
+    runsImage(sim, node, image),
+  );
+  return isCutByTalos || isCutByImage || rules.get(sim)?.(node) === true;
+}
+
+function runsImage(sim: SimulatedCluster, { name }: SimulatedNode, image: string): boolean {
+  return internalsOf(sim)
+    .store.peekAll("Pod")
+    .some((pod) => nodeNameOf(pod) === name && isPodReady(pod) && imagesOf(pod).includes(image));
+}
