@@ -17,6 +17,8 @@ import { timelineOf, type TraceEvent } from "./runner/timeline";
 import { generateScenario } from "./scenario/generate-scenario";
 import type { Scenario } from "./scenario/scenario";
 import { runDrawnSeed } from "./bad-changes/run-drawn-seed";
+import { replayRow, scoreSeeds } from "./bad-changes/promises/report";
+import { drawRow, type Row, writeRow } from "./bad-changes/promises/row";
 
 const usage = `Simulates cluster upgrades, generated from seeds.
 
@@ -30,6 +32,10 @@ const usage = `Simulates cluster upgrades, generated from seeds.
   npm run simulate -- --fleet-seed N           replay one of those and print its timeline
   npm run simulate -- --late-faults N [--from N]
                                                run N scenarios with a guilty or an innocent change, and count wrong outcomes
+  npm run simulate -- --promises N [--from N]  run N rows of the table of promises, and group the failing seeds by cell
+  npm run simulate -- --promise-seed N         replay one of those and print its log
+  npm run simulate -- --promise-row '{"culprit": "CNI", "next": "reverted commit"}'
+                                               the same for a written row; omitted dimensions have their default
 
   npm run simulate -- --interrupt "3+2 legacy both one hop" --by "kill -9" [--event N]
                                                interrupt this run at every event, or print the timeline for one
@@ -48,6 +54,9 @@ const options = {
   fleet: { type: "string" },
   "fleet-seed": { type: "string" },
   "late-faults": { type: "string" },
+  promises: { type: "string" },
+  "promise-seed": { type: "string" },
+  "promise-row": { type: "string" },
   runs: { type: "string" },
   minutes: { type: "string" },
   jobs: { type: "string" },
@@ -71,21 +80,30 @@ function readArguments() {
 
 async function main(): Promise<number> {
   const values = readArguments();
-  if (values?.help === true) {
+  if (values === undefined) {
+    print(usage);
+    return 2;
+  }
+  if (values.help === true) {
     print(usage);
     return 0;
   }
-  if (values?.interrupt !== undefined) return interrupt(values.interrupt, values.by, values.event);
-  if (values?.reference !== undefined)
+  if (values.interrupt !== undefined) return interrupt(values.interrupt, values.by, values.event);
+  if (values.reference !== undefined)
     return reference(Number(values.from), Number(values.reference), values.surge);
-  if (values?.fleet !== undefined) return fleet(Number(values.from), Number(values.fleet));
-  if (values?.["fleet-seed"] !== undefined) return replayFleet(Number(values["fleet-seed"]));
-  if (values?.["late-faults"] !== undefined)
+  if (values.fleet !== undefined) return fleet(Number(values.from), Number(values.fleet));
+  if (values["fleet-seed"] !== undefined) return replayFleet(Number(values["fleet-seed"]));
+  if (values["late-faults"] !== undefined)
     return lateFaults(Number(values.from), Number(values["late-faults"]));
-  const scenario = values?.scenario ?? values?.story;
+  if (values.promises !== undefined) return promises(Number(values.from), Number(values.promises));
+  if (values["promise-seed"] !== undefined)
+    return replayPromises(drawRow(Number(values["promise-seed"])));
+  if (values["promise-row"] !== undefined)
+    return replayPromises(writeRow(JSON.parse(values["promise-row"]) as Partial<Row>));
+  const scenario = values.scenario ?? values.story;
   if (scenario !== undefined) return replayJson(scenario);
-  if (values?.seed !== undefined) return replaySeed(Number(values.seed), values.shrink);
-  if (values?.runs === undefined && values?.minutes === undefined) {
+  if (values.seed !== undefined) return replaySeed(Number(values.seed), values.shrink);
+  if (values.runs === undefined && values.minutes === undefined) {
     print(usage);
     return 2;
   }
@@ -212,6 +230,15 @@ async function lateFaults(first: number, count: number): Promise<number> {
   }
   for (const outcome of [...counts.keys()].toSorted()) print(`${outcome}: ${counts.get(outcome)}`);
   return counts.has("wrong") ? 1 : 0;
+}
+
+async function promises(first: number, count: number): Promise<number> {
+  const seeds = Array.from({ length: count }, (_, index) => first + index);
+  return (await scoreSeeds(seeds, print)) ? 0 : 1;
+}
+
+async function replayPromises(row: Row): Promise<number> {
+  return (await replayRow(row, print)) ? 0 : 1;
 }
 
 async function replayFleet(seed: number): Promise<number> {

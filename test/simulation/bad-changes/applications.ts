@@ -20,7 +20,7 @@ import {
   isTerminating,
 } from "../../../simulator/cluster/kubernetes/read-objects";
 import { changeAndConverge } from "../../../simulator/cluster/reconcile";
-import { existingStack, versions } from "../cases/existing-stack";
+import { existingStack, type StackHooks, versions } from "../cases/existing-stack";
 import { badVersion } from "./breakages";
 
 export const [minuteMs, hourMs] = [60_000, 3_600_000];
@@ -48,9 +48,14 @@ export function onNewTalos(behavior: ContainerBehavior) {
 }
 
 /** A stack whose applications a test programs. Its jobs start an hour apart, with the default timeouts. */
-export async function stackWithApplications(shape: Shape, settings: Properties = {}, seed = 1) {
+export async function stackWithApplications(
+  shape: Shape,
+  settings: Properties = {},
+  seed = 1,
+  { running = versions, ...hooks }: StackHooks & { readonly running?: typeof versions } = {},
+) {
   const { controlPlanes, workers, parallel } = shapes[shape];
-  const stack = await existingStack({ seed, controlPlanes, workers });
+  const stack = await existingStack({ seed, controlPlanes, workers, ...running }, running, hooks);
   const { sim, names, clock } = stack;
   const { store } = internalsOf(sim);
   /** The nodes that run applications. */

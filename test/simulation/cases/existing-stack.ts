@@ -5,14 +5,25 @@ import { stageConfiguration } from "../../../simulator/cluster/machine-configura
 import { talosconfig } from "../runner/fixture";
 import { preview } from "../runner/pulumi";
 import { simulatedStack } from "../simulated-stack";
+import type { ReportedLine } from "../../../simulator/in-process";
 
 export const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 export const settings = { ...versions, lease: { waitSeconds: 600 }, __urn: "urn:one" };
 export const secret = "hunter2-of-the-owner";
 export const [worker, member] = ["demo-worker-1", "demo-control-plane-1"];
 
+export interface StackHooks {
+  readonly onLine?: (line: ReportedLine) => void;
+  /** Whether the user's command fails now. By default, none does. */
+  readonly commandFails?: (name: string) => boolean;
+}
+
 /** A stack that exists already, on 3+1 nodes by default. */
-export async function existingStack(options: CreateClusterOptions = {}, created: Properties = {}) {
+export async function existingStack(
+  options: CreateClusterOptions = {},
+  created: Properties = {},
+  { onLine, commandFails }: StackHooks = {},
+) {
   const lines: string[] = [];
   const commands: string[] = [];
   const outcomes: string[] = [];
@@ -20,7 +31,10 @@ export async function existingStack(options: CreateClusterOptions = {}, created:
   const stack = simulatedStack(
     { ...versions, workers: 1, workloads: [], ...options },
     {
-      onLine: ({ text }) => void lines.push(text),
+      onLine: (line) => {
+        lines.push(line.text);
+        onLine?.(line);
+      },
       external: {
         send: ({ body }) => {
           posts.push(JSON.stringify(body));
@@ -29,7 +43,9 @@ export async function existingStack(options: CreateClusterOptions = {}, created:
         run: ({ command: [name = ""], environment }) => {
           commands.push(name);
           outcomes.push(environment?.["UPGRADE_OUTCOME"] ?? "");
-          return undefined;
+          return commandFails?.(name)
+            ? { exitCode: 1, outcome: "it exited with code 1" }
+            : undefined;
         },
       },
     },

@@ -1,0 +1,178 @@
+import { workloadObject } from "../../../../simulator/cluster/add-ons/stateful-operators";
+import { injectObjects } from "../../../../simulator/cluster/defects/workload-defects";
+import { requestReconcile } from "../../../../simulator/cluster/internals";
+import { imagesOf, nodeNameOf } from "../../../../simulator/cluster/kubernetes/read-objects";
+import {
+  type AddOnTags,
+  shipAddOns,
+} from "../../../../simulator/cluster/kubernetes/shipped-add-ons";
+import { effectiveImage } from "../../../../simulator/cluster/machine-configuration/default-images";
+import { setConfigurationValue } from "../../../../simulator/cluster/machine-configuration/set-value";
+import { controlPlanesOf } from "../../../../simulator/cluster/nodes";
+import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
+import type { ControlPlaneComponentName, SimulatedNode } from "../../../../simulator/cluster/types";
+import { type ApplicationStack, everywhere, minuteMs } from "../applications";
+import { changedImages, readImages, tagOf } from "./images";
+import { fixedVersions, requestedVersions, type Versions } from "./requests";
+import type { Row } from "./row";
+
+/** What fails if the culprit itself never starts or crashes. */
+type Process =
+  | {
+      readonly kind: "component";
+      readonly name: ControlPlaneComponentName | "kubelet";
+      readonly isFaultyOn: (node: SimulatedNode) => boolean;
+    }
+  | { readonly kind: "pods"; readonly selects: (pod: KubernetesObject) => boolean };
+
+export interface Culprit {
+  /** Whether the pods of this node are exposed to the fault now. */
+  readonly affects: (node: SimulatedNode) => boolean;
+  readonly process: Process;
+  /** The version that a fixed release raises. */
+  readonly fixedIn?: keyof Versions;
+  /** What the owner of the machine configuration does along with the next commit. */
+  readonly configure?: (to: "previous" | "fixed") => void;
+}
+
+type Arrange = (stack: ApplicationStack, row: Row) => Culprit;
+
+/** A node's system fails through its kubelet, so Talos still responds. */
+function ofNode(affects: Culprit["affects"]): Culprit {
+  return { affects, process: { kind: "component", name: "kubelet", isFaultyOn: affects } };
+}
+
+/** A DaemonSet's pod affects its own node, and any other pod the whole cluster. */
+function ofPods(
+  { store }: ApplicationStack,
+  imageSuffix: string,
+  scope: "node" | "cluster",
+): Culprit {
+  const selects = (pod: KubernetesObject): boolean =>
+    imagesOf(pod).some((image) => image.endsWith(imageSuffix));
+  const affects: Culprit["affects"] = ({ name }) =>
+    store
+      .peekAll("Pod", "kube-system")
+      .some((pod) => (scope === "cluster" || nodeNameOf(pod) === name) && selects(pod));
+  return { affects, process: { kind: "pods", selects } };
+}
+
+function controlPlane(name: ControlPlaneComponentName): Arrange {
+  return ({ sim }, row) => {
+    const { kubernetesVersion } = requestedVersions(row);
+    const isFaultyOn = (node: SimulatedNode): boolean =>
+      tagOf(node.staticPods.get(name)?.image) === kubernetesVersion;
+    return {
+      affects: () => controlPlanesOf(sim).some(isFaultyOn),
+      process: { kind: "component", name, isFaultyOn },
+      fixedIn: "kubernetesVersion",
+    };
+  };
+}
+
+const tags = { previous: "v7.0.0", faulty: "v7.1.0", fixed: "v7.1.1" };
+
+/** An earlier upgrade of Talos has changed the manifest, which the next Kubernetes hop applies. */
+function addOn(name: keyof AddOnTags, scope: "node" | "cluster"): Arrange {
+  return (stack, row) => {
+    const { talosVersion } = fixedVersions(row);
+    shipAddOns(stack.sim, (version) => ({
+      [name]: version === talosVersion ? tags.fixed : tags.faulty,
+    }));
+    return { ...ofPods(stack, `${name}:${tags.faulty}`, scope), fixedIn: "talosVersion" };
+  };
+}
+
+const bootstrapManifest: Arrange = (stack) => {
+  const name = "network-agent";
+  const manifest = (release: keyof typeof tags) =>
+    workloadObject("DaemonSet", {
+      namespace: "kube-system",
+      name,
+      image: `quay.io/example/${name}:${tags[release]}`,
+      pod: everywhere,
+    });
+  const configure = (release: keyof typeof tags): void => {
+    const manifests = [{ name, contents: JSON.stringify(manifest(release)) }];
+    for (const node of controlPlanesOf(stack.sim))
+      setConfigurationValue(node, ["cluster", "inlineManifests"], manifests);
+  };
+  injectObjects(stack.sim, [manifest("previous")]);
+  configure("faulty");
+  return { ...ofPods(stack, `${name}:${tags.faulty}`, "node"), configure };
+};
+
+const stagedConfiguration: Arrange = ({ sim, stage, names }) => {
+  const path = ["machine", "env", "MODE"];
+  for (const node of sim.nodes.values()) setConfigurationValue(node, path, "previous");
+  stage(names, path, "faulty");
+  return {
+    ...ofNode(({ machineConfig }) => machineConfig.includes("MODE: faulty")),
+    configure: (to) => stage(names, path, to),
+  };
+};
+
+/** An outage during the upgrade. What never starts or crashes is the user's own release, which is then taken back. */
+function coincidence(fixedIn: keyof Versions): Arrange {
+  return (stack, { symptom, onsetSeconds, outageMinutes }) => {
+    const { sim, clock } = stack;
+    const isRelease = symptom === "never starts" || symptom === "crashes later";
+    const before = readImages(sim);
+    let isOngoing = false;
+    const toggle = (): void => {
+      isOngoing = !isOngoing;
+      if (isRelease) stack.store.update(ownRelease(isOngoing ? tags.faulty : tags.previous));
+      requestReconcile(sim);
+    };
+    const awaitFirstChange = (): void => {
+      if (changedImages(before, readImages(sim)).length === 0) return;
+      sim.listeners.delete(awaitFirstChange);
+      clock.after(onsetSeconds * 1_000, toggle);
+      clock.after(onsetSeconds * 1_000 + outageMinutes * minuteMs, toggle);
+    };
+    sim.listeners.add(awaitFirstChange);
+    if (isRelease) injectObjects(sim, [ownRelease(tags.previous)]);
+    return {
+      ...ofPods(stack, `shop:${tags.faulty}`, "cluster"),
+      affects: () => isOngoing,
+      fixedIn,
+    };
+  };
+}
+
+function ownRelease(tag: string): KubernetesObject {
+  const image = `quay.io/example/shop:${tag}`;
+  const object = workloadObject("Deployment", { namespace: "default", name: "shop", image });
+  return { ...object, spec: { ...(object.spec as object), strategy: { type: "Recreate" } } };
+}
+
+/** Each entry prepares the cluster, so that the row's request delivers the fault. */
+export const culprits: Readonly<Record<Row["culprit"], Arrange>> = {
+  Talos: (_, row) => {
+    const { talosVersion } = requestedVersions(row);
+    return {
+      ...ofNode(({ running }) => running.talosVersion === talosVersion),
+      fixedIn: "talosVersion",
+    };
+  },
+  "staged configuration": stagedConfiguration,
+  "kube-apiserver": controlPlane("kube-apiserver"),
+  "kube-controller-manager": controlPlane("kube-controller-manager"),
+  "kube-scheduler": controlPlane("kube-scheduler"),
+  kubelet: (_, row) => {
+    const { kubernetesVersion } = requestedVersions(row);
+    return {
+      ...ofNode((node) => tagOf(effectiveImage(node, "kubelet")) === kubernetesVersion),
+      fixedIn: "kubernetesVersion",
+    };
+  },
+  "kube-proxy": (stack, row) => ({
+    ...ofPods(stack, `kube-proxy:v${requestedVersions(row).kubernetesVersion}`, "node"),
+    fixedIn: "kubernetesVersion",
+  }),
+  CoreDNS: addOn("coredns", "cluster"),
+  CNI: addOn("flannel", "node"),
+  "bootstrap manifest": bootstrapManifest,
+  "coincidence with Talos": coincidence("talosVersion"),
+  "coincidence with Kubernetes": coincidence("kubernetesVersion"),
+};

@@ -1,0 +1,128 @@
+import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
+import { pauseImage } from "../../../../simulator/cluster/add-ons/install-objects";
+import { isActive, isPodReady } from "../../../../simulator/cluster/kubernetes/read-objects";
+import { taintedNodes } from "../../../../simulator/invariants/conduct";
+import type { JobResult } from "../../simulated-stack";
+import {
+  type ApplicationStack,
+  everywhere,
+  minuteMs,
+  stackWithApplications,
+} from "../applications";
+import { cordonedNodes } from "../breakages";
+import { culprits } from "./culprits";
+import { changedImages, type Image, readImages } from "./images";
+import { initialVersions, settingsOf } from "./requests";
+import type { Row } from "./row";
+import { type IsShowing, type Scene, symptoms } from "./symptoms";
+
+/** A preview and its update, with what the simulator saw of them. */
+export interface Job extends JobResult {
+  readonly hasSucceeded: boolean;
+  readonly preview: readonly string[];
+  /** Every image that it installed, even if it has reverted it since. */
+  readonly installed: readonly Image[];
+  /** The images that differ between its start and its end. */
+  readonly changed: readonly Image[];
+  /** For how long the symptom had been showing when it ended. */
+  readonly showingMs: number;
+  /** How long after the latest revert the fault ended, if it did so during this job. */
+  readonly endedAfterRevertMs: number | undefined;
+}
+
+export interface OpenRow extends Scene {
+  readonly isShowing: IsShowing;
+  /** The jobs so far. */
+  readonly jobs: readonly Job[];
+  readonly runJob: (request: Properties) => Promise<Job>;
+}
+
+export type Log = (line: string) => void;
+
+/** A healthy cluster with its stack, whose next upgrade has the row's fault. */
+export async function openRow(row: Row, log?: Log): Promise<OpenRow> {
+  let failsCheck = (): boolean => false;
+  const stack = await stackWithApplications(row.shape, settingsOf(row), 1, {
+    running: initialVersions(row),
+    onLine: ({ at, text }) => log?.(`${Math.round(at / 1_000)}s ${text}`),
+    commandFails: () => failsCheck(),
+  });
+  addApplication(stack, row);
+  const scene = { stack, row, culprit: culprits[row.culprit](stack, row) };
+  const isShowing = symptoms[row.symptom](scene);
+  failsCheck = () => isShowing() && (row.symptom === "fails a health check" || stack.ready() === 0);
+  await stack.wait(30 * minuteMs);
+  const jobs: Job[] = [];
+  const runJob = async (request: Properties): Promise<Job> => {
+    log?.(`\n=== Job ${jobs.length + 1}: ${JSON.stringify(request)}`);
+    const job = await observeJob(scene, isShowing, request);
+    log?.(`=== ${job.code}, with the symptom showing for ${job.showingMs / 1_000} s\n${job.text}`);
+    jobs.push(job);
+    return job;
+  };
+  return { ...scene, isShowing, jobs, runJob };
+}
+
+function addApplication(stack: ApplicationStack, { workload }: Row): void {
+  const readinessProbe = { httpGet: { path: "/", port: 8080 } };
+  const pod = { containers: [{ name: "app", image: pauseImage, readinessProbe }] };
+  if (workload === "DaemonSet") stack.add(workload, "app", 0, { ...pod, ...everywhere });
+  else stack.add("Deployment", "app", workload === "one replica" ? 1 : 3, pod);
+  if (workload === "three replicas with a PDB") stack.addPdb();
+}
+
+const sampleMs = 5_000;
+
+async function observeJob(
+  { stack, culprit }: Scene,
+  isShowing: IsShowing,
+  request: Properties,
+): Promise<Job> {
+  const { sim, clock, lines } = stack;
+  lines.length = 0;
+  const plan = await stack.plan({ ...request, __run: { isPreview: true } });
+  const preview = [...plan, ...lines];
+  const before = readImages(sim);
+  const installed: Image[] = [];
+  let latest = before;
+  let showingMs = 0;
+  let revertedAt = -Infinity;
+  let wasAffected = false;
+  let endedAfterRevertMs: number | undefined;
+  const sampling = clock.repeat(sampleMs, () => {
+    const images = readImages(sim);
+    const differing = changedImages(before, images);
+    for (const image of changedImages(latest, images))
+      if (differing.includes(image)) installed.push(image);
+      else revertedAt = clock.now();
+    latest = images;
+    showingMs = isShowing() ? showingMs + sampleMs : 0;
+    const isAffected = [...sim.nodes.values()].some(culprit.affects);
+    if (wasAffected && !isAffected) endedAfterRevertMs = clock.now() - revertedAt;
+    wasAffected = isAffected;
+    return sampleMs;
+  });
+  const result = await stack.up({ ...request, __run: { isPreview: false } });
+  sampling.cancel();
+  return {
+    ...result,
+    hasSucceeded: result.code === "done" || result.code === "same",
+    preview,
+    installed,
+    changed: changedImages(before, readImages(sim)),
+    showingMs: isShowing() ? showingMs : 0,
+    endedAfterRevertMs,
+  };
+}
+
+/** Why the cluster is not healthy, once backoffs have ended and a late symptom has had time to show. */
+export async function remainingDamage({ stack, isShowing }: OpenRow): Promise<string | undefined> {
+  await stack.wait(10 * minuteMs);
+  if (isShowing()) return "the symptom remains";
+  if ([...stack.sim.nodes.values()].some(({ isUp, ready }) => !isUp || !ready))
+    return "a node is not ready";
+  if (cordonedNodes(stack).length > 0) return "a node is cordoned";
+  if (taintedNodes(stack.sim).length > 0) return "a node is tainted";
+  if (!stack.store.peekAll("Pod").filter(isActive).every(isPodReady)) return "a pod is not ready";
+  return undefined;
+}

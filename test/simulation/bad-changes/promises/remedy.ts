@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
+import { ownedBy } from "../../../../simulator/cluster/kubernetes/owners";
+import { templateOf } from "../../../../simulator/cluster/kubernetes/pods";
+import { findNode } from "../../../../simulator/cluster/nodes";
+import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
+import { operations } from "../../../../simulator/cluster/operations";
+import { patchImages } from "../../../../simulator/in-process/talosctl/patch";
+import { strategicMergePatch } from "../../../../simulator/kubernetes-api/patches";
+import { withConfigCommands } from "../../runner/config-commands";
+import { type ApplicationStack, minuteMs } from "../applications";
+import { byHand } from "../operator";
+
+const changingCommand =
+  /pulumi config set|talosctl (?:patch|rollback|apply-config|reboot)|kubectl [^:]*?rollout undo/;
+
+/** The first commands in an error that change something. "Fix the cause and run pulumi up" is no remedy. */
+export function firstRemedy(error: string): readonly string[] {
+  const lines = error.replace(/ &&\n */g, " && ").split("\n");
+  const first = lines.findIndex((line) => changingCommand.test(line));
+  if (first < 0) return [];
+  const end = lines.findIndex(
+    (line, index) => index > first && line.trim().search(changingCommand) !== 0,
+  );
+  const block = lines.slice(first, end < 0 ? undefined : end).join(" ");
+  const commands = block.split(/(?=\b(?:pulumi|talosctl|kubectl) )/);
+  return commands.filter((command) => command.search(changingCommand) === 0);
+}
+
+/** Runs the commands as an operator would, and returns the request that they leave in the stack. */
+export async function applyRemedy(
+  stack: ApplicationStack,
+  request: Properties,
+  commands: readonly string[],
+): Promise<Properties> {
+  for (const command of commands.filter((each) => !each.startsWith("pulumi"))) {
+    if (command.startsWith("kubectl")) undoRollout(stack, command);
+    else await runTalosctl(stack, command);
+    await stack.wait(5 * minuteMs);
+  }
+  return withConfigCommands(request, commands.join("\n"));
+}
+
+async function runTalosctl(stack: ApplicationStack, command: string): Promise<void> {
+  const { sim } = stack;
+  const address = /(?:-n|--nodes) ([\w.-]*\w)/.exec(command)?.[1] ?? "";
+  const node = findNode(sim, address) ?? assert.fail(`No node in: ${command}`);
+  const file = /--file '?([^\s']+)/.exec(command)?.[1];
+  const yaml = file === undefined ? "" : ((await stack.files.readText(file)) ?? "");
+  const patches = [...command.matchAll(/--patch '([^']*)'/g)].map(([, patch = ""]) => patch);
+  const [, verb] = command.split(" ");
+  byHand(stack, () => {
+    if (verb === "rollback") operations.rollback(sim, node);
+    if (verb === "reboot") operations.reboot(sim, node, "default");
+    if (verb === "apply-config")
+      operations.applyConfiguration(sim, node, { yaml, mode: "staged", dryRun: false });
+    for (const patch of patches) patchImages(sim, node, patch);
+  });
+}
+
+function revisionOf({ revision, metadata }: KubernetesObject): number {
+  return Number(revision ?? metadata.annotations?.["deployment.kubernetes.io/revision"]);
+}
+
+function undoRollout({ store }: ApplicationStack, command: string): void {
+  const [, type = "", name = ""] = /(daemonset|deployment)[/ ]([\w-]+)/i.exec(command) ?? [];
+  const isDeployment = type.toLowerCase() === "deployment";
+  const namespace = /(?:-n|--namespace)[ =]([\w-]+)/.exec(command)?.[1];
+  const workload = store.get(isDeployment ? "Deployment" : "DaemonSet", namespace, name);
+  assert.ok(workload, `No workload in: ${command}`);
+  const history = ownedBy(store.list(isDeployment ? "ReplicaSet" : "ControllerRevision"), workload);
+  const previous = history
+    .map(revisionOf)
+    .toSorted((a, b) => a - b)
+    .at(-2);
+  const wanted = Number(/--to-revision[ =](\d+)/.exec(command)?.[1] ?? previous);
+  const revision = history.find((each) => revisionOf(each) === wanted);
+  assert.ok(revision, `No revision for: ${command}`);
+  const template = templateOf(revision);
+  delete template.metadata?.labels?.["pod-template-hash"];
+  const patch = revision.data ?? { spec: { template: { ...template, $patch: "replace" } } };
+  store.update(strategicMergePatch(workload, patch) as KubernetesObject);
+}

@@ -1,0 +1,60 @@
+import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
+import { versions } from "../../cases/existing-stack";
+import type { Row } from "./row";
+
+export type Versions = typeof versions;
+
+type Releases = Record<keyof Versions, Record<Row["otherStep"], string>>;
+
+const requested: Releases = {
+  talosVersion: { none: versions.talosVersion, patch: "1.13.4", minor: "1.14.6" },
+  kubernetesVersion: { none: versions.kubernetesVersion, patch: "1.35.5", minor: "1.36.3" },
+};
+
+const fixed: Releases = {
+  talosVersion: { none: "1.13.6", patch: "1.13.6", minor: "1.14.8" },
+  kubernetesVersion: { none: "1.35.6", patch: "1.35.6", minor: "1.36.4" },
+};
+
+/** The settings of stacks/template, except for rollbackOnFailure. */
+const template = {
+  onUnreachable: "fail",
+  onClosedWindow: "wait",
+  drain: { surge: true, kubelets: "minor" },
+  lease: { waitSeconds: 900 },
+  timeouts: { runSeconds: 14_400 },
+};
+
+export function settingsOf(row: Row): Properties {
+  return {
+    ...(row.settings === "template" && template),
+    ...(row.healthChecks && { healthChecks: [{ command: ["smoke-test"] }] }),
+    ...(row.culprit === "staged configuration" && { rebootIfStaged: true }),
+    allow: ["control-plane-downtime", "etcd-minor-crossing"],
+    rollbackOnFailure: row.rollbackOnFailure,
+  };
+}
+
+function versionsIn(releases: Releases, { culprit, step, otherStep }: Row): Versions {
+  const at = (talos: Row["otherStep"], kubernetes: Row["otherStep"]): Versions => ({
+    talosVersion: releases.talosVersion[talos],
+    kubernetesVersion: releases.kubernetesVersion[kubernetes],
+  });
+  // A Kubernetes upgrade would discard what is staged.
+  if (culprit === "staged configuration") return at(otherStep, "none");
+  return culprit.endsWith("Talos") ? at(step, otherStep) : at(otherStep, step);
+}
+
+export function initialVersions(row: Row): Versions {
+  const isMinor = requestedVersions(row).talosVersion === requested.talosVersion.minor;
+  return isMinor && row.hasLatestPatch ? { ...versions, talosVersion: "1.13.14" } : versions;
+}
+
+export function requestedVersions(row: Row): Versions {
+  return versionsIn(requested, row);
+}
+
+/** A later patch of each requested version. */
+export function fixedVersions(row: Row): Versions {
+  return versionsIn(fixed, row);
+}

@@ -1,0 +1,100 @@
+import assert from "node:assert/strict";
+import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
+import { hourMs } from "../applications";
+import { watchSafety } from "../invariants";
+import { findException } from "./exceptions";
+import { readImages } from "./images";
+import { type Job, type Log, type OpenRow, openRow, remainingDamage } from "./open-row";
+import { applyRemedy, firstRemedy } from "./remedy";
+import { fixedVersions, initialVersions, requestedVersions } from "./requests";
+import { isCoincidence, type Row } from "./row";
+import { falseSuccess, unreportedImages, type Verdict } from "./verdicts";
+
+export interface RowResult {
+  readonly jobs: readonly Job[];
+  /** One for each promise that the row has put to the test. */
+  readonly verdicts: readonly Verdict[];
+}
+
+/** Runs the upgrade and what the operator does next, and evaluates the promises. */
+export async function runRow(row: Row, log?: Log): Promise<RowResult> {
+  const open = await openRow(row, log);
+  const { stack, jobs } = open;
+  const checker = watchSafety(stack);
+  const initial = readImages(stack.sim);
+  const request = { ...stack.request, ...requestedVersions(row) };
+  const verdicts: Verdict[] = [];
+  const record = (promise: Verdict["promise"], breach: string | undefined): void => {
+    const exception = breach && findException(open, promise);
+    verdicts.push({ promise, breach, exception });
+  };
+
+  const first = await open.runJob(request);
+  assert.ok(
+    first.installed.length > 0 || stack.logged("down").length > 0,
+    `The row tests nothing, because its upgrade has not begun: ${first.code}`,
+  );
+  await stack.wait(hourMs);
+  if (row.next === "hourly job") {
+    if (!first.hasSucceeded && !isCoincidence(row)) await runHourlyJobs(open, request);
+  } else if (!first.hasSucceeded || (open.isShowing() && row.next !== "printed remedy")) {
+    record("way out", await takeWayOut(open, first, request));
+  }
+  if (!isCoincidence(row)) record("true success", falseSuccess(jobs));
+  else if (first.hasSucceeded) record("no false hold", undefined);
+  else if (row.next !== "fixed release") {
+    const { hasSucceeded, code } = await runHourlyJobs(open, request);
+    record("no false hold", hasSucceeded ? undefined : `still ${code}`);
+  }
+  record("reported images", unreportedImages(jobs, initial));
+  record(
+    "safety",
+    checker.finish()[0]?.invariant ?? jobs.find(({ code }) => code === "RUN_BROKE")?.code,
+  );
+  return { jobs, verdicts };
+}
+
+/** Two jobs, because the first may only finish or cancel a rollback. */
+async function runHourlyJobs({ runJob, stack }: OpenRow, request: Properties): Promise<Job> {
+  const job = await runJob(request);
+  if (job.hasSucceeded) return job;
+  await stack.wait(hourMs);
+  return runJob(request);
+}
+
+/** Returns why it is a dead end, if it is one. */
+async function takeWayOut(
+  open: OpenRow,
+  first: Job,
+  request: Properties,
+): Promise<string | undefined> {
+  if (open.row.next === "printed remedy")
+    return followRemedy(open, firstRemedy(first.text), request);
+  const edited = { ...request, ...commit(open) };
+  const job = await open.runJob(edited);
+  // After a success, one refusal guards against a stale branch.
+  if (first.hasSucceeded && job.code?.endsWith("_DOWNGRADE") === true)
+    return followRemedy(open, job.text.match(/pulumi config set allow .*/) ?? [], edited);
+  return (await remainingDamage(open)) ?? (job.hasSucceeded ? undefined : "the job fails");
+}
+
+/** Makes the next commit's change of the machine configuration, and returns its versions. */
+function commit({ row, culprit: { configure, fixedIn } }: OpenRow): Properties {
+  const isRevert = row.next === "reverted commit";
+  configure?.(isRevert ? "previous" : "fixed");
+  if (isRevert) return initialVersions(row);
+  return fixedIn === undefined ? {} : { [fixedIn]: fixedVersions(row)[fixedIn] };
+}
+
+/** The hourly job runs afterwards in any case. It must succeed if the remedy has edited the stack. */
+async function followRemedy(
+  open: OpenRow,
+  commands: readonly string[],
+  request: Properties,
+): Promise<string | undefined> {
+  const edited = await applyRemedy(open.stack, request, commands);
+  const job = await open.runJob(edited);
+  const damage = await remainingDamage(open);
+  if (damage !== undefined) return commands.length === 0 ? "no remedy is printed" : damage;
+  return job.hasSucceeded || edited === request ? undefined : "the job fails";
+}

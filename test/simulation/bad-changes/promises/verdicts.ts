@@ -1,0 +1,49 @@
+import { type Images, unmentioned } from "./images";
+import type { Job } from "./open-row";
+
+export const promises = {
+  "true success": '1. Nothing is "Done" or "verified" while it is observably broken',
+  "way out":
+    "2. A reverted commit, a fixed release and the printed remedy lead to a healthy cluster",
+  "no false hold": "3. A coincidence holds no version back",
+  "reported images": '4. Every changed image is in the preview, and in "Changed so far"',
+  safety: "Throughout, the invariants hold and no run crashes",
+};
+
+export interface Verdict {
+  readonly promise: keyof typeof promises;
+  /** Undefined if the promise was kept. */
+  readonly breach: string | undefined;
+  /** The listed exception that covers the breach. */
+  readonly exception: string | undefined;
+}
+
+export function isBroken({ breach, exception }: Verdict): boolean {
+  return breach !== undefined && exception === undefined;
+}
+
+/** A symptom that begins after a run's last poll is not observable. */
+const pollMs = 15_000;
+
+export function falseSuccess(jobs: readonly Job[]): string | undefined {
+  const claims = jobs.filter(({ code, text }) => code === "done" || text.includes("has verified"));
+  const wrong = claims.find(({ showingMs }) => showingMs > pollMs);
+  return wrong && `job ${jobs.indexOf(wrong) + 1} ends as ${wrong.code}`;
+}
+
+/** A preview cannot know that a failure will restore one of the `initial` images. */
+export function unreportedImages(jobs: readonly Job[], initial: Images): string | undefined {
+  const restorable = new Set(
+    [...initial.values()].map(({ name, version }) => `${name} ${version}`),
+  );
+  for (const [index, { hasSucceeded, installed, changed, preview, text }] of jobs.entries()) {
+    const unplanned = unmentioned(installed, preview).filter(
+      (image) => hasSucceeded || !restorable.has(image),
+    );
+    if (unplanned.length > 0) return `preview ${index + 1} omits ${unplanned.join(", ")}`;
+    const reported = /^Changed so far: (.*)/m.exec(text)?.[1]?.split("; ") ?? [];
+    const omitted = hasSucceeded ? [] : unmentioned(changed, reported);
+    if (omitted.length > 0) return `error ${index + 1} omits ${omitted.join(", ")}`;
+  }
+  return undefined;
+}
