@@ -2,16 +2,10 @@ import type { Message } from "../errors/message";
 import type { UpgradeError } from "../errors/upgrade-error";
 import { describeDuration } from "../model/text";
 import type { Ports } from "../ports";
-import {
-  type Failed,
-  type Waiting,
-  adaptivePause,
-  asWaiting,
-  callFailedError,
-  createStatusReporter,
-  retryTimeoutMs,
-} from "./wait-for";
+import { type Failed, type Waiting, asWaiting, callFailedError, retryTimeoutMs } from "./wait-for";
 import { startWait } from "../model/progress-event";
+import { adaptivePause } from "./wait-pacing";
+import { createStatusReporter } from "./wait-status";
 
 /** Something that must hold before a change. `Reads` is what the probes of one round share. */
 export interface Condition<Reads = unknown> {

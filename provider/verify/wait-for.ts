@@ -1,48 +1,19 @@
 import type { Message } from "../errors/message";
 import { render } from "../errors/render";
-import { redact } from "../errors/redact";
 import { UpgradeError, hasCode } from "../errors/upgrade-error";
 import { type Clock, PortError, type Ports, type Reporter } from "../ports";
-import { type WaitSubject, startWait } from "../model/progress-event";
+import { startWait } from "../model/progress-event";
+import { Confirmation, type ConfirmationOptions, type Pass } from "./wait-confirmation";
+import { type DeadlineOptions, WaitDeadline } from "./wait-deadline";
+import { Pacing, type PacingOptions } from "./wait-pacing";
+import { createStatusReporter } from "./wait-status";
 
-const heartbeatMs = 30_000;
-const lagPollMs = 1_000;
-const maxReasonLength = 200;
-
-/** A condition to wait for. Times are in milliseconds. */
-export interface Wait<T> {
+/** A condition to wait for. */
+export interface Wait<T> extends DeadlineOptions, ConfirmationOptions<T>, PacingOptions {
   /** The node that the wait concerns. Its name prefixes each status line. */
   readonly node?: string;
   /** What is waited for, such as `the node to be Ready`. */
   readonly what: string;
-  /** Timeout, counted from the start or from the last progress. One final poll runs after it has passed. */
-  readonly deadlineMs: number;
-  /** Called at the deadline. Returns how much longer to wait, or 0. */
-  readonly extension?: () => number;
-  /** Maximum delay between polls. The first delays are shorter. */
-  readonly intervalMs: number;
-  /** Required passes in a row. Default: 1. */
-  readonly consecutivePasses?: number;
-  /** Delay between consecutive passes. Default: `intervalMs`. */
-  readonly passIntervalMs?: number;
-  /** Passes count as consecutive only while this key, such as the etcd leader, stays the same. */
-  readonly sameIn?: (value: T) => string;
-  /**
-   * When the condition passed before this wait, if it did. That counts as a pass before the first poll, so that the
-   * delay between the two runs during other work.
-   */
-  readonly passedAt?: (value: T) => number | undefined;
-  /** Runs after each poll that does not pass, unless the deadline is reached. */
-  readonly whileWaiting?: (() => Promise<void>) | undefined;
-  /** Runs during the delay after a pass that still needs confirming. */
-  readonly whileConfirming?: (() => Promise<void>) | undefined;
-  /** Cuts the current delay short when it resolves. Must not reject. */
-  readonly wakeUp?: Promise<void>;
-  /**
-   * Called before each poll. If it returns a promise, the next poll follows that event or else `intervalMs`, and the
-   * first delays are not shorter. Must not reject.
-   */
-  readonly nextEvent?: () => Promise<void> | undefined;
   /** Called before each poll. Returns an error to cancel the wait. */
   readonly interruption?: () => UpgradeError | undefined;
   /**
@@ -54,14 +25,7 @@ export interface Wait<T> {
 
 /** The result of one poll. */
 export type PollResult<T> =
-  | {
-      readonly kind: "passed";
-      readonly value: T;
-      /** A source that is known to lag behind has not agreed yet. The poll counts as a pass, but not as the last one. */
-      readonly lagging?: string;
-      /** The condition is known to have held for long enough, so no further pass is needed. */
-      readonly isSteady?: boolean | undefined;
-    }
+  | Pass<T>
   | (Waiting & {
       /** How many items are missing. A new minimum counts as progress and restarts the deadline. */
       readonly missing?: number;
@@ -114,89 +78,49 @@ async function pollUntilDone<T>(
   wait: Wait<T>,
 ): Promise<WaitResult<T>> {
   const { clock } = ports;
-  const started = clock.now();
-  const report = createStatusReporter(ports, wait, started);
-  const count = passCounter(wait);
-  const hasProgressed = progressWatch();
-  let deadline = started + wait.deadlineMs;
-  const pollOnce = async () => wait.poll();
-  const pause = pauser(clock, wait.wakeUp);
-  for (let isFirst = true; ; isFirst = false) {
+  const report = createStatusReporter(ports, wait, clock.now());
+  const deadline = new WaitDeadline(clock, wait);
+  const confirmation = new Confirmation(wait);
+  const pacing = new Pacing(clock, wait);
+  for (;;) {
     const interruption = wait.interruption?.();
     if (interruption !== undefined) throw interruption;
+    // The poll's start counts: one that spanned the deadline, as when this machine was suspended, may be stale.
     const polledAt = clock.now();
-    const event = wait.nextEvent?.();
-    const result: PollResult<T> = await pollOnce().catch(asWaiting);
+    const isOver = (): boolean => deadline.hasPassed(polledAt) && !deadline.tryExtend();
+    pacing.beforePoll();
+    const result = await pollOnce(wait);
     if (result.kind === "failed") throw result.error;
-    const passes = count(result);
-    const passDelayMs = delayAfterPass(wait, isFirst ? result : undefined, polledAt);
-    const isSteady = result.kind === "passed" && result.isSteady === true;
-    const isConfirmed = isSteady || passes >= (wait.consecutivePasses ?? 1) || passDelayMs <= 0;
-    const reason = result.kind === "waiting" ? result.reason : result.lagging;
-    if (reason !== undefined) report(reason);
-    else if (result.kind === "passed" && isConfirmed) return result;
-    const lastReason = reason ?? "passed once; confirming";
-    if (hasProgressed(result)) deadline = clock.now() + wait.deadlineMs;
-    // Compare the poll's start: one that spanned the deadline, as when this machine was suspended, may be stale.
-    const extensionMs = polledAt >= deadline ? (wait.extension?.() ?? 0) : 0;
-    if (extensionMs > 0) deadline = clock.now() + extensionMs;
-    if (polledAt >= deadline) {
-      const { remedy = "" } = result.kind === "waiting" ? result : {};
-      return { kind: "timed-out", lastReason, remedy };
+
+    if (result.kind === "waiting") {
+      confirmation.recordMiss();
+      report(result.reason);
+      if (result.missing !== undefined) deadline.recordMissing(result.missing);
+      if (isOver()) return timedOut(result.reason, result.remedy);
+      await pacing.afterMiss(deadline);
+      continue;
     }
-    if (passes === 0) await wait.whileWaiting?.();
-    const elapsed = clock.now() - started;
-    const left = Math.max(0, deadline - clock.now());
-    if (passes === 0 && event) await untilEvent(clock, event, Math.min(wait.intervalMs, left));
-    else if (passes === 0) await pause(Math.min(adaptivePause(elapsed, wait.intervalMs), left));
-    else if (isConfirmed) await clock.sleep(lagPollMs);
-    else await Promise.all([clock.sleep(passDelayMs), wait.whileConfirming?.()]);
+
+    const confirmInMs = confirmation.recordPass(result, polledAt);
+    if (confirmInMs === undefined && result.lagging === undefined) return result;
+    if (result.lagging !== undefined) report(result.lagging);
+    if (isOver()) return timedOut(result.lagging ?? "passed once; confirming");
+    await (confirmInMs === undefined
+      ? pacing.whileLagging()
+      : pacing.beforeConfirming(confirmInMs));
   }
 }
 
-/** The delay until the confirming poll. `first` is the result of the wait's first poll, which may follow an earlier pass. */
-function delayAfterPass<T>(wait: Wait<T>, first: PollResult<T> | undefined, now: number): number {
-  const delayMs = Math.max(1, wait.passIntervalMs ?? wait.intervalMs);
-  const earlier = first?.kind === "passed" ? wait.passedAt?.(first.value) : undefined;
-  return earlier === undefined ? delayMs : earlier + delayMs - now;
+async function pollOnce<T>(wait: Wait<T>): Promise<PollResult<T>> {
+  try {
+    return await wait.poll();
+  } catch (error) {
+    return asWaiting(error);
+  }
 }
 
-/** Counts consecutive passes. A pass with a different key restarts the count at 1. */
-function passCounter<T>({ sameIn }: Pick<Wait<T>, "sameIn">): (result: PollResult<T>) => number {
-  let passes = 0;
-  let seen: string | undefined;
-  return (result) => {
-    if (result.kind !== "passed") return (passes = 0);
-    const now = sameIn?.(result.value);
-    passes = now === seen ? passes + 1 : 1;
-    seen = now;
-    return passes;
-  };
-}
-
-/** Detects a new minimum of missing items. The first result is not progress. */
-function progressWatch(): (result: PollResult<unknown>) => boolean {
-  let fewest: number | undefined;
-  return (result) => {
-    if (result.kind !== "waiting" || result.missing === undefined) return false;
-    const before = fewest ?? result.missing;
-    fewest = Math.min(before, result.missing);
-    return result.missing < before;
-  };
-}
-
-function pauser(clock: Clock, wakeUp: Promise<void> | undefined): (ms: number) => Promise<void> {
-  let isAwake = wakeUp === undefined;
-  const woken = wakeUp?.then(() => {
-    isAwake = true;
-  });
-  return (ms) =>
-    isAwake || woken === undefined ? clock.sleep(ms) : Promise.race([clock.sleep(ms), woken]);
-}
-
-/** Events come in bursts, so it waits at least the minimum delay. */
-async function untilEvent(clock: Clock, event: Promise<void>, maxMs: number): Promise<void> {
-  await Promise.race([clock.sleep(maxMs), Promise.all([event, clock.sleep(minPauseMs)])]);
+function timedOut(lastReason: string, remedy: Message = ""): WaitResult<never> {
+  return { kind: "timed-out", lastReason, remedy };
 }
 
 /** A failed request counts as "not yet". Rethrows any other error. */
@@ -211,50 +135,6 @@ export function asWaiting(error: unknown): Waiting {
 export function firstLineOf(error: Error): string {
   const text = error instanceof UpgradeError ? render(error.explanation) : error.message;
   return text.trim().split("\n", 1)[0] ?? "";
-}
-
-/** Reports a reason when it changes, and every 30 s. */
-export function createStatusReporter(
-  ports: { readonly clock: Clock; readonly reporter: Reporter },
-  wait: WaitSubject,
-  started: number,
-): (reason: string) => void {
-  let lastReported: string | undefined;
-  let reportedAt = started;
-  return (reason) => {
-    const now = ports.clock.now();
-    if (reason !== lastReported) {
-      ports.reporter.emit({ kind: "waiting", wait, reason: shorten(reason) });
-    } else if (now - reportedAt >= heartbeatMs) {
-      ports.reporter.emit({
-        kind: "waiting",
-        wait,
-        reason: shorten(reason),
-        elapsedMs: now - started,
-      });
-    } else {
-      return;
-    }
-    lastReported = reason;
-    reportedAt = now;
-  };
-}
-
-// A status line must fit a terminal row. The final error has the full text.
-function shorten(text: string): string {
-  // Redact first, because a truncated secret would not be recognized.
-  const reason = redact(text);
-  return reason.length <= maxReasonLength ? reason : `${reason.slice(0, maxReasonLength)}…`;
-}
-
-/** Each poll costs an API call. */
-const minPauseMs = 250;
-
-const share = 0.1;
-
-/** The delay before the next poll: a tenth of the elapsed time, within bounds. */
-export function adaptivePause(elapsedMs: number, maxMs: number): number {
-  return Math.min(maxMs, Math.max(minPauseMs, Math.round(elapsedMs * share)));
 }
 
 export const retryTimeoutMs = 120_000;

@@ -5,7 +5,6 @@ import { render } from "../../../../provider/errors/render";
 import { rememberSecrets } from "../../../../provider/errors/redact";
 import { PortError } from "../../../../provider/ports";
 import {
-  adaptivePause,
   type PollResult,
   withRetry,
   type Wait,
@@ -16,6 +15,7 @@ import { settle, virtualClock } from "../../../../simulator/cluster/clocks";
 import { simulate } from "../../../simulation/simulate";
 import { sampleError } from "../../../support/sample-error";
 import { eventLines } from "../../../../provider/model/progress-event";
+import { adaptivePause } from "../../../../provider/verify/wait-pacing";
 
 interface Outcome<T> {
   readonly result: WaitResult<T>;
