@@ -5,7 +5,7 @@ import {
   type VersionHistory,
 } from "../model/gate";
 import { isOlder } from "../model/version";
-import type { Gap, Timeline } from "./timeline";
+import { type Gap, isOngoing, type Timeline } from "./timeline";
 
 /** The share of the soak time that all blips together may take. */
 const blipShare = 0.05;
@@ -17,8 +17,8 @@ interface Stay {
   /** When it began to install the version. */
   readonly begun: number;
   readonly since: number;
-  /** Infinity until it leaves the version. */
-  readonly until: number;
+  /** Undefined while it runs the version. */
+  readonly leftAt: number | undefined;
 }
 
 export interface Soak {
@@ -36,17 +36,22 @@ export interface Soak {
 
 /** The stays on a version since it was last rejected, oldest first. */
 export function listStays(history: VersionHistory, wanted: ComponentVersion): readonly Stay[] {
-  const rejectedAt = history.rejected?.find(isSameVersion(wanted))?.time ?? "";
+  const rejectedAt = history.rejected?.find(isSameVersion(wanted))?.time;
   return history[wanted.component].flatMap(({ version, since, until }, index, all) => {
-    if (version !== wanted.version || since < rejectedAt) return [];
+    if (version !== wanted.version) return [];
+    if (rejectedAt !== undefined && since < rejectedAt) return [];
     const before = all[index - 1];
     const begun = before && isOlder(before.version, version) ? before.upgradeStarted : undefined;
     return {
       begun: Date.parse(begun ?? since),
       since: Date.parse(since),
-      until: until === undefined ? Infinity : Date.parse(until),
+      leftAt: parseTime(until),
     };
   });
+}
+
+function parseTime(time: string | undefined): number | undefined {
+  return time === undefined ? undefined : Date.parse(time);
 }
 
 interface SoakFacts extends Timeline {
@@ -62,9 +67,9 @@ export function evaluateSoak(wanted: ComponentVersion, facts: SoakFacts): Soak |
   const stays = listStays(facts.history, wanted);
   const isRejected = facts.history.rejected?.some(isSameVersion(wanted)) === true;
   const soak = evaluateStays(stays, facts, isRejected);
-  const isStillRunning = stays.at(-1)?.until === Infinity || facts.isOnAllNodes === true;
+  const isStillRunning = stays.at(-1)?.leftAt === undefined || facts.isOnAllNodes === true;
   if (soak?.state !== "complete" || !isStillRunning) return soak;
-  if (facts.gaps.some(({ to }) => to === Infinity)) return { ...soak, state: "failing" };
+  if (facts.gaps.some(isOngoing)) return { ...soak, state: "failing" };
   const isSeenLately = facts.seen.some((at) => facts.now - at <= maxObservationAgeMs);
   return isSeenLately ? soak : { ...soak, state: "stale" };
 }
@@ -75,37 +80,65 @@ function evaluateStays(
   facts: SoakFacts,
   isRejected: boolean,
 ): Soak | undefined {
-  const rebuiltAt = Date.parse(facts.history.rebuilt ?? "");
+  const rebuiltAt = parseTime(facts.history.rebuilt);
   let result: Soak | undefined;
   for (const stay of stays) {
-    const soak = evaluateStay(stay, facts, false);
-    if (result?.state === "complete" && !soak.wasUnhealthy && soak.state !== "failing") continue;
-    const isReplaced = stay.until <= rebuiltAt;
-    const seen = facts.seen.filter((at) => !isReplaced || at < rebuiltAt);
-    result = evaluateStay(stay, { ...facts, seen }, isRejected || result?.wasUnhealthy === true);
+    if (result?.state === "complete" && isUneventful(stay, facts)) continue;
+    const wasUnhealthy = isRejected || result?.wasUnhealthy === true;
+    const isReplaced =
+      rebuiltAt !== undefined && stay.leftAt !== undefined && stay.leftAt <= rebuiltAt;
+    const seen = isReplaced ? facts.seen.filter((at) => at < rebuiltAt) : facts.seen;
+    const soak = evaluateStay(stay, { ...facts, seen }, wasUnhealthy);
     // A cluster that has been replaced proves nothing, but its problems still count.
-    if (isReplaced && (result.state === "complete" || !result.wasUnhealthy)) result = undefined;
+    result = isReplaced && !hasOpenProblem(soak) ? undefined : soak;
   }
   return result;
 }
 
+function isUneventful(stay: Stay, facts: SoakFacts): boolean {
+  const { wasUnhealthy, state } = evaluateStay(stay, facts, false);
+  return !wasUnhealthy && state !== "failing";
+}
+
+function hasOpenProblem({ wasUnhealthy, state }: Soak): boolean {
+  return wasUnhealthy && state !== "complete";
+}
+
 function evaluateStay(stay: Stay, facts: SoakFacts, wasUnhealthyBefore: boolean): Soak {
   const problems = listProblems(stay, facts);
-  const onVersion = problems.filter(({ from }) => from <= stay.until);
+  const onVersion = problems.filter(({ from }) => !isAfter(from, stay.leftAt));
   const wasUnhealthy = wasUnhealthyBefore || onVersion.length > 0;
   // The soak starts again after each problem on the version.
   const start = Math.max(stay.since, ...onVersion.map(({ to }) => to));
-  const due = start + facts.soakMs;
   // It goes on under newer versions, but only for as long as the cluster has had no problem.
-  const limit = wasUnhealthy ? stay.until : Math.min(...problems.map(({ from }) => from));
-  const hasLeft = stay.until !== Infinity;
-  const soak = { start, wasUnhealthy, hasLeft };
-  if (due > limit) return { ...soak, state: "ended" };
-  const ongoing = facts.gaps.find(({ to }) => to === Infinity);
-  if (ongoing !== undefined && (!hasLeft || due > ongoing.from))
-    return { ...soak, state: "failing" };
-  if (facts.seen.some((at) => due <= at && at <= limit)) return { ...soak, state: "complete" };
-  return { ...soak, state: limit === Infinity ? "running" : "ended" };
+  const endedAt = wasUnhealthy ? stay.leftAt : earliestStart(problems);
+  const hasLeft = stay.leftAt !== undefined;
+  const state = stateOf({ dueAt: start + facts.soakMs, endedAt, hasLeft }, facts);
+  return { state, start, wasUnhealthy, hasLeft };
+}
+
+interface SoakPeriod {
+  readonly dueAt: number;
+  /** When healthy time stopped counting for the version. Undefined while it counts. */
+  readonly endedAt: number | undefined;
+  readonly hasLeft: boolean;
+}
+
+function stateOf({ dueAt, endedAt, hasLeft }: SoakPeriod, { gaps, seen }: Timeline): Soak["state"] {
+  if (isAfter(dueAt, endedAt)) return "ended";
+  const ongoing = gaps.find(isOngoing);
+  if (ongoing !== undefined && (!hasLeft || dueAt > ongoing.from)) return "failing";
+  if (seen.some((at) => at >= dueAt && !isAfter(at, endedAt))) return "complete";
+  return endedAt === undefined ? "running" : "ended";
+}
+
+/** False if the event has not happened. */
+function isAfter(time: number, eventAt: number | undefined): boolean {
+  return eventAt !== undefined && time > eventAt;
+}
+
+function earliestStart(gaps: readonly Gap[]): number | undefined {
+  return gaps.length === 0 ? undefined : Math.min(...gaps.map(({ from }) => from));
 }
 
 /** The gaps since the installation began that are more than blips. */
@@ -113,22 +146,30 @@ function listProblems(stay: Stay, { gaps, soakMs }: SoakFacts): Gap[] {
   const problems: Gap[] = [];
   let start = stay.since;
   for (const [index, gap] of gaps.entries()) {
-    // One that lasts may yet turn out to be a blip, unless the cluster has left the version during it.
-    const isUndecided = gap.to === Infinity && (stay.until === Infinity || gap.from > stay.until);
-    if (gap.to <= stay.begun || isUndecided) continue;
+    if (gap.to <= stay.begun || mayBecomeBlip(gap, stay)) continue;
     const countedSince = Math.max(start, gap.to - soakMs);
     const recent = gaps.slice(0, index).filter(({ to }) => to > countedSince);
-    const lostMs = [...recent, gap].reduce((sum, { from, to }) => sum + to - from, 0);
-    const isBrief = gap.to - gap.from <= maxBlipMs && lostMs <= soakMs * blipShare;
-    if (isBrief && !lacksRecovery(gap, start, stay.until)) continue;
+    if (isBrief(gap, recent, soakMs) && !lacksRecovery(gap, start, stay)) continue;
     problems.push(gap);
     start = Math.max(start, gap.to);
   }
   return problems;
 }
 
+/** An ongoing gap is undecided, unless the cluster has left the version during it. */
+function mayBecomeBlip(gap: Gap, { leftAt }: Stay): boolean {
+  return isOngoing(gap) && (leftAt === undefined || gap.from > leftAt);
+}
+
+/** Whether the gap is short, both by itself and together with the recent ones. */
+function isBrief(gap: Gap, recent: readonly Gap[], soakMs: number): boolean {
+  const lostMs = [...recent, gap].reduce((sum, { from, to }) => sum + to - from, 0);
+  return gap.to - gap.from <= maxBlipMs && lostMs <= soakMs * blipShare;
+}
+
 /** An outage is a blip only if the same machines were healthy on the version before it and for a while after it. */
-function lacksRecovery({ kind, from, to }: Gap, start: number, leftAt: number): boolean {
+function lacksRecovery({ kind, from, to }: Gap, start: number, { leftAt }: Stay): boolean {
   if (kind === "unobserved") return false;
-  return kind === "unrecovered" || from <= start || (from <= leftAt && to > leftAt - maxBlipMs);
+  if (kind === "unrecovered" || from <= start) return true;
+  return leftAt !== undefined && from <= leftAt && to > leftAt - maxBlipMs;
 }

@@ -19,6 +19,10 @@ export interface Gap {
   readonly kind: "outage" | "unrecovered" | "unobserved";
 }
 
+export function isOngoing({ to }: Gap): boolean {
+  return to === Infinity;
+}
+
 export interface Timeline {
   /** In the order in which they ended. */
   readonly gaps: readonly Gap[];
