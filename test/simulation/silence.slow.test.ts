@@ -10,7 +10,7 @@ import type { IsSilent } from "./runner/failing-ports";
 import { drive, startUp } from "./runner/runs";
 import { newStack, type Outcome, type StackState } from "./runner/pulumi";
 import { openFixture, type Fixture } from "./runner/fixture";
-import { scenarioOf } from "./scenario/scenario";
+import { type Scenario, scenarioOf } from "./scenario/scenario";
 
 const minute = 60_000;
 /** The longest run: a Kubernetes upgrade whose talosctl hangs. */
@@ -46,7 +46,7 @@ const neededToUncordon: readonly string[] = [
 
 const allow = ["control-plane-downtime"];
 
-const scenario = scenarioOf({
+const base = scenarioOf({
   seed: 1,
   sim: {
     talosVersion: "1.12.0",
@@ -62,34 +62,39 @@ const scenario = scenarioOf({
   },
 });
 
-/** Only nodes that run Talos 1.13 or later get these calls. */
-const lifecycleCalls = ["talos.install", "talosctl.reboot"];
-const lifecycleScenario = {
-  ...scenario,
-  sim: { ...scenario.sim, talosVersion: "1.13.0" },
-  request: { ...scenario.request, talosVersion: "1.13.9" },
-};
+interface Variant {
+  readonly calls: readonly string[];
+  readonly scenario: Scenario;
+}
 
-/** Only `drain.surge` makes these calls. */
-const surgeCalls = [
-  "kubernetes.setPodDetached",
-  "kubernetes.mayPatchPods",
-  "kubernetes.dryRunDetachment",
+function variant(
+  calls: readonly string[],
+  { sim, request }: { sim?: Partial<Scenario["sim"]>; request?: Partial<Scenario["request"]> },
+): Variant {
+  return {
+    calls,
+    scenario: { ...base, sim: { ...base.sim, ...sim }, request: { ...base.request, ...request } },
+  };
+}
+
+/** For the calls that the base scenario does not make. */
+const variants = [
+  variant(["talos.install", "talosctl.reboot"], {
+    sim: { talosVersion: "1.13.0" },
+    request: { talosVersion: "1.13.9" },
+  }),
+  variant(["kubernetes.setPodDetached", "kubernetes.mayPatchPods", "kubernetes.dryRunDetachment"], {
+    sim: { workers: 2 },
+    request: { drain: { surge: true } },
+  }),
+  variant(["external.send"], {
+    request: { hooks: { afterRun: [{ webhook: "https://chat.example/hook" }] } },
+  }),
+  variant(["talosctl.forfeitLeadership"], { sim: { controlPlanes: 3 } }),
 ];
-const surgeScenario = {
-  ...scenario,
-  sim: { ...scenario.sim, workers: 2 },
-  request: { ...scenario.request, drain: { surge: true } },
-};
 
-const hooks = { afterRun: [{ webhook: "https://chat.example/hook" }] };
-
-function chooseScenario(call: string) {
-  if (call === "external.send") return { ...scenario, request: { ...scenario.request, hooks } };
-  if (surgeCalls.includes(call)) return surgeScenario;
-  if (call === "talosctl.forfeitLeadership")
-    return { ...scenario, sim: { ...scenario.sim, controlPlanes: 3 } };
-  return lifecycleCalls.includes(call) ? lifecycleScenario : scenario;
+function chooseScenario(call: string): Scenario {
+  return variants.find(({ calls }) => calls.includes(call))?.scenario ?? base;
 }
 
 /** All methods of all ports, such as `talos.members`. */
@@ -145,10 +150,6 @@ async function runWith(
   return { outcome: run.outcome, tookMs: clock.now() - begun, wasCalled };
 }
 
-function isHeld({ sim }: Fixture): boolean {
-  return leaseHolders(sim).length > 0;
-}
-
 function cordonsOf({ sim }: Fixture): readonly string[] {
   return sim.kubernetes
     .list("Node")
@@ -163,57 +164,64 @@ function assertNamed(silent: string, { outcome }: SilentRun): void {
   assert.ok(isNamed || reportedByEffect[silent]?.test(text) === true, `${silent}: ${text}`);
 }
 
-/** Returns whether the method was called at all. */
-async function checkHangingCall(silent: string, isDue: Moment): Promise<boolean> {
-  const fixture = await openFixture(chooseScenario(silent));
-  const stack = newStack();
-  const isSilent = (call: string): boolean => call === silent && isDue(fixture);
-  const first = await runWith(fixture, { name: "1", stack, isSilent });
-  assert.ok(first.tookMs < longestMs, `${silent} took ${String(first.tookMs / minute)} min`);
-  if (!first.wasCalled) {
-    assert.equal(first.outcome.kind, "done", silent);
-    return false;
-  }
-  assertNamed(silent, first);
-  if (!neededToRelease.includes(silent)) assert.equal(isHeld(fixture), false, silent);
-  // A node that could not be verified after its reboot stays cordoned, and the error says so.
-  const unexplained = cordonsOf(fixture).filter(
-    (node) =>
-      !JSON.stringify(first.outcome).includes(`(cordoned): ${node}`) ||
-      fixture.sim.nodes.get(node)?.lastDownAt === undefined,
-  );
-  if (!neededToUncordon.includes(silent)) assert.deepEqual(unexplained, [], silent);
+/** A node that could not be verified after its reboot stays cordoned, and the error says so. */
+function unexplainedCordons(fixture: Fixture, { outcome }: SilentRun): readonly string[] {
+  return cordonsOf(fixture).filter((node) => {
+    const isReported = JSON.stringify(outcome).includes(`(cordoned): ${node}`);
+    return !isReported || fixture.sim.nodes.get(node)?.lastDownAt === undefined;
+  });
+}
+
+async function assertResumes(fixture: Fixture, stack: StackState): Promise<void> {
   // A node whose upgrade failed is left alone until the operator allows a retry.
   const retries = ["demo-worker-1", "demo-control-plane-1"].map((node) => `retry-fallback:${node}`);
   fixture.request = { ...fixture.request, allow: [...allow, ...retries] };
-  const next = await runWith(fixture, { name: "2", stack, isSilent: () => false });
-  assert.equal(next.outcome.kind, "done", `${silent}: ${JSON.stringify(next.outcome)}`);
-  assert.deepEqual(cordonsOf(fixture), [], silent);
-  return true;
+  const { outcome } = await runWith(fixture, { name: "2", stack, isSilent: () => false });
+  assert.equal(outcome.kind, "done", JSON.stringify(outcome));
+  assert.deepEqual(cordonsOf(fixture), []);
 }
 
-describe("a port method that hangs", function () {
-  const called = new Set<string>();
+/** The methods that an undisturbed run of the scenario calls. */
+async function callsIn(scenario: Scenario): Promise<ReadonlySet<string>> {
+  const calls = new Set<string>();
+  const isSilent = (call: string): boolean => {
+    calls.add(call);
+    return false;
+  };
+  await runWith(await openFixture(scenario), { name: "1", stack: newStack(), isSilent });
+  return calls;
+}
 
-  for (const [when, isDue] of Object.entries(moments)) {
-    it(`is named in the run's error, and the next run resumes: ${when}`, async () => {
-      const failures: string[] = [];
-      for (const silent of allCalls()) {
-        try {
-          if (await checkHangingCall(silent, isDue)) called.add(silent);
-        } catch (error) {
-          failures.push(String(error).slice(0, 600));
-        }
-      }
-      assert.deepEqual(failures, []);
-    });
-  }
+for (const [when, isDue] of Object.entries(moments))
+  describe(`a port method that hangs ${when}`, () => {
+    for (const silent of allCalls())
+      it(`${silent}: the run ends and says why, and the next one resumes`, async () => {
+        const fixture = await openFixture(chooseScenario(silent));
+        const stack = newStack();
+        const isSilent = (call: string): boolean => call === silent && isDue(fixture);
 
-  it("was exercised for most methods", () => {
-    const uncalled = allCalls().filter((call) => !called.has(call));
-    assert.ok(
-      uncalled.length < allCalls().length / 5,
-      `of ${allCalls().length}: ${uncalled.join(", ")}`,
-    );
+        const run = await runWith(fixture, { name: "1", stack, isSilent });
+
+        assert.ok(run.tookMs < longestMs, `It took ${run.tookMs / minute} min.`);
+        if (!run.wasCalled) assert.equal(run.outcome.kind, "done");
+        assertNamed(silent, run);
+        if (!neededToRelease.includes(silent)) assert.deepEqual(leaseHolders(fixture.sim), []);
+        if (!neededToUncordon.includes(silent))
+          assert.deepEqual(unexplainedCordons(fixture, run), []);
+        await assertResumes(fixture, stack);
+      });
+  });
+
+describe("the scenarios for port methods that hang", () => {
+  it("call at least four in five methods", async () => {
+    const calls = allCalls();
+    const uncalled: string[] = [];
+    for (const scenario of new Set(calls.map(chooseScenario))) {
+      const made = await callsIn(scenario);
+      uncalled.push(
+        ...calls.filter((call) => chooseScenario(call) === scenario && !made.has(call)),
+      );
+    }
+    assert.ok(uncalled.length < calls.length / 5, `Of ${calls.length}: ${uncalled.join(", ")}`);
   });
 });
