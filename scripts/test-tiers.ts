@@ -18,6 +18,7 @@ const needBinaries = [
 
 // Quick specs that need no binary, but would take `npm test` beyond three minutes on two cores.
 const longSimulations = [
+  "integration/compatibility/commit-3503989.test.ts",
   "simulation/bad-changes",
   "simulation/cases",
   "simulation/conditions.test.ts",
@@ -61,7 +62,7 @@ const first = [
   "unit/scripts/demo",
   "e2e/real/nodes.test.ts",
 ];
-// These only compute and have no deadlines. The simulations come last, because they use every free core.
+// These only compute and have no deadlines. The simulations use every free core, so they come last, or with --all run on their own.
 // The longest of them start first, so that none of those runs alone at the end.
 const last = [
   "unit/parsers",
@@ -79,7 +80,7 @@ export function listSpecs(root: string): string[] {
   return readdirSync(join(root, "test"), { recursive: true, encoding: "utf8" })
     .filter((file) => file.endsWith(".test.ts"))
     .map((file) => `test/${file}`)
-    .sort((a, b) => rank(a) - rank(b) || a.localeCompare(b));
+    .sort((a, b) => rank(a) - rank(b) || a.localeCompare(b, "en"));
 }
 
 export function isInTier(spec: string, tier: Tier): boolean {
@@ -90,6 +91,11 @@ export function isInTier(spec: string, tier: Tier): boolean {
   if (isIn(needBinaries) || isIn(longSimulations)) return tier === "integration";
   if (tier === "unit") return isIn(["unit"]) && !isIn(heavyUnits);
   return tier === "test";
+}
+
+/** These need no binary. */
+export function isSimulation(spec: string): boolean {
+  return spec.startsWith("test/simulation/");
 }
 
 function rank(spec: string): number {

@@ -23,7 +23,10 @@ describe("run-tests", () => {
     "": [2, 3, 4],
     "--unit": [3],
     "--integration": [0],
-    "--all --jobs 1": [0, 2, 3, 4, 5],
+    "--all --jobs 1": [2, 0, 3, 4, 5],
+    "--all --shard 1/2": [2, 0],
+    "--shard=2/2 --all": [3, 4, 5],
+    "--shard 2/3 test/unit": [4],
     "--only test/integration/matrix --only=test/simulation": [1, 2],
     "--integration ./test/unit/": [3, 4, 5],
     "--bail dist/test/unit/tidy.test.js": [3],
@@ -36,6 +39,11 @@ describe("run-tests", () => {
 
   for (const line of ["test/uni", "test/unit test/unit/tidy", "--jobs 1 tset/unit"]) {
     it(`rejects "${line}"`, () => assert.throws(() => select(line), /No spec matches/));
+  }
+
+  for (const shard of ["", "2", "0/2", "3/2", "1/2/3", "1/4"]) {
+    it(`rejects the shard "${shard}"`, () =>
+      assert.throws(() => select(`--shard ${shard}`), /--shard/));
   }
 
   it("passes flags to Mocha, and fails if Mocha does", async () => {
