@@ -21,6 +21,7 @@ export const releaseCommits = [
   "bd259aea0c00b2c74ccdb13e5044814b52f2b1dc",
   "be6a3cf623100bf10db7b9b44d509b4598590281",
   "29a8a6eb9aebf229142f635dd52fdecb41128a4f",
+  "3503989e055d44931a80cd4ce2c220c47de09177",
 ] as const;
 
 /**

@@ -9,6 +9,10 @@ import { deployment, injectObjects } from "../../../simulator/cluster/defects/wo
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { detachedPods } from "../../../simulator/invariants/replacements";
 import { simulatedStack } from "../../simulation/simulated-stack";
+import { programContainers } from "../../../simulator/cluster/kubernetes/container-programs";
+import { imagesOf } from "../../../simulator/cluster/kubernetes/read-objects";
+import { crash } from "../../simulation/bad-changes/applications";
+import { readImages } from "../../simulation/bad-changes/promises/images";
 
 export const worker = "demo-worker-1";
 export const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
@@ -35,7 +39,41 @@ const rollback: Scenario = {
   arrange: (sim) => injectDefect(sim, { kind: "plugin-crashes", talosVersion: "1.13.4" }),
 };
 
+const patch = { kubernetesVersion: "1.35.5" };
+
+const hasUpgraded = (component: string) => (sim: SimulatedCluster) =>
+  [...readImages(sim).values()].some(
+    ({ name, version }) => name === component && version !== versions.kubernetesVersion,
+  );
+
 const scenarios = {
+  "half-a-minor": {
+    request: { kubernetesVersion: "1.36.3" },
+    killAfter: hasUpgraded("kube-apiserver"),
+  },
+  "half-a-control-plane": { request: patch, killAfter: hasUpgraded("kube-apiserver") },
+  "first-kubelet": { request: patch, killAfter: hasUpgraded("kubelet") },
+  "failed-scheduler": {
+    request: patch,
+    arrange: (sim) =>
+      injectDefect(sim, { kind: "component-crashes", component: "kube-scheduler", ...patch }),
+  },
+  "failed-proxy": {
+    request: patch,
+    arrange: (sim) =>
+      programContainers(sim, {
+        selects: (pod) =>
+          imagesOf(pod).includes(`registry.k8s.io/kube-proxy:v${patch.kubernetesVersion}`),
+        behave: () => crash,
+      }),
+  },
+  "failed-kubelet": {
+    request: patch,
+    arrange: (sim) => {
+      injectObjects(sim, [deployment({ name: "shop", replicas: 2 })]);
+      injectDefect(sim, { kind: "kubelet-breaks-pods", app: "shop", pods: "all", ...patch });
+    },
+  },
   installation: { request: upgrade, killAfter: hasLogged("lifecycle-upgrade") },
   "open-rollback": { ...rollback, killAfter: hasLogged("rollback") },
   "rolled-back": rollback,

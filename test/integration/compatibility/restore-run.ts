@@ -16,6 +16,8 @@ export interface Stored {
   readonly nodes: readonly StoredObject[];
   /** The detached pods. */
   readonly pods: readonly StoredObject[];
+  /** What ran a new version of Kubernetes, for the scenarios that upgrade it. */
+  readonly upgraded?: readonly string[];
   /** File names. */
   readonly evidence: readonly string[];
 }
