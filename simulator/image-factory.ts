@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { isFactoryRepository, isPublished } from "./cluster/factory/registry";
+import { architecturesOf, isFactoryRepository, isPublished } from "./cluster/factory/registry";
 import { brokenVersions, factoryVersions } from "./cluster/factory/releases";
 import {
   addFactoryHost,
@@ -220,7 +220,7 @@ function unknownManifest(): Reply {
 function manifest(name: string): Reply {
   const digestOf = (text: string): string =>
     `sha256:${createHash("sha256").update(text).digest("hex")}`;
-  const manifests = ["amd64", "arm64"].map((architecture) => ({
+  const manifests = architecturesOf(name).map((architecture) => ({
     mediaType: "application/vnd.oci.image.manifest.v1+json",
     digest: digestOf(`${name} ${architecture}`),
     size: 1024,

@@ -143,7 +143,6 @@ function simulatedClient(
     server,
     operations: { evictPod },
     calendar: (simulatedTime: number) => new Date(simulationEpoch + simulatedTime),
-    applied: new Map(),
   };
   const send = async (
     method: string,

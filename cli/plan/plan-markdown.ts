@@ -97,6 +97,7 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
             ...(overrides.length > 0
               ? [gfm`- **Overrides:** ${firstOf(overrides, few, code)}`]
               : []),
+            ...describeManifests(findings, limit),
             ...describeEtcdUpgrade(view.plan.hops),
             gfm`- **Hazards:** ${describeHazards(view)}`,
             gfm`- **Advisories:** ${
@@ -291,6 +292,22 @@ function describePauses(
   if (plan.hops.flatMap(rebootsOf).length === 0) return gfm`none, because no node reboots`;
   if (nodes.length === 1) return gfm`all, because the only node reboots`;
   return pauses.length === 0 ? gfm`none found` : firstOf(pauses, limit, code);
+}
+
+const manifestChanges = [
+  "manifest-changes-workload",
+  "manifest-changes-unknown",
+  "manifest-downgrade",
+  "manifest-version-changed",
+];
+
+function describeManifests(findings: readonly Finding[], limit: number): readonly Markdown[] {
+  const changes = findings.filter((each) => manifestChanges.includes(each.code));
+  if (changes.length === 0) return [];
+  return [
+    gfm`- **Bootstrap manifests:** ${changes.length}`,
+    ...changes.slice(0, limit).map(({ message }) => gfm`  - ${code(message)}`),
+  ];
 }
 
 function describeEtcdUpgrade(hops: readonly Hop[]): readonly Markdown[] {

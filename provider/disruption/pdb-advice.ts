@@ -45,7 +45,7 @@ export function pdbRemedy(
     return `Repair the pods (see: kubectl get pods --namespace ${pdb.namespace} -o wide). ${evictUnreadyAdvice(pdb)}`;
   switch (outlook) {
     case "finishing":
-      return `Wait until the pods have finished, or delete them (see: ${inspect}).`;
+      return `Wait until the pods have finished (see: ${inspect}).`;
     case "recovering":
       return repairAdvice(pdb);
     case "degraded":

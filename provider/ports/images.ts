@@ -23,4 +23,6 @@ export interface ImageFactory {
 export interface ImageRegistry {
   /** Whether the image exists. Throws PortError `unreachable` if the registry cannot be reached from here. */
   exists(reference: string): Promise<boolean>;
+  /** Such as `arm64`, for Linux. Undefined if the image does not exist. Throws PortError if that cannot be determined. */
+  architectures(reference: string): Promise<readonly string[] | undefined>;
 }

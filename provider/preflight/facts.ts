@@ -37,6 +37,8 @@ import type { LoadBalancer } from "../disruption/load-balancers";
 import type { WorkloadReads } from "../workloads/workload-cache";
 import { kubeletDrainNames } from "../model/changes/node-patches";
 import { byName } from "../model/text";
+import type { Replacement } from "./version-changes";
+import type { ImageRegistry } from "../ports/images";
 
 /** A failed read. The checks that depend on it are skipped. */
 export interface FailedRead {
@@ -62,6 +64,24 @@ export interface ManifestPair {
   readonly live: Readonly<Record<string, unknown>> | undefined;
   /** Why the API server would reject the manifest. Absent if it would accept it, or if that is unknown. */
   readonly refusal?: string;
+}
+
+/** A workload, or a custom resource with an image or a version, that the bootstrap manifests create or change. */
+export interface WorkloadChange extends ManifestPair {
+  readonly replacements: readonly Replacement[];
+}
+
+export type ImageLookup =
+  | { readonly kind: "found"; readonly architectures: readonly string[] }
+  | { readonly kind: "missing" }
+  | { readonly kind: "unknown"; readonly reason: string };
+
+/** An image that the bootstrap manifests introduce, and what the registries say of it and of the one that it replaces. */
+export interface ManifestImage {
+  readonly workload: WorkloadChange;
+  readonly image: string;
+  readonly lookup: ImageLookup;
+  readonly previous: ImageLookup | undefined;
 }
 
 /** An object that Talos' inventory lists and that is no longer among its manifests. */
@@ -136,6 +156,8 @@ export interface Facts {
   readonly volumes: ReadonlyMap<string, readonly VolumeFacts[]>;
   readonly bootedFromMenu?: readonly Node[];
   readonly manifests: readonly ManifestPair[] | undefined;
+  readonly workloadChanges?: readonly WorkloadChange[];
+  readonly manifestImages?: readonly ManifestImage[];
   readonly staleObjects: readonly StaleObject[] | undefined;
   /** Kubernetes API calls that the run needs but RBAC denies. */
   readonly denied: readonly ApiCall[];
@@ -252,6 +274,8 @@ export interface PreflightPorts {
   readonly kubernetes: Pick<KubernetesApi, "pdbs" | "dryRunDetachment"> &
     WorkloadReads &
     Omit<KubernetesInspection, "pdbsOver">;
+  /** If omitted, the images of the bootstrap manifests are not checked. */
+  readonly registry?: Pick<ImageRegistry, "architectures">;
   readonly clock: Pick<Clock, "now">;
 }
 

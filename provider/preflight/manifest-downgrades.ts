@@ -6,7 +6,8 @@ import { groupBy, listed, nameOf } from "../model/text";
 import type { ObjectReference } from "../ports/inspection";
 import { type Facts, kubernetesMoves, nodeMoves } from "./facts";
 import { hasVersions, type VersionChange } from "./version-changes";
-import { prunes } from "./rules/objects";
+import { prunes } from "./manifest-sync";
+import { machineConfigCommand } from "../model/lossy-talosctl";
 
 /** A version that `upgrade-k8s` would change in one of the bootstrap manifests' objects. */
 export interface ManifestChange extends VersionChange {
@@ -129,12 +130,23 @@ function addOnOf({ namespace, name }: ObjectReference): BuiltIn | undefined {
   return [...builtIn.values()].find(({ names }) => names.includes(name));
 }
 
+export function isKubeProxy(object: ObjectReference): boolean {
+  return describeObject(object) === kubeProxy;
+}
+
+/** Whether the object belongs to kube-proxy, CoreDNS or Flannel as Talos ships them. */
+export function isBuiltIn(object: ObjectReference): boolean {
+  return isKubeProxy(object) || addOnOf(object) !== undefined;
+}
+
 function remedies(
   facts: Facts,
   changes: readonly Pick<ManifestChange, "object">[],
 ): readonly Message[] {
   const nodes = facts.snapshot.nodes.filter(({ role }) => role === "controlplane");
-  const target = `machineconfig -n ${nodes.map(({ address }) => address).join(",")}`;
+  const versions = nodes.map(({ talosVersion }) => talosVersion);
+  const command = (verb: "edit" | "patch"): string =>
+    `${machineConfigCommand(verb, versions)} -n ${nodes.map(({ address }) => address).join(",")}`;
   const documents = new Set(nodes.flatMap(({ configuration }) => configuration?.documentKinds));
   const sources = [
     ...["KubeInlineManifestConfig", "KubeExternalManifestConfig"].filter((kind) =>
@@ -144,15 +156,15 @@ function remedies(
   ].join(", ");
   const advice = changes.map(({ object }) => {
     if (describeObject(object) === kubeProxy)
-      return `Set kube-proxy's image and arguments in the machine configuration, or disable it there and manage it yourself (talosctl edit ${target}).`;
+      return `Set kube-proxy's image and arguments in the machine configuration, or disable it there and manage it yourself (${command("edit")}).`;
     const addOn = addOnOf(object);
     if (addOn === undefined) {
-      return `Update the manifest to the live version, or remove it, in ${sources} of every control-plane node (talosctl edit ${target}).`;
+      return `Update the manifest to the live version, or remove it, in ${sources} of every control-plane node (${command("edit")}).`;
     }
     const how = documents.has(addOn.document)
-      ? `talosctl edit ${target}, and ${addOn.edit} the ${addOn.document} document`
-      : `talosctl patch ${target} -p ${shellQuote(JSON.stringify(addOn.patch))}`;
-    return `To keep your ${object.name}, stop Talos from managing it (${how}).`;
+      ? `${command("edit")}, and ${addOn.edit} the ${addOn.document} document`
+      : `${command("patch")} -p ${shellQuote(JSON.stringify(addOn.patch))}`;
+    return `To leave ${object.name} as it is, stop Talos from managing it (${how}).`;
   });
   return [...new Set(advice), pruningAdvice(facts)];
 }

@@ -16,7 +16,7 @@ import { listed } from "../model/text";
 import type { ManifestFacts } from "../ports/inspection";
 import type { ManifestPair } from "./facts";
 import { differences, type FieldPath } from "./manifest-differences";
-import { describeObject } from "./manifest-downgrades";
+import { describeObject, isBuiltIn, isKubeProxy } from "./manifest-downgrades";
 import { versionChanges } from "./version-changes";
 
 /** A field of a bootstrap manifest's object to which another manager has given another value. */
@@ -48,56 +48,129 @@ const maxSavedBytes = 32 * 1_024;
 
 /**
  * Decides which edits a run restores after `upgrade-k8s`, and which it could only lose. Server-side apply keeps the
- * fields that a manifest lacks. Before talosctl 1.13, the whole object is replaced (go-kubernetes manifests/sync.go).
+ * fields that a manifest lacks. Before Talos 1.13, the whole object is replaced (go-kubernetes manifests/sync.go).
  */
 export function decideEdits(
   pairs: readonly ManifestPair[],
   request: Pick<Request, "allow" | "resetManifests">,
   { isServerSide }: { readonly isServerSide: boolean },
 ): readonly EditedObject[] {
-  const versions = pairs.flatMap(editedVersions);
-  // Helm or Flux changes an add-on's settings together with its version. A person edits unrelated objects.
-  const releases = versions.filter(({ manager }) => !manager.startsWith("kubectl"));
+  const releases = pairs
+    .flatMap(editedVersions)
+    .filter(({ manager }) => !manualEditor.test(manager));
   const mayDowngrade = request.allow.includes("downgrade-manifests");
-  const givenUp = releases
-    .filter(({ isDowngrade }) => isDowngrade && mayDowngrade)
-    .map(({ manager }) => manager);
+  const candidates = pairs
+    .filter(({ manifest }) => !request.resetManifests?.includes(resetEntry(manifest)))
+    .map((pair): Candidate => {
+      const related = releases.filter((release) => mayInclude(release, pair.manifest));
+      const installers = related.map(({ manager }) => manager);
+      const givenUp = related
+        .filter(
+          (release) => mayDowngrade && release.isDowngrade && includes(release, pair.manifest),
+        )
+        .map(({ manager }) => manager);
+      const edits = findEdits(pair)
+        .filter(({ shipped }) => !isServerSide || shipped !== undefined)
+        .filter((edit) => !changesOnlyVersion(pair, edit))
+        .filter((edit) => !labelsRelease(edit, installers))
+        .filter((edit) => isMetadata(edit) || !givenUp.includes(edit.manager));
+      return { manifest: pair.manifest, edits, reason: whyUnsafe(pair, edits, installers) };
+    });
+  const objects = fitIntoLease(candidates);
+  const isFull = objects.some((object) => object.kind === "unsafe" && object.reason === "size");
+  return isFull ? fitIntoLease(candidates.map(withoutTracking)) : objects;
+}
+
+interface Candidate extends Pick<EditedObject, "manifest" | "edits"> {
+  readonly reason: UnsafeReason | undefined;
+}
+
+function fitIntoLease(candidates: readonly Candidate[]): readonly EditedObject[] {
   const objects: EditedObject[] = [];
   let savedBytes = 0;
-  for (const pair of pairs) {
-    const { manifest } = pair;
-    if (request.resetManifests?.includes(resetEntry(manifest))) continue;
-    const edits = findEdits(pair)
-      .filter(({ shipped }) => !isServerSide || shipped !== undefined)
-      .filter((edit) => !changesOnlyVersion(pair, edit))
-      .filter(({ manager }) => !givenUp.includes(manager));
+  for (const { manifest, edits, reason } of candidates) {
     if (edits.length === 0) continue;
-    const bytes = Buffer.byteLength(
-      JSON.stringify(edits.map(({ path, value }) => ({ path, value }))),
-    );
-    const reason = savedBytes + bytes > maxSavedBytes ? "size" : whyUnsafe(pair, edits, releases);
-    if (reason === undefined) {
+    const saved = [
+      manifest.apiVersion,
+      describeObject(manifest),
+      edits.map(({ path, value }) => ({ path, value })),
+    ];
+    const bytes = Buffer.byteLength(JSON.stringify(saved));
+    if (reason === undefined && savedBytes + bytes <= maxSavedBytes) {
       savedBytes += bytes;
       objects.push({ kind: "kept", manifest, edits });
     } else {
-      objects.push({ kind: "unsafe", manifest, edits, reason });
+      objects.push({ kind: "unsafe", manifest, edits, reason: reason ?? "size" });
     }
   }
   return objects;
 }
 
+/** Helm, Flux and Argo CD write these again by themselves. */
+const trackingKey =
+  /^f:(?:meta\.helm\.sh\/.*|\w+\.toolkit\.fluxcd\.io\/name(?:space)?|argocd\.argoproj\.io\/(?:tracking-id|instance)|app\.kubernetes\.io\/managed-by)$/;
+
+function withoutTracking(candidate: Candidate): Candidate {
+  const edits = candidate.edits.filter(
+    (edit) => !isMetadata(edit) || !trackingKey.test(edit.path.at(-1) ?? ""),
+  );
+  return { ...candidate, edits };
+}
+
+/** These change single fields. `kubectl apply`, like Helm or Flux, installs an add-on's settings with its version. */
+const manualEditor = /^kubectl-(?:edit|patch|set|label|annotate|rollout)$/;
+
+/** All users of kubectl share its manager's name, so that name does not tie two objects to one release. */
+function includes(release: EditedVersion, manifest: ManifestFacts): boolean {
+  return release.manifest === manifest || !release.manager.startsWith("kubectl");
+}
+
+/** An add-on has its objects in one namespace, apart from cluster-wide ones. Talos' own, such as the Corefile, are not among them. */
+function mayInclude(release: EditedVersion, manifest: ManifestFacts): boolean {
+  if (includes(release, manifest)) return true;
+  if (isBuiltIn(release.manifest) || isBuiltIn(manifest)) return false;
+  return manifest.namespace === "" || manifest.namespace === release.manifest.namespace;
+}
+
+/** A label of the manifest that another release has changed, such as `helm.sh/chart`, follows the manifest. */
+function labelsRelease(edit: Edit, installers: readonly string[]): boolean {
+  if (!isMetadata(edit) || edit.shipped === undefined) return false;
+  return (
+    installers.includes(edit.manager) ||
+    /^f:(?:helm\.sh\/chart|app\.kubernetes\.io\/version)$/.test(edit.path.at(-1) ?? "")
+  );
+}
+
 function whyUnsafe(
   pair: ManifestPair,
   edits: readonly Edit[],
-  releases: readonly EditedVersion[],
+  installers: readonly string[],
 ): UnsafeReason | undefined {
+  const settings = edits.filter((edit) => !isMetadata(edit));
+  if (settings.length === 0) return undefined;
   if (pair.manifest.kind === "Secret") return "secret";
-  if (edits.some(isImage)) return "image";
-  const isOfRelease = ({ manager }: Edit): boolean =>
-    releases.some((each) => each.manager === manager);
-  const hasVersion = (edit: Edit): boolean =>
-    editedVersions(pair).some(({ field }) => field === fieldOf(edit));
-  return edits.some(isOfRelease) || edits.some(hasVersion) ? "other-release" : undefined;
+  if (settings.some(isImage)) return "image";
+  const versions = editedVersions(pair).map(({ field }) => field);
+  const isOfOtherRelease = (edit: Edit): boolean =>
+    installers.includes(edit.manager) ||
+    versions.includes(fieldOf(edit)) ||
+    dropsNewArguments(pair, edit);
+  return settings.some(isOfOtherRelease) ? "other-release" : undefined;
+}
+
+/**
+ * A list of arguments is one value, whoever has edited it. It suits a new image only if it has all that the manifest
+ * has. kube-proxy's arguments do not depend on its version.
+ */
+function dropsNewArguments(
+  { manifest, live = {} }: ManifestPair,
+  { path, value, shipped }: Edit,
+): boolean {
+  if (!/^f:(?:args|command)$/.test(path.at(-1) ?? "") || isKubeProxy(manifest)) return false;
+  if (!Array.isArray(shipped) || !Array.isArray(value)) return false;
+  const image = [...path.slice(0, -1), "f:image"];
+  if (valueAt(manifest.object, image) === valueAt(live, image)) return false;
+  return shipped.some((argument) => !value.includes(argument));
 }
 
 function isImage({ path, shipped }: Edit): boolean {
@@ -105,6 +178,7 @@ function isImage({ path, shipped }: Edit): boolean {
 }
 
 interface EditedVersion {
+  readonly manifest: ManifestFacts;
   readonly manager: string;
   readonly field: string;
   readonly isDowngrade: boolean;
@@ -116,7 +190,13 @@ function editedVersions(pair: ManifestPair): readonly EditedVersion[] {
   return findEdits(pair).flatMap((edit) => {
     const field = fieldOf(edit);
     const change = changes.find(({ path }) => `${path.join(".")}.`.startsWith(`${field}.`));
-    return change ? { manager: edit.manager, field, isDowngrade: change.order === "older" } : [];
+    if (change === undefined) return [];
+    return {
+      manifest: pair.manifest,
+      manager: edit.manager,
+      field,
+      isDowngrade: change.order === "older",
+    };
   });
 }
 
@@ -137,11 +217,14 @@ function changesOnlyVersion(pair: ManifestPair, edit: Edit): boolean {
   return live?.registry === shipped?.registry && live?.repository === shipped?.repository;
 }
 
-/** Ignores labels and annotations. A field that Talos owns too has the value of an earlier manifest. */
+/** A field that Talos owns too has the value of an earlier manifest. */
 export function findEdits({ manifest, live = {} }: ManifestPair): readonly Edit[] {
   const objects: ComparedObjects =
     manifest.kind === "Secret"
-      ? { live: { data: digestSecret(live) }, manifest: { data: manifest.secretDigests } }
+      ? {
+          live: { metadata: live["metadata"], data: digestSecret(live) },
+          manifest: { metadata: manifest.object["metadata"], data: manifest.secretDigests },
+        }
       : { live, manifest: manifest.object };
   const talos = fieldManagers(live).filter(({ name }) => isTalosManager(name));
   return foreignManagers(live).flatMap(({ name, fields }) =>
@@ -168,6 +251,10 @@ function differingFields(
     const isNewEntry = shipped === undefined && key.startsWith("k:") && "." in below;
     if (!isNewEntry && childKeys(below).length > 0) return differingFields(objects, below, path);
     const field = { path, value, shipped };
+    // Owning the map of labels is no edit of its entries.
+    if (isMetadata(field)) return typeof value === "string" && value !== shipped ? [field] : [];
+    // Even an added `false` or 0 may override a default.
+    if (shipped === undefined && typeof value !== "object") return [field];
     return differingPaths(field).length > 0 ? [field] : [];
   });
 }
@@ -177,8 +264,19 @@ function differingPaths({ path, value, shipped }: Omit<Edit, "manager">): readon
   return [...differences(shipped, value, names), ...differences(value, shipped, names)];
 }
 
+/** Whether the edit is of a label or an annotation, of the object or of its template. */
+export function isMetadata({ path }: Pick<Edit, "path">): boolean {
+  return path[0] !== "f:data" && path.includes("f:metadata");
+}
+
+/** These describe an earlier state of the object, or hold a copy of it. */
+const historyKey =
+  /^f:(?:kubectl\.kubernetes\.io\/(?:last-applied-configuration|restartedAt)|deployment\.kubernetes\.io\/revision|deprecated\.daemonset\.template\.generation|kapp\.k14s\.io\/original.*|objectset\.rio\.cattle\.io\/applied)$/;
+
 function isBookkeeping(path: ManagedPath): boolean {
-  return path[0] === "f:status" || (path[0] !== "f:data" && path.includes("f:metadata"));
+  if (!isMetadata({ path })) return path[0] === "f:status";
+  const [section = "f:labels", key = ""] = path.slice(path.indexOf("f:metadata") + 1);
+  return !["f:labels", "f:annotations"].includes(section) || historyKey.test(key);
 }
 
 function childKeys(owned: Fields): readonly string[] {

@@ -56,6 +56,12 @@ import { announcementsWithoutBackend } from "./rules/load-balancers";
 import { ephemeralData } from "./rules/ephemeral-data";
 import { nodesUnderPressure } from "./rules/pressure";
 import { irreversibleMinor, undrainedKubelets } from "./rules/kubernetes-minors";
+import {
+  changedWorkloads,
+  reducedDefinitions,
+  unknownManifests,
+  unusableImages,
+} from "./rules/manifest-changes";
 
 /**
  * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in
@@ -123,6 +129,10 @@ export const rules: readonly Rule[] = [
   overriddenImages,
   defaultImages,
   changedObjects,
+  changedWorkloads,
+  reducedDefinitions,
+  unknownManifests,
+  unusableImages,
   nodesUnderPressure,
   staleObjects,
   failedReads,

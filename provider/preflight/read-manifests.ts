@@ -10,9 +10,12 @@ import {
 import { nameOf } from "../model/text";
 import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
 import { differencesOf } from "./manifest-differences";
-import { allManifests, describeObject } from "./manifest-downgrades";
+import { allManifests, describeObject, isBuiltIn } from "./manifest-downgrades";
 import { unlessPortError } from "../ports";
 import { foreignManagers } from "../model/managed-fields";
+import { lookUpImages } from "./manifest-images";
+import { manifestSyncs } from "./manifest-sync";
+import { workloadChanges } from "./workload-changes";
 
 /** v1.13.0 pkg/machinery/constants/constants.go, KubernetesBootstrapManifestsInventoryName. */
 const inventory: ObjectReference = {
@@ -29,26 +32,42 @@ const inventory: ObjectReference = {
 export async function readManifests(
   input: PreflightInput,
   attempt: Attempts,
-): Promise<Pick<Facts, "manifests" | "staleObjects">> {
-  const { talos, kubernetes } = input.ports;
+): Promise<Pick<Facts, "manifests" | "staleObjects" | "workloadChanges" | "manifestImages">> {
+  const { talos, kubernetes, registry } = input.ports;
   const nothing = { manifests: undefined, staleObjects: undefined };
   if (kubernetesMoves(input.plan).length === 0) return nothing;
   const wanted = await attempt({ what: allManifests, read: () => talos.manifests() });
   if (wanted === undefined) return nothing;
-  const [manifests, staleObjects] = await Promise.all([
+  const [pairs, staleObjects] = await Promise.all([
     Promise.all(
-      wanted.map(async (manifest): Promise<ManifestPair> => {
-        const { apiVersion, kind, namespace, name } = manifest;
-        const what = describeObject(manifest);
-        const read = () => kubernetes.object({ apiVersion, kind, namespace, name });
-        const live = await attempt({ what, read });
-        const refusal = live && (await refusalOf({ manifest, live }, kubernetes));
-        return { manifest, live, ...(refusal === undefined ? {} : { refusal }) };
-      }),
+      wanted.map((manifest) =>
+        attempt({ what: describeObject(manifest), read: () => readPair(manifest, kubernetes) }),
+      ),
     ),
     readStale(wanted, kubernetes, attempt),
   ]);
-  return { manifests, staleObjects };
+  const manifests = wanted.map((manifest, index) => pairs[index] ?? { manifest, live: undefined });
+  // If Talos goes first, the versions of its own add-ons that it ships now are never applied.
+  const isTalosFirst = manifestSyncs(input)[0]?.laterTalos !== undefined;
+  const isKnown = ({ manifest }: ManifestPair): boolean => !isTalosFirst || !isBuiltIn(manifest);
+  const changes = workloadChanges(pairs.filter((pair) => pair !== undefined));
+  return {
+    manifests,
+    staleObjects,
+    workloadChanges: changes.filter((change) => isKnown(change) || change.live === undefined),
+    manifestImages:
+      registry === undefined ? [] : await lookUpImages(changes.filter(isKnown), registry),
+  };
+}
+
+async function readPair(
+  manifest: ManifestPair["manifest"],
+  kubernetes: Pick<KubernetesInspection, "object" | "refusal">,
+): Promise<ManifestPair> {
+  const { apiVersion, kind, namespace, name } = manifest;
+  const live = await kubernetes.object({ apiVersion, kind, namespace, name });
+  const refusal = live && (await refusalOf({ manifest, live }, kubernetes));
+  return { manifest, live, ...(refusal === undefined ? {} : { refusal }) };
 }
 
 type ObjectReads = Pick<KubernetesInspection, "object" | "customResources">;

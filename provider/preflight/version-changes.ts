@@ -21,6 +21,33 @@ export function versionChanges(manifest: Fields, live: Fields): readonly Version
   });
 }
 
+/** An image or version that a manifest has and its live object lacks. */
+export interface Replacement {
+  /** With both versions, if there is a previous one. */
+  readonly text: string;
+  /** Full references; undefined for a version field. */
+  readonly image: string | undefined;
+  readonly previousImage: string | undefined;
+}
+
+/** Unlike `versionChanges`, includes new containers, and the same version from another repository. */
+export function replacements(manifest: Fields, live: Fields): readonly Replacement[] {
+  const running = versionsIn(live);
+  return versionsIn(manifest).flatMap((wanted) => {
+    const counterparts = counterpartsOf(wanted, running);
+    if (counterparts.some(({ value }) => value === wanted.value)) return [];
+    const [current] = counterparts;
+    const [image, previousImage] = wanted.isImage ? [wanted.value, current?.value] : [];
+    return { text: describeReplacement(current, wanted), image, previousImage };
+  });
+}
+
+function describeReplacement(current: VersionField | undefined, wanted: VersionField): string {
+  if (current === undefined) return `${wanted.name} ${withoutV(wanted.version)}`;
+  const { order, text } = changeOf(current, wanted);
+  return order === "same" ? `${current.value} → ${wanted.value}` : text;
+}
+
 /** Whether an object names any image or version. */
 export function hasVersions(object: Fields): boolean {
   return versionsIn(object).length > 0;
@@ -31,6 +58,8 @@ interface VersionField {
   readonly path: readonly string[];
   /** The last part of an image's repository, which mirrors keep; for other fields the object's name. */
   readonly name: string;
+  /** The whole text of the field. */
+  readonly value: string;
   readonly version: string;
   readonly digest?: string | undefined;
   readonly isImage: boolean;
@@ -46,16 +75,27 @@ const versionField =
 /** Searches the whole spec, so that it finds the pod templates of every kind of workload. */
 function versionsIn(object: Fields): readonly VersionField[] {
   const name = textIn(fieldsOf(object.metadata).name) ?? "";
-  if (object.kind === "CustomResourceDefinition") return [];
+  if (object.kind === "CustomResourceDefinition") return definitionVersions(object, name);
   return stringsIn(object.spec, ["spec"]).flatMap(({ path, value }): VersionField[] => {
-    if (versionField.test(path.join("."))) return [{ path, name, version: value, isImage: false }];
+    if (versionField.test(path.join(".")))
+      return [{ path, name, value, version: value, isImage: false }];
     const isImage = /^image(?:Name)?$/.test(path.at(-1) ?? "");
     const image = isImage ? parseImageReference(value) : undefined;
     if (image === undefined) return [];
     const { repository, tag, digest } = image;
     const version = tag ?? digest ?? "latest";
-    return [{ path, name: repository.replace(/.*\//, ""), version, digest, isImage }];
+    return [{ path, name: repository.replace(/.*\//, ""), value, version, digest, isImage }];
   });
+}
+
+/** Such as `gateway.networking.k8s.io/bundle-version`. controller-gen writes its own version, not the add-on's. */
+const releaseKey = /^(?!controller-gen\.)(?:.*[/.-])?version$/;
+
+function definitionVersions({ metadata }: Fields, name: string): readonly VersionField[] {
+  const { labels, annotations } = fieldsOf(metadata);
+  return stringsIn({ labels, annotations }, ["metadata"])
+    .filter(({ path }) => releaseKey.test(path.at(-1) ?? ""))
+    .map(({ path, value }) => ({ path, name, value, version: value, isImage: false }));
 }
 
 function stringsIn(

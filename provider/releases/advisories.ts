@@ -8,6 +8,7 @@ import { highestVersion, isInRange, lowestVersion, minorOf, type Version } from 
 import { conditionEvaluator, type ConditionSubject, type Evidence, evidenceOf } from "./conditions";
 import { isBetween } from "./matrix";
 import { isRebootOnly } from "../model/plan";
+import { machineConfigCommand } from "../model/lossy-talosctl";
 
 export interface AdvisoryNode extends ConditionSubject {
   readonly name: string;
@@ -73,7 +74,7 @@ export function matchAdvisories(
     const certain = results.filter(({ result }) => result !== "unknown");
     const isCertain = certain.length > 0;
     const affected = (isCertain ? certain : results)
-      .map(({ node: { name, address }, result }) => ({ name, address, found: evidenceOf(result) }))
+      .map(({ node, result }) => ({ ...node, found: evidenceOf(result) }))
       .toSorted(byName);
     return {
       advisory: withMinors(advisory, covered),
@@ -119,7 +120,8 @@ function withMinors(advisory: Advisory, moves: readonly Move[]): Advisory {
 }
 
 interface AffectedNode {
-  readonly address: string | undefined;
+  readonly talosVersion: Version;
+  readonly address?: string;
   readonly found: readonly Evidence[];
 }
 
@@ -129,14 +131,20 @@ function remedyFor(
 ): Pick<AdvisoryMatch, "remedy" | "commands"> {
   const addresses = affected.flatMap(({ address }) => address ?? []);
   if (addresses.length < affected.length) return {};
+  const edit = machineConfigCommand(
+    "edit",
+    affected.map(({ talosVersion }) => talosVersion),
+  );
   return {
-    remedy: remedy.replaceAll("<addresses>", addresses.join(" ")),
+    remedy: remedy
+      .replaceAll("<addresses>", addresses.join(" "))
+      .replaceAll("talosctl edit machineconfig", () => edit),
     commands: fix === undefined ? [] : affected.flatMap(removalCommand),
   };
 }
 
 /** Talos fails a `$patch: delete` of a field that is absent, so each node gets its own command. */
-function removalCommand({ address = "", found }: AffectedNode): readonly string[] {
+function removalCommand({ address = "", talosVersion, found }: AffectedNode): readonly string[] {
   const patches = new Map<string | undefined, Patch>();
   for (const { field } of found) {
     // Other names would need shell quoting.
@@ -148,7 +156,7 @@ function removalCommand({ address = "", found }: AffectedNode): readonly string[
   const flags = [...patches.values()].map((patch) => `-p '${JSON.stringify(patch)}'`);
   return flags.length === 0
     ? []
-    : [`talosctl patch machineconfig -n ${address} ${flags.join(" ")}`];
+    : [`${machineConfigCommand("patch", [talosVersion])} -n ${address} ${flags.join(" ")}`];
 }
 
 interface Patch {

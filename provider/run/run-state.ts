@@ -26,6 +26,7 @@ import { NodeStatuses } from "./node-status";
 import type { KubernetesInspection, TalosInspection } from "../ports/inspection";
 import type { Leases } from "../ports/leases";
 import type { KubernetesEndpoint } from "../ports/endpoints";
+import type { ImageRegistry } from "../ports/images";
 
 /** What a run leaves for the next one, in case it fails or is killed. */
 export interface RunRecord {
@@ -68,6 +69,7 @@ export interface UpgradeRun {
     readonly talos: Pick<TalosInspection, "manifests">;
     readonly kubernetes: Pick<KubernetesInspection, "object" | "customResources">;
     readonly leases: Leases;
+    readonly registry?: ImageRegistry | undefined;
   };
   /** What earlier runs have measured. */
   readonly durations?: StepDurations;

@@ -26,6 +26,7 @@ import type {
   SimulatedNode,
   ClusterOptions,
 } from "./types";
+import { appliedBy, createdBy } from "./kubernetes/managed-fields";
 
 /** As on a small real cluster with a mirror nearby, in milliseconds. */
 export const defaultDurations: Durations = {
@@ -258,8 +259,12 @@ function talosObjects(sim: SimulatedCluster): KubernetesObject[] {
   // Upgrading Talos does not apply its manifests, so a mixed cluster still has those of its oldest version.
   const [oldest] = semver.sort([...sim.nodes.values()].map(({ running }) => running.talosVersion));
   const manifests = bootstrapManifests(sim, controlPlanesOf(sim)[0], oldest);
-  if (!isAtLeastMinor(sim.options.talosVersion, 13)) return manifests;
-  return [...manifests.map(withInventoryAnnotation), inventoryOf(manifests)];
+  if (!isAtLeastMinor(sim.options.talosVersion, 13))
+    return manifests.map((each) => createdBy("machined", each));
+  const applied = manifests.map((each) =>
+    appliedBy("talos", undefined, withInventoryAnnotation(each)),
+  );
+  return [...applied, inventoryOf(manifests)];
 }
 
 function workloadObjects(workload: WorkloadOptions): KubernetesObject[] {

@@ -7,7 +7,7 @@ import type {
   ExternalRequest,
   ExternalCommandResult,
 } from "../../provider/ports/external";
-import { isPublished } from "../cluster/factory/registry";
+import { architecturesOf, isPublished } from "../cluster/factory/registry";
 import { brokenVersions, factoryVersions } from "../cluster/factory/releases";
 import {
   createSchematic,
@@ -49,18 +49,21 @@ export function imageFactoryPort(sim: SimulatedCluster, lifetime: ProcessLifetim
 
 /** The simulated registries: the factory's, ghcr.io, registry.k8s.io and any other that the nodes pull from. */
 export function imageRegistryPort(sim: SimulatedCluster, lifetime: ProcessLifetime): ImageRegistry {
+  const exists = async (reference: string): Promise<boolean> => {
+    await lifetime.wait(latencyMs);
+    const image = parseImageReference(reference);
+    const registry = image?.registry ?? "docker.io";
+    if (isFactoryUnreachable(sim)) {
+      const message = `${registry} cannot be reached: request timed out`;
+      throw new PortError({ kind: "unreachable", message });
+    }
+    if (image?.tag === undefined) return false;
+    return isPublished(sim, { repository: image.repository, tag: image.tag, registry });
+  };
   return {
-    exists: async (reference) => {
-      await lifetime.wait(latencyMs);
-      const image = parseImageReference(reference);
-      const registry = image?.registry ?? "docker.io";
-      if (isFactoryUnreachable(sim)) {
-        const message = `${registry} cannot be reached: request timed out`;
-        throw new PortError({ kind: "unreachable", message });
-      }
-      if (image?.tag === undefined) return false;
-      return isPublished(sim, { repository: image.repository, tag: image.tag, registry });
-    },
+    exists,
+    architectures: async (reference) =>
+      (await exists(reference)) ? architecturesOf(reference) : undefined,
   };
 }
 

@@ -15,7 +15,7 @@ import { readableObjects } from "./kubelet-leases";
 import { type Body, type ObjectRequest, parseObjectPath, readBody } from "./request";
 import { proxyPod } from "./proxy-pod";
 import { serveWatch } from "./serve-watch";
-import { type AppliedBefore, patchObject } from "./verbs/patch-object";
+import { patchObject } from "./verbs/patch-object";
 import { type EventHistory, listObjects } from "./verbs/read-objects";
 import {
   createObject,
@@ -41,7 +41,6 @@ export interface KubernetesApiSetting {
 
 /** The dependencies of all requests except watches. */
 interface ChangeSetting extends Omit<KubernetesApiSetting, "realClock"> {
-  readonly applied: AppliedBefore;
   /** The node whose API server the client has addressed. Absent behind the load balancer. */
   readonly server?: SimulatedNode | undefined;
 }
@@ -64,7 +63,13 @@ export async function handleHttpRequest(
       streamWatch(setting, { ...target, query: url.searchParams }, response);
       return;
     }
-    const { code, body } = handleRequest(setting, { method, url, body: await readBody(request) });
+    const client = request.headers["user-agent"]?.split("/")[0];
+    const { code, body } = handleRequest(setting, {
+      method,
+      url,
+      client,
+      body: await readBody(request),
+    });
     sendJson(response, code, body, (value) => toWireJson(value, setting.calendar));
   } catch (error) {
     const apiError = toApiError(error);
@@ -102,6 +107,8 @@ interface ApiRequest {
   readonly method: string;
   readonly url: URL;
   readonly body: Body;
+  /** The name in the User-Agent, which is the default field manager. */
+  readonly client?: string | undefined;
 }
 
 interface ApiResponse {
@@ -117,7 +124,7 @@ export function handleRequest(setting: ChangeSetting, request: ApiRequest): ApiR
   const target = parseObjectPath(url.pathname, resources);
   if (target !== undefined) {
     requirePermission(setting.sim, callOf(method, target));
-    return handleObject(setting, { method, url, body: request.body, target });
+    return handleObject(setting, { ...request, target });
   }
   if (method === "POST" && url.pathname === accessReviewPath) {
     return { code: 201, body: reviewAccess(setting.sim, request.body.value) };
@@ -143,13 +150,13 @@ function handleObject(
   switch (method) {
     case "GET":
       return handleGet(setting, named, url);
-    case "PUT":
-      return updated(updateObject(store, named, { body: body.value, isDryRun }));
+    case "PUT": {
+      const manager = url.searchParams.get("fieldManager") ?? request.client ?? "";
+      return updated(updateObject(store, named, { body: body.value, isDryRun, manager }));
+    }
     case "PATCH": {
       const manager = url.searchParams.get("fieldManager") ?? "";
-      return updated(
-        patchObject({ store, applied: setting.applied }, named, { body, isDryRun, manager }),
-      );
+      return updated(patchObject(store, named, { body, isDryRun, manager }));
     }
     case "DELETE":
       return { code: 200, body: deleteObject(store, named, { body: body.value, isDryRun }) };

@@ -43,7 +43,7 @@ export async function openKubernetesApi(
 ): Promise<KubernetesApi> {
   const { sim } = setting;
   const history = recordEvents(sim.kubernetes);
-  const handlerSetting: HandlerSetting = { ...setting, history, applied: new Map() };
+  const handlerSetting: HandlerSetting = { ...setting, history };
   const connections = new Map<Socket, string>();
   const server = newServer(handlerSetting, identity, admit);
   server.on("connection", (socket: Socket) => {

@@ -1,46 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { isJsonObject, type JsonObject } from "../cluster/json";
 import { ApiError, badRequest } from "./api-error";
-
-/** Forced server-side apply. Fields that the manager no longer applies are removed. */
-export function applyPatch(live: unknown, applied: unknown, before: unknown): unknown {
-  if (!isJsonObject(applied)) return applied;
-  const merged: Record<string, unknown> = isJsonObject(live) ? { ...live } : {};
-  for (const key of goneKeys(before, applied)) Reflect.deleteProperty(merged, key);
-  const formerly = isJsonObject(before) ? before : {};
-  for (const [key, value] of Object.entries(applied)) {
-    merged[key] = Array.isArray(value)
-      ? applyList(key, { live: merged[key], applied: value, before: formerly[key] })
-      : applyPatch(merged[key], value, formerly[key]);
-  }
-  return merged;
-}
-
-function goneKeys(before: unknown, applied: JsonObject): string[] {
-  return isJsonObject(before) ? Object.keys(before).filter((key) => !(key in applied)) : [];
-}
-
-function applyList(
-  field: string,
-  lists: { live: unknown; applied: readonly unknown[]; before: unknown },
-): unknown[] {
-  const identity = identityIn(field);
-  if (identity === undefined) return [...lists.applied];
-  const wanted = new Set(lists.applied.map(identity));
-  const former = itemsOf(lists.before, identity);
-  const live = itemsOf(lists.live, identity);
-  const kept = [...live].filter(([key]) => !former.has(key) && !wanted.has(key));
-  const mine = lists.applied.map((item) => {
-    const key = identity(item);
-    return applyPatch(live.get(key), item, former.get(key));
-  });
-  return [...mine, ...kept.map(([, item]) => item)];
-}
-
-function itemsOf(list: unknown, identity: (item: unknown) => string): Map<string, unknown> {
-  const items = Array.isArray(list) ? (list as unknown[]) : [];
-  return new Map(items.map((item) => [identity(item), item]));
-}
+import { mergeKeys } from "../cluster/kubernetes/managed-fields";
 
 interface Step {
   readonly op: string;
@@ -142,21 +103,6 @@ function remove(target: unknown, path: string): unknown {
 
 /** Lists of plain values that merge as sets. */
 const sets: ReadonlySet<string> = new Set(["finalizers"]);
-
-/** What identifies the items of a list, by its field (`x-kubernetes-patch-merge-key`). Other lists are replaced. */
-const mergeKeys: ReadonlyMap<string, readonly string[]> = new Map([
-  ["addresses", ["type"]],
-  ["conditions", ["type"]],
-  ["containers", ["name"]],
-  ["env", ["name"]],
-  ["ephemeralContainers", ["name"]],
-  ["imagePullSecrets", ["name"]],
-  ["initContainers", ["name"]],
-  ["ownerReferences", ["uid"]],
-  ["ports", ["containerPort", "port", "protocol"]],
-  ["volumeMounts", ["mountPath"]],
-  ["volumes", ["name"]],
-]);
 
 /** Returns the function that identifies items of the list in this field, or undefined if it has no merge key. */
 export function identityIn(field: string): ((item: unknown) => string) | undefined {

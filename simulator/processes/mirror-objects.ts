@@ -77,9 +77,10 @@ export async function createReal(
   simulated: KubernetesObject,
 ): Promise<SyncedObject> {
   const collection = collectionPath(simulated.kind, simulated.metadata.namespace);
+  const [owner] = (simulated.metadata.managedFields ?? []) as readonly { manager: string }[];
   const sent = await api.send({
     method: "POST",
-    path: collection,
+    path: owner === undefined ? collection : `${collection}?fieldManager=${owner.manager}`,
     body: clientFieldsOf(simulated),
   });
   if (sent.code !== 409) return withStatus(api, simulated, objectIn(sent));

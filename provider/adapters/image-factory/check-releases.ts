@@ -1,6 +1,10 @@
 import type { Finding } from "../../model/plan";
-import { extensionsWithout, customRepositories } from "../../model/images";
-import type { KubernetesImages } from "../../model/node";
+import {
+  extensionsWithout,
+  type ImageSource,
+  imageSources,
+  repositoryOf,
+} from "../../model/images";
 import type { SupportMatrix } from "../../model/releases";
 import { isOlder, type Version } from "../../model/version";
 import { checkSchematicChanges, schematicExtensions } from "./check-schematic-changes";
@@ -179,12 +183,17 @@ function sortFindings(findings: readonly Finding[]): readonly Finding[] {
 }
 
 /** The images that `upgrade-k8s` pulls first, plus all images from the user's own registry. */
-function imagesOf(version: Version, own: KubernetesImages): readonly string[] {
-  const first = {
-    "kube-apiserver": "registry.k8s.io/kube-apiserver",
-    kubelet: "ghcr.io/siderolabs/kubelet",
-  };
-  return Object.values({ ...first, ...own }).map((repository) => `${repository}:v${version}`);
+function imagesOf(version: Version, sources: readonly ImageSource[]): readonly string[] {
+  const first = ["kube-apiserver", "kubelet"].flatMap((name) =>
+    sources.filter(({ component }) => component === name),
+  );
+  return [...new Set([...first, ...sources.filter(isCustom)])].map(
+    ({ repository }) => `${repository}:v${version}`,
+  );
+}
+
+function isCustom({ component, repository }: ImageSource): boolean {
+  return repository !== repositoryOf(component, undefined);
 }
 
 /** Checks that the Kubernetes images of each hop exist. */
@@ -194,11 +203,11 @@ export async function checkKubernetesImages(
 ): Promise<ImageCheckResult> {
   const hops = plan.hops.filter(({ kind }) => kind === "kubernetes");
   const versions = [...new Set(hops.map(({ to }) => to))];
-  const own = customRepositories(snapshot.nodes);
+  const sources = imageSources(snapshot.nodes);
   const known = (matrix?.kubernetes ?? []).map(({ latest }) => latest);
   const released = goodVersions(known, {});
   const results = await Promise.all(
-    versions.map((version) => checkVersion(version, { own, released }, queries)),
+    versions.map((version) => checkVersion(version, { sources, released }, queries)),
   );
   return {
     findings: results.flatMap(({ findings }) => findings),
@@ -208,11 +217,14 @@ export async function checkKubernetesImages(
 
 async function checkVersion(
   version: Version,
-  { own, released }: { readonly own: KubernetesImages; readonly released: readonly Version[] },
+  {
+    sources,
+    released,
+  }: { readonly sources: readonly ImageSource[]; readonly released: readonly Version[] },
   queries: ImageQueries,
 ): Promise<ImageCheckResult> {
   const responses = await Promise.all(
-    imagesOf(version, own).map(async (image) => ({
+    imagesOf(version, sources).map(async (image) => ({
       image,
       exists: await queries.exists(image),
     })),
@@ -220,7 +232,8 @@ async function checkVersion(
   const missing = responses.flatMap(({ image, exists }) =>
     exists.kind === "answer" && !exists.value ? [image] : [],
   );
-  const isOwn = (image: string) => Object.values(own).some((name) => image.startsWith(`${name}:`));
+  const isOwn = (image: string) =>
+    sources.filter(isCustom).some(({ repository }) => image.startsWith(`${repository}:`));
   const [custom, stock] = [missing.filter(isOwn), missing.filter((image) => !isOwn(image))];
   return {
     findings: [

@@ -1,4 +1,4 @@
-import { fieldsOf, parseJson, textIn } from "../../model/fields";
+import { fieldsOf, listOf, parseJson, textIn } from "../../model/fields";
 import { parseVersion, type Version } from "../../model/version";
 import { PortError } from "../../ports";
 import type { FactoryExtension, ImageFactory, ImageRegistry } from "../../ports/images";
@@ -101,15 +101,43 @@ function notFactory(factory: string): PortError {
  * untrusted certificate), `not-permitted` if anonymous access is denied, else `other`.
  */
 export function imageRegistry(options: WebOptions): ImageRegistry {
-  return {
-    exists: async (reference) => {
-      const request = manifestRequest(reference, options);
-      if (request === undefined) {
-        throw new PortError({ kind: "other", message: `${reference} is not an image reference` });
-      }
-      return manifestExists(await sendAnonymously(request, options));
-    },
+  const requestFor = (reference: string): WebRequest => {
+    const request = manifestRequest(reference, options);
+    if (request !== undefined) return request;
+    throw new PortError({ kind: "other", message: `${reference} is not an image reference` });
   };
+  return {
+    exists: async (reference) =>
+      manifestExists(await sendAnonymously(requestFor(reference), options)),
+    architectures: async (reference) =>
+      readArchitectures({ ...requestFor(reference), method: "GET" }, options),
+  };
+}
+
+/** An index lists its platforms. An image for one platform names it in its configuration (OCI image specification). */
+async function readArchitectures(
+  request: WebRequest,
+  options: WebOptions,
+): Promise<readonly string[] | undefined> {
+  const response = await sendWithToken(request, options);
+  if (!manifestExists(response)) return undefined;
+  const { manifests, config } = fieldsOf(parseJson(response.text));
+  const platforms = listOf(manifests).map(({ platform }) => fieldsOf(platform));
+  const digest = textIn(fieldsOf(config)["digest"]) ?? "";
+  if (/^\w+:\w+$/.test(digest)) {
+    const url = new URL(`../blobs/${digest}${request.url.search}`, request.url);
+    const blob = await sendWithToken({ method: "GET", url }, options);
+    if (blob.status !== 200) throw statusError(blob);
+    platforms.push(fieldsOf(parseJson(blob.text)));
+  }
+  const found = platforms
+    .filter(({ os }) => os === "linux")
+    .flatMap(({ architecture }) => textIn(architecture) ?? []);
+  if (found.length > 0) return found;
+  throw new PortError({
+    kind: "other",
+    message: `${request.url.host} names no Linux platform for it`,
+  });
 }
 
 /** Some registries and proxies do not support HEAD. */

@@ -7,8 +7,13 @@ import {
   tolerates,
 } from "../../ports/scheduling";
 
+type LabelledNode = Pick<NodeCapacityFacts, "node" | "labels">;
+
 /** Whether the pod's node selector and required node affinity select the node. */
-export function selectsNode(pod: PlacedPodFacts, node: NodeCapacityFacts): boolean {
+export function selectsNode(
+  pod: Pick<PlacedPodFacts, "nodeSelector" | "placement">,
+  node: LabelledNode,
+): boolean {
   return (
     isSelected({ matchLabels: pod.nodeSelector }, node.labels) &&
     matchesAnyTerm(pod.placement?.nodeAffinity, node)
@@ -29,7 +34,7 @@ export function reachesVolume(
 }
 
 /** As in Kubernetes: staging/src/k8s.io/component-helpers/scheduling/corev1/nodeaffinity. An empty term matches no node. */
-function matchesAnyTerm(terms: readonly NodeTerm[] | undefined, node: NodeCapacityFacts): boolean {
+function matchesAnyTerm(terms: readonly NodeTerm[] | undefined, node: LabelledNode): boolean {
   return (
     terms?.some(
       ({ matchExpressions = [], matchFields = [] }) =>

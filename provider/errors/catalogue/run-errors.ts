@@ -108,6 +108,11 @@ export const runErrors = {
     next: ({ restore = "talosctl patch machineconfig" }) =>
       msg`If a scheduled job runs this stack, suspend it, or it may install the version again. Restore the previous images, which works without the Kubernetes API: ${restore}\nThen fix the cause in the machine configuration of every control-plane node, and ${again}`,
   },
+  MANIFEST_IMAGE_UNUSABLE: {
+    title: "A bootstrap manifest has an image that the nodes cannot run.",
+    why: ({ reason = "" }) => reason,
+    next: ({ remedy = msg`Correct the manifest.` }) => msg`${remedy} Then ${again}`,
+  },
   CONFIGURATION_DAMAGED: {
     title: "More than the Kubernetes images changed in a machine configuration.",
     why: ({ node = "", fields = "", outcome = "" }) => {
@@ -139,7 +144,7 @@ export const runErrors = {
     title: "The drain settings do not allow evicting a pod.",
     why: ({ node = "", pod = "", reason = "" }) => `${pod} on ${node}: ${reason}.`,
     next: ({ setting = "drain.barePods" }) =>
-      msg`Move or delete the pod, or allow its eviction: ${configSetCommand(setting, "evict")}. Then ${again}`,
+      msg`Move the pod. If it may be lost with its local data, allow its eviction: ${configSetCommand(setting, "evict")}. Then ${again}`,
   },
   DRAIN_BLOCKED: {
     title: "A PodDisruptionBudget blocks the drain of a node.",

@@ -122,7 +122,7 @@ async function checkWithTalosctl(
 
 async function checkCluster(
   { cluster, snapshot, plan, request, matrix }: PreflightRequest,
-  { clock, readOwnPod }: PreflightDependencies,
+  { clock, images, readOwnPod }: PreflightDependencies,
   validate: ValidateConfiguration,
 ): Promise<readonly Finding[]> {
   const ownPod = readOwnPod === undefined ? undefined : await readOwnPod();
@@ -149,6 +149,7 @@ async function checkCluster(
             () => kubernetes.pdbs(),
           ),
       },
+      registry: images.registry,
       clock,
     },
     goAsTalosctl: cluster.endpointForTalosctl,

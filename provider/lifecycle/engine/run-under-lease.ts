@@ -175,7 +175,11 @@ function assembleRun(
     clusterName: cluster.name,
     talosAuthority: cluster.talosAuthority,
     sentFailures: sentOnLease(cluster.leases, request),
-    manifestAccess: { ...cluster.inspection, leases: cluster.leases },
+    manifestAccess: {
+      ...cluster.inspection,
+      leases: cluster.leases,
+      registry: dependencies.images?.registry,
+    },
     endpointAddresses: cluster.endpointAddresses,
     endpoints: cluster.endpoints?.(),
     checkStaged: (snapshot, plan) =>

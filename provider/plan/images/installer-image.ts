@@ -20,6 +20,7 @@ import { expectedSchematic } from "../fallbacks";
 import { forOverride, refuse } from "../refusal";
 import { type DesiredSystem, desiredSystem } from "../../model/desired-system";
 import { extensionsLost, checkExtensions } from "./lost-extensions";
+import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 /** The public installer, not published from Talos 1.14 on (v1.14.0-rc.1 hack/release.toml). */
 const publicInstaller: ImageReference = {
@@ -138,8 +139,8 @@ function refuseCustomBuild(
   const patch = installerPatch(node, image);
   const change =
     patch === undefined
-      ? `set installer.image to ${image} with talosctl edit machineconfig -n ${node.address}`
-      : `talosctl patch machineconfig -n ${node.address} -p ${shellQuote(JSON.stringify(patch))}`;
+      ? `set installer.image to ${image} with ${machineConfigCommand("edit", [node.talosVersion])} -n ${node.address}`
+      : `${machineConfigCommand("patch", [node.talosVersion])} -n ${node.address} -p ${shellQuote(JSON.stringify(patch))}`;
   const values = {
     node: node.name,
     runs: `v${node.talosVersion}${node.buildSuffix ?? ""}`,

@@ -14,6 +14,7 @@ import { allowLine, allowListLine } from "../refusal";
 import { downgradesOnlyFrom, kubernetesDowngrades, talosDowngrades } from "./downgrades";
 import { hasPath } from "./search";
 import type { PathNode, PathRequest } from "./search-space";
+import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 /** Their names, or only their number if they are the whole cluster. */
 export function describeNodes(nodes: readonly PathNode[], request: PathRequest): string {
@@ -108,9 +109,10 @@ export function keepKubernetesAdvice(request: PathRequest): Message {
   );
   const [first, second] = sortedNames(kubelets);
   if (first !== undefined) {
+    const versions = kubelets.map(({ talos }) => talos);
     const target = nodeFlag(second === undefined ? first : "<node>");
     sentences.push(
-      msg`To change only ${describeNodes(kubelets, request)}, drain the node and give its kubelet image the control plane's version (talosctl edit machineconfig ${target}).`,
+      msg`To change only ${describeNodes(kubelets, request)}, drain the node and give its kubelet image the control plane's version (${machineConfigCommand("edit", versions)} ${target}).`,
     );
   }
   return joinMessages(sentences, " ");

@@ -144,7 +144,7 @@ function stranded(context: RequestContext, missing: readonly Hazard[]): Refusal 
 /** Talos validates a configuration as a whole, so it accepts one patch of all images but not one by one. */
 function manualAdvice(rejectsConfiguration: boolean): string {
   return rejectsConfiguration
-    ? "On each node set the images of kubelet, kube-apiserver, kube-controller-manager and kube-scheduler to versions in that range, all in one patch with talosctl patch machineconfig (see siderolabs/talos#12398)"
+    ? "On each node set the images of kubelet, kube-apiserver, kube-controller-manager and kube-scheduler to versions in that range, all in one patch with talosctl patch machineconfig (see siderolabs/talos#12398), but not with talosctl 1.12.0 to 1.12.4"
     : "Move them to supported versions manually";
 }
 

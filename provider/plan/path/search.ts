@@ -27,8 +27,8 @@ export interface Stage {
 
 /**
  * The cheapest path from a state to the request that ends within the support matrix, or undefined if there is none.
- * Ties go to the path that downgrades Talos first, and upgrades Kubernetes next. The result depends only on the state,
- * so searching again from any step yields the rest of the path.
+ * Ties go to the path that downgrades Talos or finishes a Talos hop first, and upgrades Kubernetes next. The result
+ * depends only on the state, so searching again from any step yields the rest of the path.
  */
 export function search(start: ClusterState, space: SearchSpace): readonly Stage[] | undefined {
   const remaining = memoizeRemainingCost(space);
@@ -75,7 +75,9 @@ function bestMove(state: ClusterState, space: SearchSpace, remaining: Remaining)
   const repair = cheapest.find((move) => repairsFailure(move, state, space));
   if (repair !== undefined) return repair;
   const talos = cheapest.find((move) => move.kind === "talos");
-  return talos !== undefined && savesReboots(talos, state, space) ? talos : cheapest[0];
+  const isTalosFirst =
+    talos !== undefined && (hasBegun(talos, state) || savesReboots(talos, space));
+  return isTalosFirst ? talos : cheapest[0];
 }
 
 /** Whether the move leaves a version that the failed update has installed, of the component that has failed. */
@@ -87,16 +89,23 @@ function repairsFailure(move: Move, state: ClusterState, { request }: SearchSpac
     .some(({ to }) => left.some(({ version }) => version === to));
 }
 
-/** A hop that activates staged configurations goes first. It stays first once it has begun, although they are gone. */
-function savesReboots(move: TalosMove, state: ClusterState, { request }: SearchSpace): boolean {
-  if (request.staged === undefined) return false;
-  const hasBegun = state.groups.some(
-    (group) => group.isRequested && group.talos === move.to && !move.moving.includes(group),
+/**
+ * Whether some nodes are ahead on this hop. Their manifests may not suit the others: from Talos 1.10, kube-proxy mounts
+ * a path that 1.9 lacks (siderolabs/talos#10886).
+ */
+function hasBegun({ to, moving }: TalosMove, { groups }: ClusterState): boolean {
+  const hasArrived = groups.some(
+    (group) => group.isRequested && group.talos === to && !moving.includes(group),
   );
-  const activates = request.staged.some(({ role, talos }) =>
-    move.moving.some((group) => group.role === role && group.talos.version === talos),
+  const entersMinor = moving.some(({ talos }) => talos.minor < to.minor);
+  return hasArrived || (entersMinor && groups.some(({ talos }) => talos.minor >= to.minor));
+}
+
+/** Whether the hop activates staged configurations, which would otherwise need reboots of their own. */
+function savesReboots({ moving }: TalosMove, { request }: SearchSpace): boolean {
+  return (request.staged ?? []).some(({ role, talos }) =>
+    moving.some((group) => group.role === role && group.talos.version === talos),
   );
-  return hasBegun || activates;
 }
 
 function movesOf(state: ClusterState, space: SearchSpace): readonly Move[] {

@@ -11,12 +11,18 @@ import {
   manifestDowngrades,
 } from "../manifest-downgrades";
 import { differencesOf, type FieldPath } from "../manifest-differences";
-import { allowCommand } from "../../errors/commands";
+import { allowCommand, configSetCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { allowEntries, resetEntry } from "../../model/allow";
 import { fieldNames, isTalosManager } from "../../model/managed-fields";
-import { decideEdits, describeEdits, type EditedObject, describeUnsafe } from "../manifest-edits";
-import { appliesServerSide } from "./objects";
+import {
+  decideEdits,
+  describeEdits,
+  describeUnsafe,
+  type EditedObject,
+  isMetadata,
+} from "../manifest-edits";
+import { manifestSyncs } from "../manifest-sync";
 
 /**
  * Talos-managed objects that were modified, which `upgrade-k8s` force-applies (go-kubernetes v0.2.41
@@ -25,7 +31,8 @@ import { appliesServerSide } from "./objects";
  */
 export function changedObjects(facts: Facts): readonly Finding[] {
   const { manifests = [] } = facts;
-  const edited = decideEdits(manifests, facts.request, { isServerSide: appliesServerSide(facts) });
+  const isServerSide = manifestSyncs(facts).every((sync) => sync.isServerSide);
+  const edited = decideEdits(manifests, facts.request, { isServerSide });
   const overwritten = manifests.flatMap((pair) => {
     if (pair.refusal !== undefined) return [refusedFinding(pair, pair.refusal)];
     const object = edited.find(({ manifest }) => manifest === pair.manifest);
@@ -35,11 +42,33 @@ export function changedObjects(facts: Facts): readonly Finding[] {
       (path) => !kept.some((prefix) => `${path.join(".")}.`.startsWith(prefix)),
     );
     return [
-      ...(object === undefined ? [] : [keptFinding(facts, object)]),
+      ...(object === undefined || keepsOnlyMetadata(object) ? [] : [keptFinding(facts, object)]),
       ...(paths.length === 0 ? [] : [findingOf(facts, pair, paths)]),
     ];
   });
-  return [...manifestDowngrades(facts, manifests.flatMap(changedVersions)), ...overwritten];
+  return [
+    ...manifestDowngrades(facts, manifests.flatMap(changedVersions)),
+    ...overwritten,
+    ...keptMetadata(edited),
+  ];
+}
+
+function keepsOnlyMetadata({ kind, edits }: EditedObject): boolean {
+  return kind === "kept" && edits.every(isMetadata);
+}
+
+/** One note for all of them, because Helm and Flux label every object that they adopt. */
+function keptMetadata(edited: readonly EditedObject[]): readonly Finding[] {
+  const names = edited.filter(keepsOnlyMetadata).map(({ manifest }) => describeObject(manifest));
+  if (names.length === 0) return [];
+  return [
+    {
+      code: "manifest-edit-kept",
+      severity: "note",
+      message: `upgrade-k8s resets labels or annotations of ${listed(names)}, and the run restores them.`,
+      remedy: "No action is needed.",
+    },
+  ];
 }
 
 function keptFinding({ request }: Facts, { manifest, edits }: EditedObject): Finding {
@@ -47,17 +76,20 @@ function keptFinding({ request }: Facts, { manifest, edits }: EditedObject): Fin
     code: "manifest-edit-kept",
     severity: "note",
     message: `upgrade-k8s resets the edits of ${describeObject(manifest)}, and the run restores them: ${describeEdits(edits)}.`,
-    remedy: msg`To take Talos' values instead: ${allowCommand(allowEntries(request), resetEntry(manifest))}`,
+    remedy: msg`To take Talos' values instead: ${allowCommand(allowEntries(request), resetEntry(manifest))}.`,
   };
 }
 
 function unsafeFinding(facts: Facts, object: EditedObject & { readonly kind: "unsafe" }): Finding {
   const accept = allowCommand(allowEntries(facts.request), resetEntry(object.manifest));
+  const talosFirst = object.edits.every(({ shipped }) => shipped === undefined)
+    ? msg`Added fields are kept once every node runs Talos 1.13, so you can upgrade Talos alone first (${configSetCommand("upgradeType", "os")}). `
+    : "";
   return {
     code: "manifest-overwritten",
     severity: "blocker",
     message: describeUnsafe(object),
-    remedy: msg`${keepObjectAdvice(facts, object.manifest)} To lose the edits: ${accept}`,
+    remedy: msg`${talosFirst}${keepObjectAdvice(facts, object.manifest)} To lose the edits: ${accept}`,
   };
 }
 
@@ -105,9 +137,10 @@ function refusedFinding(pair: ManifestPair, refusal: string): Finding {
   const { kind, name, namespace } = manifest;
   const namespaceFlag = namespace === "" ? "" : ` -n ${namespace}`;
   // Recreating the object would install the older version.
-  const recreate = changedVersions(pair).some(isDowngrade)
-    ? ""
-    : ` Or, if the object is safe to delete, run: kubectl delete ${kind.toLowerCase()} ${name}${namespaceFlag}, and upgrade-k8s recreates it.`;
+  const recreate =
+    isIdleJob(pair) && !changedVersions(pair).some(isDowngrade)
+      ? ` Or, if the Job may run again, run: kubectl delete job ${name}${namespaceFlag}, and upgrade-k8s recreates it.`
+      : "";
   return {
     code: "manifest-refused",
     severity: "blocker",
@@ -117,6 +150,15 @@ function refusedFinding(pair: ManifestPair, refusal: string): Finding {
         ? "Set cluster.coreDNS.disabled: true in the machine configuration of every control-plane node. CoreDNS keeps running as it is, and from then on you upgrade it yourself."
         : `Update the machine configuration to match the live object.${recreate}`,
   };
+}
+
+/** Deleting any other object loses something: running pods, data, or with a CRD every object of its kind. */
+function isIdleJob({ manifest, live = {} }: ManifestPair): boolean {
+  return (
+    manifest.apiVersion === "batch/v1" &&
+    manifest.kind === "Job" &&
+    (fieldsOf(live["status"])["active"] ?? 0) === 0
+  );
 }
 
 /**

@@ -7,6 +7,7 @@ import { groupBy, listed } from "../../model/text";
 import { isInRange, type Version } from "../../model/version";
 import { talosMinorOf } from "../../releases/matrix";
 import type { Facts } from "../facts";
+import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 /**
  * kube-proxy is not among them: Talos never updates a manifest that it has applied (controllers/k8s/manifest_apply.go).
@@ -78,6 +79,7 @@ function driftFinding(first: Drift, others: readonly Drift[], matrix: SupportMat
       ? "its own default version of Kubernetes, which may differ from the running one"
       : `its default, Kubernetes ${next}`;
   const names = listed(nodes.map(({ name }) => name).toSorted(), 10);
+  const versions = nodes.map(({ talosVersion }) => talosVersion);
   const addresses = nodes.map(({ address }) => address).toSorted();
   return {
     code: "kubernetes-image-unset",
@@ -87,7 +89,7 @@ function driftFinding(first: Drift, others: readonly Drift[], matrix: SupportMat
       components.map(({ name }) => name),
       4,
     )}. Talos ${talos} would start ${effect}, without the checks of talosctl upgrade-k8s.`,
-    remedy: `Set the images that are running now: talosctl patch machineconfig -n ${addresses.join(",")} -p ${shellQuote(imagePatch(components))}`,
+    remedy: `Set the images that are running now: ${machineConfigCommand("patch", versions)} -n ${addresses.join(",")} -p ${shellQuote(imagePatch(components))}`,
   };
 }
 

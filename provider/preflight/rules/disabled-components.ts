@@ -6,6 +6,7 @@ import type { Finding } from "../../model/plan";
 import { groupBy } from "../../model/text";
 import { lowestVersion } from "../../model/version";
 import { type Facts, kubernetesMoves } from "../facts";
+import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 /** A kube-proxy that stays at its version while the rest of Kubernetes is upgraded. */
 export function unmanagedKubeProxy({ snapshot, plan }: Facts): readonly Finding[] {
@@ -61,12 +62,12 @@ export function disabledStaticPods({ snapshot, plan }: Facts): readonly Finding[
 }
 
 function enableCommand(
-  { address, configuration }: Node,
+  { address, configuration, talosVersion }: Node,
   { key, kind }: (typeof staticPods)[number],
 ): string {
   const patch =
     configuration?.documentKinds.includes(kind) === true
       ? { apiVersion: "v1alpha1", kind, enabled: true }
       : { machine: { controlPlane: { [key]: { disabled: false } } } };
-  return `talosctl patch machineconfig -n ${address} -p ${shellQuote(JSON.stringify(patch))}`;
+  return `${machineConfigCommand("patch", [talosVersion])} -n ${address} -p ${shellQuote(JSON.stringify(patch))}`;
 }

@@ -14,6 +14,7 @@ import { isAtLeastMinor, type Version } from "../../model/version";
 import { type Facts, kubernetesMoves, nodeMoves, rebootedNodes } from "../facts";
 import { groupBy, listed } from "../../model/text";
 import { desiredSystem, desiredVersions } from "../../model/desired-system";
+import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 /**
  * Image settings in the machine configuration that `upgrade-k8s` would overwrite. It writes one repository for all
@@ -31,19 +32,29 @@ export function overriddenImages({ plan, snapshot, request }: Facts): readonly F
   return [
     ...droppedTags(nodes, isKubeletSuffixKept),
     ...[...sources].flatMap(([component, ofComponent]) =>
-      ofComponent.length > 1 ? [differingSources(component, ofComponent)] : [],
+      ofComponent.length > 1
+        ? [differingSources(component, ofComponent, talosVersionsOf(snapshot))]
+        : [],
     ),
   ];
 }
 
-function differingSources(component: string, sources: readonly ImageSource[]): Finding {
+function differingSources(
+  component: string,
+  sources: readonly ImageSource[],
+  talosVersions: readonly Version[],
+): Finding {
   const descriptions = sources.map(({ repository, nodes }) => `${repository} on ${listed(nodes)}`);
+  const message = `The nodes pull the ${component} image from different repositories: ${descriptions.join("; ")}.`;
+  if (component === "kubelet") {
+    const remedy = "No action is needed: each node keeps its repository.";
+    return { code: "kubelet-image-overridden", severity: "note", message, remedy };
+  }
   return {
-    code: component === "kubelet" ? "kubelet-image-overridden" : "component-image-overridden",
+    code: "component-image-overridden",
     severity: "blocker",
-    message: `The nodes pull the ${component} image from different repositories: ${descriptions.join("; ")}. talosctl upgrade-k8s would set the same one on all of them.`,
-    remedy:
-      "Set the same repository in the machine configuration of each of these nodes: talosctl edit machineconfig -n <address>.",
+    message: `${message} talosctl upgrade-k8s would set the same one on all of them.`,
+    remedy: `Set the same repository in the machine configuration of each of these nodes: ${machineConfigCommand("edit", talosVersions)} -n <address>.`,
   };
 }
 

@@ -5,7 +5,8 @@ import type { DeprecatedCalls } from "../../ports/inspection";
 import { minorNumber } from "../../releases/matrix";
 import { type Facts, type StaleObject, kubernetesMoves, reachesKubernetesMinor } from "../facts";
 import { listed, nameOf } from "../../model/text";
-import { desiredVersions } from "../../model/desired-system";
+import { prunes } from "../manifest-sync";
+import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 /**
  * API versions that are in use and that a Kubernetes version in the plan no longer serves. The API server has counted
@@ -36,7 +37,7 @@ function refusedFinding({ apiVersion, resource }: DeprecatedCalls, minor: string
     code: "removed-api-in-use",
     severity: "blocker",
     message: `The cluster has ${resource} of ${apiVersion}. talosctl upgrade-k8s refuses Kubernetes ${minor} while one exists.`,
-    remedy: `Delete them all (list them with: kubectl get ${resource} -A). The request metric resets when kube-apiserver restarts.`,
+    remedy: `Save them (kubectl get ${resource} -A -o yaml), and move what uses them to a newer API before you remove them. The request metric resets when kube-apiserver restarts.`,
   };
 }
 
@@ -50,7 +51,7 @@ function removedFinding({ apiVersion, resource, removedIn }: DeprecatedCalls): F
 }
 
 /**
- * Objects that Talos once installed and no longer ships. Since talosctl 1.13, `upgrade-k8s` prunes them by default; we
+ * Objects that Talos once installed and no longer ships. Since Talos 1.13, `upgrade-k8s` prunes them by default; we
  * disable that unless `prune-manifests` is allowed (v1.13.0 hack/release.toml,
  * pkg/cluster/kubernetes/talos_managed.go).
  */
@@ -62,12 +63,18 @@ export function staleObjects(facts: Facts): readonly Finding[] {
   return stale.map((object) => ({
     code: "manifest-pruned",
     severity: isPruned ? "warning" : "note",
-    message: `Talos no longer ships ${object.kind} ${nameOf(object)}; upgrade-k8s ${isPruned ? "will delete it" : "will leave it"}.`,
+    message: `Talos no longer ships ${object.kind} ${nameOf(object)}; upgrade-k8s ${isPruned ? `will delete it${dependents.get(object.kind) ?? ""}` : "will leave it"}.`,
     remedy: isPruned
       ? "If something still needs it, remove prune-manifests from allow."
-      : "If nothing needs it, delete it yourself or add prune-manifests to allow.",
+      : "No action is needed. If its manifest has a URL, check that the nodes can still download it.",
   }));
 }
+
+const dependents: ReadonlyMap<string, string> = new Map([
+  ["CustomResourceDefinition", ", and with it every object of its kind"],
+  ["Namespace", ", and everything in it"],
+  ["PersistentVolumeClaim", ", and possibly its data"],
+]);
 
 /** talosctl prunes all stale objects or none. */
 function adoptedFinding(adopted: readonly StaleObject[], isAllowed: boolean): Finding {
@@ -79,32 +86,8 @@ function adoptedFinding(adopted: readonly StaleObject[], isAllowed: boolean): Fi
     severity: isAllowed ? "warning" : "note",
     message: `Nothing is pruned, because other managers have adopted objects that Talos no longer ships: ${listed(names)}.`,
     remedy:
-      "Delete those that nothing needs, and remove the others from Talos' inventory: kubectl edit configmap talos-bootstrap-manifests-inventory -n kube-system",
+      "To prune only the others, remove these from Talos' inventory: kubectl edit configmap talos-bootstrap-manifests-inventory -n kube-system",
   };
-}
-
-/** The talosctl that is used is at least as new as every node and the target. */
-function clientVersion({
-  request,
-  snapshot,
-}: Pick<Facts, "request" | "snapshot">): Version | undefined {
-  return highestVersion([
-    ...talosVersionsOf(snapshot),
-    ...desiredVersions(snapshot.nodes, request),
-  ]);
-}
-
-/** Whether every hop uses talosctl 1.13 or later. Nodes before Talos 1.12 may get an older client than the others. */
-export function appliesServerSide(facts: Pick<Facts, "request" | "snapshot">): boolean {
-  const client = clientVersion(facts);
-  if (client === undefined || !isAtLeastMinor(client, 13)) return false;
-  return talosVersionsOf(facts.snapshot).every((version) => isAtLeastMinor(version, 12));
-}
-
-export function prunes(facts: Facts): boolean {
-  const client = clientVersion(facts);
-  if (client === undefined || !isAtLeastMinor(client, 13)) return false;
-  return kubernetesMoves(facts.plan).some(({ prune }) => prune);
 }
 
 /**
@@ -112,7 +95,7 @@ export function prunes(facts: Facts): boolean {
  * (v1.14.0-rc.1 internal/app/machined/pkg/controllers/config/acquire.go; siderolabs/terraform-provider-talos#168,
  * #304).
  */
-export function rejectedConfigurations({ rejected }: Facts): readonly Finding[] {
+export function rejectedConfigurations({ rejected, snapshot }: Facts): readonly Finding[] {
   return rejected.map(({ nodes, reason, isStaged }) => ({
     code: "configuration-rejected",
     severity: "blocker",
@@ -120,6 +103,6 @@ export function rejectedConfigurations({ rejected }: Facts): readonly Finding[] 
     message: `The target's talosctl rejects the ${isStaged ? "staged " : ""}machine configuration of ${listed(nodes)}: ${reason}.`,
     remedy: isStaged
       ? "Stage a corrected one with talosctl apply-config --mode=staged."
-      : "Correct it with talosctl edit machineconfig before the upgrade.",
+      : `Correct it before the upgrade: ${machineConfigCommand("edit", talosVersionsOf(snapshot))} -n <address>.`,
   }));
 }

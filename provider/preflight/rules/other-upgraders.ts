@@ -32,7 +32,7 @@ function activePlan(plan: UpgradePlan, nodes: number): Finding {
     code: "managed-by-upgrade-plan",
     severity: "blocker",
     message: `Plan ${nameOf(plan)} of system-upgrade-controller can install its own version on ${counted(nodes, "node")}, during or after this upgrade.`,
-    remedy: `Disable the Plan (kubectl label nodes --all --overwrite ${shellQuote(`${planLabel(plan)}=disabled`)}), delete it, or scale its controller to 0.`,
+    remedy: `Disable the Plan (kubectl label nodes --all --overwrite ${shellQuote(`${planLabel(plan)}=disabled`)}), or scale its controller to 0.`,
   };
 }
 
@@ -41,8 +41,7 @@ function idlePlan(plan: UpgradePlan): Finding {
     code: "managed-by-upgrade-plan",
     severity: "warning",
     message: `Plan ${nameOf(plan)} of system-upgrade-controller also upgrades these nodes, but is idle.`,
-    remedy:
-      "Do not change the Plan or start its controller during the upgrade, or delete the Plan.",
+    remedy: "Do not change the Plan or start its controller during the upgrade.",
   };
 }
 

@@ -47,7 +47,7 @@ const refusals: Record<"finishing" | ProtectedPod["setting"], (pods: string) => 
     code: "bare-pod",
     severity: "blocker",
     message: `The drain would evict pods that no controller recreates: ${pods}.`,
-    remedy: msg`Delete these pods, give them a controller, or allow their eviction: ${configSetCommand("drain.barePods", "evict")}.`,
+    remedy: msg`Give these pods a controller. If they may be lost, allow their eviction: ${configSetCommand("drain.barePods", "evict")}.`,
   }),
   "drain.localData": (pods) => ({
     code: "local-data",

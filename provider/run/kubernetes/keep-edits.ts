@@ -13,7 +13,6 @@ import {
   decideEdits,
   describeEdits,
   describeUnsafe,
-  type EditedObject,
   findEdits,
 } from "../../preflight/manifest-edits";
 import { readStale } from "../../preflight/read-manifests";
@@ -26,7 +25,9 @@ import {
   type SavedObject,
   saveEdits,
 } from "./saved-edits";
-import { appliesServerSide } from "../../preflight/rules/objects";
+import { appliesServerSide } from "../../preflight/manifest-sync";
+import type { ManifestPair } from "../../preflight/facts";
+import { announceManifests } from "./announce-manifests";
 
 /** talosctl waits for rollouts after it has applied the manifests, and their new pods should find the edits. */
 const pollMs = 2_000;
@@ -35,7 +36,7 @@ const pollMs = 2_000;
  * Runs `upgrade-k8s` through `apply`, and restores the edits that it resets. They are saved first, for the run after a
  * kill. `apply` gets whether it may prune.
  *
- * @throws UpgradeError MANIFEST_EDITS_AT_RISK, CLUSTER_CALL_FAILED, or what `apply` throws.
+ * @throws UpgradeError MANIFEST_EDITS_AT_RISK, CLUSTER_CALL_FAILED, or what `announceManifests` and `apply` throw.
  */
 export async function keepingEdits<Result>(
   run: RunState,
@@ -45,10 +46,13 @@ export async function keepingEdits<Result>(
   if (!isLive(run)) return apply(prune);
   await restoreEdits(run);
   const manifests = await readManifests(run);
-  const mayPrune = prune && !(await hasAdoptedObjects(run, manifests));
-  const edited = await readEdits(run, manifests);
+  const isServerSide = appliesServerSide(run.snapshot.nodes);
+  const mayPrune = prune && isServerSide && !(await hasAdoptedObjects(run, manifests));
+  const pairs = await readPairs(run, manifests);
+  const edited = decideEdits(pairs, run.request, { isServerSide });
   for (const object of edited)
     if (object.kind === "unsafe") throw atRiskError(run, object.manifest, describeUnsafe(object));
+  await announceManifests(run, pairs);
   if (edited.length === 0) return apply(mayPrune);
 
   const saved = edited.map(({ manifest, edits }) => ({ ...manifest, edits }));
@@ -107,19 +111,20 @@ function readManifests({ ports, manifestAccess }: LiveRun): Promise<readonly Man
 }
 
 /** An earlier Talos hop or an operator may have changed what the preview saw. The preview names what may not be read. */
-async function readEdits(
+async function readPairs(
   run: LiveRun,
   manifests: readonly ManifestFacts[],
-): Promise<readonly EditedObject[]> {
+): Promise<readonly ManifestPair[]> {
   const readPair = async (manifest: ManifestFacts) => ({
     manifest,
-    live: await unlessPortError(run.manifestAccess.kubernetes.object(manifest), "not-permitted"),
+    live: await run.manifestAccess.kubernetes.object(manifest),
   });
   const pairs = await withRetry(run.ports, {
     what: "the objects of Talos' manifests",
-    request: () => Promise.all(manifests.map(readPair)),
+    request: () =>
+      Promise.all(manifests.map((each) => unlessPortError(readPair(each), "not-permitted"))),
   });
-  return decideEdits(pairs, run.request, { isServerSide: appliesServerSide(run) });
+  return pairs.filter((pair) => pair !== undefined);
 }
 
 async function hasAdoptedObjects(

@@ -4,6 +4,7 @@ import type { Node } from "../../model/node";
 import { describeDuration } from "../../model/text";
 import { isAtLeastMinor } from "../../model/version";
 import { perRun, type RunState } from "../run-state";
+import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 const flag = "shutdown-watch-termination-grace-period";
 
@@ -18,7 +19,7 @@ export function reportSlowShutdown(run: RunState, node: Node, shutdownMs: number
   advice(run).isGiven = true;
   const commands = run.snapshot.nodes.filter(lacksFlag).map((each) => {
     const patch = componentPatch(each, "kube-apiserver", { extraArgs: { [flag]: "2s" } });
-    return `talosctl patch machineconfig -n ${each.address} -p ${shellQuote(JSON.stringify(patch))}`;
+    return `${machineConfigCommand("patch", [each.talosVersion])} -n ${each.address} -p ${shellQuote(JSON.stringify(patch))}`;
   });
   run.ports.reporter.warn(
     `${node.name}: took at least ${describeDuration(shutdownMs)} to shut down. Without the flag ${flag}, kube-apiserver waits for its open watches. After the upgrade, add the flag to the source of your machine configuration, or patch one node at a time, which restarts its kube-apiserver:\n${commands.join("\n")}`,

@@ -8,6 +8,7 @@ import type { SimulatedCluster, SimulatedEtcdMember, SimulatedNode } from "../ty
 import { ClusterError } from "../cluster-error";
 import type { DefectOf } from "./defect";
 import { crashingPlugin } from "./passive-defects";
+import { updatedBy } from "../kubernetes/managed-fields";
 
 export function injectBlockingPdb(
   sim: SimulatedCluster,
@@ -274,9 +275,10 @@ export function injectChange(
     const { store } = internalsOf(sim);
     const object = store.get(which.kind, which.namespace, which.name);
     if (object === undefined) return;
+    const before = structuredClone(object);
     make(object);
     changeAndConverge(sim, () => {
-      store.update(object);
+      store.update(updatedBy("kubectl-edit", before, object));
     });
   };
   apply(change.make);

@@ -34,6 +34,11 @@ export function isPublished(sim: SimulatedCluster, query: ImageQuery): boolean {
   return references.some((reference) => findImage(sim, reference) !== undefined);
 }
 
+/** CoreDNS 1.14.3, which Talos 1.12.8 ships, is the one image without a build for arm64. */
+export function architecturesOf(reference: string): readonly string[] {
+  return reference.endsWith("coredns/coredns:v1.14.3") ? ["amd64"] : ["amd64", "arm64"];
+}
+
 /** The registry defaults to the one implied by the repository. The factory serves all of its hosts. */
 function registriesFor(sim: SimulatedCluster, { repository, registry }: ImageQuery): string[] {
   const factories = [...factoryHosts(sim)];

@@ -1,27 +1,42 @@
-import { inventoryKey, inventoryName } from "../../cluster/kubernetes/bootstrap-manifests";
+import {
+  inventoryKey,
+  inventoryName,
+  withInventoryAnnotation,
+} from "../../cluster/kubernetes/bootstrap-manifests";
 import type { KubernetesObject } from "../../cluster/object-store";
 import type { SimulatedCluster } from "../../cluster/types";
+import { appliedBy, createdBy, updatedBy } from "../../cluster/kubernetes/managed-fields";
+import { isAtLeastMinor } from "../../../provider/model/version";
 
-/** Resets the fields of `spec` and `data` that the manifest has, regardless of their field manager. */
-export function applyManifest({ kubernetes }: SimulatedCluster, wanted: KubernetesObject): void {
+/** v1.13.0 pkg/cluster/kubernetes/talos_managed.go: the lowest Talos version of all nodes decides. */
+function usesServerSideApply({ nodes }: SimulatedCluster): boolean {
+  return [...nodes.values()].every(({ running }) => isAtLeastMinor(running.talosVersion, 13));
+}
+
+/** A forced server-side apply, or else a PUT of the whole object (go-kubernetes v0.2.36 ssa/apply.go, manifests/sync.go). */
+export function applyManifest(sim: SimulatedCluster, wanted: KubernetesObject): void {
+  const { kubernetes } = sim;
   const live = kubernetes.get(wanted.kind, wanted.metadata.namespace, wanted.metadata.name);
-  if (live === undefined) {
-    kubernetes.create(wanted);
-    return;
-  }
-  const part = ["spec", "data"].find((each) => wanted[each] !== undefined);
-  if (part === undefined) return;
-  kubernetes.update({
-    ...live,
-    [part]: { ...(live[part] as object), ...(wanted[part] as object) },
-  });
+  const object = usesServerSideApply(sim)
+    ? appliedBy("talos", live, withInventoryAnnotation(wanted))
+    : replaced(live, wanted);
+  if (live === undefined) kubernetes.create(object);
+  else kubernetes.update(object);
+}
+
+function replaced(live: KubernetesObject | undefined, wanted: KubernetesObject): KubernetesObject {
+  if (live === undefined) return createdBy("talosctl", wanted);
+  const { status } = live;
+  return updatedBy("talosctl", live, status === undefined ? wanted : { ...wanted, status });
 }
 
 /** Deletes what the inventory lists and the manifests lack, regardless of its field manager (go-kubernetes ssa/apply.go). */
 export function pruneManifests(
-  { kubernetes }: SimulatedCluster,
+  sim: SimulatedCluster,
   manifests: readonly KubernetesObject[],
 ): void {
+  if (!usesServerSideApply(sim)) return;
+  const { kubernetes } = sim;
   const inventory = kubernetes.get("ConfigMap", "kube-system", inventoryName);
   const shipped = new Set(manifests.map(inventoryKey));
   for (const key of Object.keys(inventory?.data ?? {}).filter((each) => !shipped.has(each))) {

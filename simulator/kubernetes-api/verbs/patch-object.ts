@@ -1,6 +1,6 @@
 import type { KubernetesObject, ObjectStore } from "../../cluster/object-store";
 import { ApiError, badRequest } from "../api-error";
-import { applyPatch, jsonPatch, mergePatch, strategicMergePatch } from "../patches";
+import { jsonPatch, mergePatch, strategicMergePatch } from "../patches";
 import type { Body } from "../request";
 import {
   asIfStored,
@@ -12,6 +12,7 @@ import {
   updatedObject,
   withoutResourceVersion,
 } from "./write-objects";
+import { appliedBy, updatedBy } from "../../cluster/kubernetes/managed-fields";
 
 export interface PatchOptions {
   readonly body: Body;
@@ -20,56 +21,35 @@ export interface PatchOptions {
   readonly manager: string;
 }
 
-/** The last applied object, by field manager and object. Replaces managedFields. */
-export type AppliedBefore = Map<string, unknown>;
-
 const applyType = "application/apply-patch+yaml";
 
 /** PATCH of an object, with any of the four patch types. @throws ApiError NotFound, Conflict, or UnsupportedMediaType. */
 export function patchObject(
-  { store, applied }: { store: ObjectStore; applied: AppliedBefore },
+  store: ObjectStore,
   request: NamedRequest,
   options: PatchOptions,
 ): KubernetesObject {
-  if (options.body.mediaType === applyType)
-    return applyObject({ store, applied }, request, options);
+  if (options.body.mediaType === applyType) return applyObject(store, request, options);
   const existing = readObject(store, request);
   const patched = mergeOf(options.body)(existing, options.body.value) as KubernetesObject;
   const named = withOwnResourceVersion(existing, patched);
-  const wanted = updatedObject(existing, objectOf(named, request), request.subresource);
+  const updated = updatedObject(existing, objectOf(named, request), request.subresource);
+  const wanted = updatedBy(options.manager, existing, updated);
   return storeObject(store, { existing, wanted, isDryRun: options.isDryRun });
 }
 
 function applyObject(
-  { store, applied }: { store: ObjectStore; applied: AppliedBefore },
+  store: ObjectStore,
   request: NamedRequest,
   options: PatchOptions,
 ): KubernetesObject {
   if (options.manager === "") throw badRequest("fieldManager is required for apply patch");
   const { resource, namespace, name } = request;
   const object = objectOf(options.body.value, request);
-  const key = [options.manager, resource.kind, namespace ?? "", name].join("/");
   const existing = store.get(resource.kind, namespace, name);
-  const stored =
-    existing === undefined
-      ? createObject(store, request, { body: object, isDryRun: options.isDryRun })
-      : applyTo({ store, existing, object, before: applied.get(key) }, request, options.isDryRun);
-  if (!options.isDryRun) applied.set(key, object);
-  return stored;
-}
-
-function applyTo(
-  apply: {
-    store: ObjectStore;
-    existing: KubernetesObject;
-    object: KubernetesObject;
-    before: unknown;
-  },
-  request: NamedRequest,
-  isDryRun: boolean,
-): KubernetesObject {
-  const { store, existing, object, before } = apply;
-  const merged = applyPatch(existing, object, before) as KubernetesObject;
+  const merged = appliedBy(options.manager, existing, object);
+  const { isDryRun } = options;
+  if (existing === undefined) return createObject(store, request, { body: merged, isDryRun });
   const wanted = updatedObject(existing, merged, request.subresource);
   return isDryRun
     ? asIfStored(existing, wanted)

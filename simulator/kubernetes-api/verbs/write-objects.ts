@@ -4,6 +4,7 @@ import type { KubernetesObject, ObjectStore } from "../../cluster/object-store";
 import { ApiError, badRequest, notFound, success, toApiError } from "../api-error";
 import { groupVersionOf } from "../api-resources";
 import type { ObjectRequest } from "../request";
+import { updatedBy } from "../../cluster/kubernetes/managed-fields";
 
 /** POST to a collection. */
 export function createObject(
@@ -36,12 +37,16 @@ function withGeneratedName(body: unknown, store: ObjectStore): unknown {
 export function updateObject(
   store: ObjectStore,
   request: NamedRequest,
-  options: { body: unknown; isDryRun: boolean },
+  options: { body: unknown; isDryRun: boolean; manager: string },
 ): KubernetesObject {
   const given = objectOf(options.body, request);
   requireUid(store, request, given.metadata.uid);
   const existing = readObject(store, request);
-  const wanted = updatedObject(existing, given, request.subresource);
+  const wanted = updatedBy(
+    options.manager,
+    existing,
+    updatedObject(existing, given, request.subresource),
+  );
   return storeObject(store, { existing, wanted, isDryRun: options.isDryRun });
 }
 

@@ -4,6 +4,7 @@ import { inventoryName } from "../../../simulator/cluster/kubernetes/bootstrap-m
 import { setConfigurationValue } from "../../../simulator/cluster/machine-configuration/set-value";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import { existingStack, member, type Stack } from "./existing-stack";
+import { addOn, configMap, install, liveObject, patchAs, ship } from "./shipped-objects";
 
 const request = { kubernetesVersion: "1.35.4" };
 const namespace = "kube-system";
@@ -121,5 +122,85 @@ describe("an object that Talos no longer ships, with prune-manifests", () => {
       kubernetes.create(objectWith("ConfigMap", shipped, manager));
       assert.equal((await stack.up({ ...request, allow: ["prune-manifests"] })).code, "done");
       assert.equal(zoneOf(stack) !== undefined, isKept);
+    });
+});
+
+describe("what others have added to the objects of Talos' manifests", () => {
+  const allow = ["control-plane-downtime"];
+  const labels = { "pod-security.kubernetes.io/enforce": "privileged", empty: "" };
+  const secret = { ...configMap("own", { a: shipped }), kind: "Secret" };
+
+  for (const [from, to] of [
+    ["1.12.6", "1.12.6"],
+    ["1.12.6", "1.13.0"],
+    ["1.13.0", "1.13.0"],
+  ] as const)
+    it(`survives two Kubernetes hops, from Talos ${from} to ${to}`, async () => {
+      const { sim, up } = await existingStack(
+        { controlPlanes: 1, talosVersion: from },
+        { talosVersion: from },
+      );
+      const hostAliases = [{ ip: "192.0.2.53", hostnames: ["dns.example"] }];
+      const patches = new Map<KubernetesObject, object>([
+        [
+          { apiVersion: "v1", kind: "Namespace", metadata: { name: "own" } },
+          { metadata: { labels } },
+        ],
+        [secret, { metadata: { labels } }],
+        [configMap("own", { a: "a" }), { data: { b: "b" } }],
+        [
+          addOn({ image: "quay.io/a:1" }),
+          { spec: { template: { metadata: { labels }, spec: { hostAliases } } } },
+        ],
+      ]);
+      install(sim, [...patches.keys()]);
+      for (const [object, patch] of patches) patchAs(sim, "kubectl-patch", object, patch);
+      const contents = () =>
+        [...patches.keys()]
+          .map((each) => liveObject(sim, each))
+          .map(({ metadata, spec, data }) => [metadata.labels, spec, data]);
+      const before = contents();
+      for (const kubernetesVersion of ["1.35.2", "1.35.4"]) {
+        const { code, text } = await up({ talosVersion: to, kubernetesVersion, allow });
+        assert.equal(code, "done", text);
+        assert.deepEqual(contents(), before);
+      }
+    });
+
+  it("refuses the hop on Talos 1.12 for a Secret's key, and allows it on 1.13", async () => {
+    const old = { talosVersion: "1.12.6" };
+    const { sim, up } = await existingStack({ ...old, controlPlanes: 1 }, old);
+    install(sim, [secret]);
+    patchAs(sim, "kubectl-edit", secret, { data: { b: edited } });
+    assert.equal((await up({ ...request, allow })).code, "manifest-overwritten");
+    assert.equal((await up({ allow })).code, "done");
+    assert.equal((await up(request)).code, "done");
+    assert.deepEqual(liveObject(sim, secret).data, { a: shipped, b: edited });
+  });
+});
+
+describe("an add-on that was upgraded with kubectl apply, and has a newer manifest", () => {
+  const release = (version: number) => [
+    addOn({ image: `quay.io/add-on:${version}.0.0`, args: [`--of-${version}`] }),
+    configMap("add-on", { setting: `of-${version}` }),
+  ];
+
+  for (const manager of ["kubectl-client-side-apply", "kubectl"])
+    it(`is refused until its edits are given up, while a Corefile of ${manager} is kept`, async () => {
+      const { sim, up } = await existingStack({ controlPlanes: 1 });
+      const corefile = configMap("coredns", { Corefile: "stock" });
+      install(sim, [...release(1), corefile]);
+      for (const object of release(2)) patchAs(sim, manager, object);
+      patchAs(sim, manager, corefile, { data: { Corefile: "own" } });
+      ship(sim, [...release(3), corefile]);
+      const allow: string[] = [];
+      for (const { kind } of release(3)) {
+        assert.equal((await up({ ...request, allow })).code, "manifest-overwritten");
+        allow.push(`reset-manifest:${kind}/kube-system/add-on`);
+      }
+      assert.equal((await up({ ...request, allow })).code, "done");
+      for (const object of release(3))
+        assert.match(JSON.stringify(liveObject(sim, object)), /of-3/);
+      assert.deepEqual(liveObject(sim, corefile).data, { Corefile: "own" });
     });
 });

@@ -22,7 +22,7 @@ async function adoptedStack(options: CreateClusterOptions) {
   const run = async (isPreview: boolean, request: Properties): Promise<string> => {
     const lines: string[] = [];
     const process = { sim, files, name: `job-${sim.clock.now()}`, onLine: () => undefined };
-    const { dependencies } = startProcess({ ...process, talosctlVersion: "1.14.0" });
+    const { dependencies } = startProcess(process);
     const lifecycle = createLifecycle({
       ...dependencies,
       openProgress: (urn, screen = openScreen(undefined)) => ({

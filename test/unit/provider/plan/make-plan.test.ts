@@ -68,7 +68,7 @@ const rows = rowsOf(`
   leaves Kubernetes out of an upgrade of Talos  | workers: 1 | | upgradeType: os | cp-1, cp-2, cp-3, w-1
   leaves Talos out of an upgrade of Kubernetes  | workers: 1 | | upgradeType: k8s | upgrade-kubernetes
   first undoes the cordon of an interrupted run | workers: 1 | w-1: { unschedulable: true, cordonState: "false" } | upgradeType: k8s | restore-cordon w-1, upgrade-kubernetes
-  skips an up-to-date node       | workers: 1 | cp-2: { talosVersion: 1.13.0 } | | upgrade-kubernetes, cp-1, cp-3, w-1
+  skips an up-to-date node       | workers: 1 | cp-2: { talosVersion: 1.13.0 } | | cp-1, cp-3, w-1, upgrade-kubernetes
   skips a locked node                      | kubernetesVersion: 1.35.1, workers: 3 | w-2: { lock: in repair } | | cp-1, cp-2, cp-3, w-1, w-3
   upgrades the workers group by group              | kubernetesVersion: 1.35.1, workers: 3 | w-3: { labels: { tier: first } } | workerGroups: [tier=first] | cp-1, cp-2, cp-3, w-3, w-1, w-2
   lets Kubernetes move where Talos runs in containers | eachNode: { platform: container } | | upgradeType: k8s | upgrade-kubernetes

@@ -8,6 +8,7 @@ import { changedObjects } from "../../../../provider/preflight/rules/changed-obj
 import { buildFacts } from "../../../support/facts-builder";
 import { healthyCluster, inputOf } from "../../../support/preflight-cluster";
 import { buildRequest } from "../../../support/request-builder";
+import { buildSnapshot } from "../../../support/snapshot-builder";
 
 function pairOf(name: string, live: string, wanted: string, manager = "helm"): ManifestPair {
   const kind = name === "coredns" ? "Deployment" : "DaemonSet";
@@ -73,7 +74,8 @@ describe("bootstrap manifests with other versions than the live objects", () => 
   it("turns pruning off before a manifest is removed", () => {
     const { plan } = buildFacts();
     const changes = plan.changes.map((change) => ({ ...change, prune: true }));
-    const facts = { ...allowing("prune-manifests"), plan: { ...plan, changes } };
+    const snapshot = buildSnapshot({ talosVersion: "1.13.0" });
+    const facts = { ...allowing("prune-manifests"), snapshot, plan: { ...plan, changes } };
     assert.match(render(findings(cilium, facts)[0]?.remedy ?? ""), /set allow '\[\]'/);
   });
 

@@ -46,17 +46,43 @@ describe("decideEdits", () => {
     ["a value of an earlier talosctl", { edit: args, managers: ["talosctl-linux-amd64"] }, undefined],
     ["a value that Talos owns too", { edit: args, managers: ["talos", "helm"] }, undefined],
     ["an added field that survives", { edit: { workingDir: "/a" } }, undefined],
-    ["an added field before talosctl 1.13", { edit: { workingDir: "/a" }, isServerSide: false }, "kept"],
+    ["an added field before Talos 1.13", { edit: { workingDir: "/a" }, isServerSide: false }, "kept"],
+    ["an added false", { edit: { tty: false }, isServerSide: false }, "kept"],
     ["an older image", { edit: { image: "example.org/dns:1.1.0" } }, undefined],
     ["a mirror's image", { edit: { image: "mirror.example.org/dns:1.2.0" } }, "image"],
     ["settings of another release", { edit: release, managers: ["helm"] }, "other-release"],
     ["those of a release that may be downgraded", { edit: release, managers: ["helm"], allow: ["downgrade-manifests"] }, undefined],
+    ["those of a release from kubectl apply", { edit: release, managers: ["kubectl-client-side-apply"] }, "other-release"],
+    ["an argument that was added for another image", { edit: release }, "kept"],
+    ["arguments that lack those of the new image", { edit: { ...release, args: ["b"] } }, "other-release"],
+    ["other arguments for the same image", { edit: { args: ["b"] } }, "kept"],
     ["a large value", { edit: { args: ["x".repeat(40_000)] } }, "size"],
   ];
   for (const [title, given, expected] of rows)
     it(`${title}: ${expected ?? "nothing to keep"}`, () => {
       const object = decide(given);
       assert.equal(object?.kind === "unsafe" ? object.reason : object?.kind, expected);
+    });
+
+  for (const [key, count, expected] of [
+    ["example.org/role", 1, "kept"],
+    ["example.org/role", 500, "kept,unsafe"],
+    ["meta.helm.sh/release-name", 1, "kept"],
+    ["meta.helm.sh/release-name", 500, ""],
+    ["kubectl.kubernetes.io/last-applied-configuration", 1, ""],
+  ] as const)
+    it(`the annotation ${key} on ${count} objects: ${expected || "nothing to keep"}`, () => {
+      const fieldsV1 = { "f:metadata": { "f:annotations": { [`f:${key}`]: {} } } };
+      const live = {
+        metadata: { annotations: { [key]: "a" }, managedFields: [{ manager: "helm", fieldsV1 }] },
+      };
+      const manifest = { apiVersion: "v1", kind: "Service", namespace: "a", object: {} };
+      const pairs = Array.from({ length: count }, (_, index) => ({
+        manifest: { ...manifest, name: `s-${index}` },
+        live,
+      }));
+      const objects = decideEdits(pairs, { allow: [] }, { isServerSide: false });
+      assert.equal([...new Set(objects.map(({ kind }) => kind))].join(), expected);
     });
 
   it("returns edits that turn the manifest back into the live object", () => {

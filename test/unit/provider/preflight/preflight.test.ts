@@ -33,6 +33,7 @@ import {
 } from "../../../support/preflight-cluster";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
+import { kubernetesMoves, nodeMoves } from "../../../../provider/preflight/facts";
 
 const worker = "demo-worker-1";
 const controlPlane = "demo-control-plane-2";
@@ -93,7 +94,7 @@ describe("runPreflight", () => {
     [
       "a kubelet image that only one node has",
       withConfiguration({ images: { kubelet: "registry.example.org/kubelet:v1.34.1" } }),
-      "blocker kubelet-image-overridden",
+      "note kubelet-image-overridden",
     ],
     [
       "a flag that the requested Kubernetes has removed",
@@ -128,7 +129,10 @@ describe("runPreflight", () => {
     const turned: PreflightCluster = {
       ...cluster,
       snapshot: { ...cluster.snapshot, nodes: cluster.snapshot.nodes.toReversed() },
-      plan: { ...cluster.plan, changes: cluster.plan.changes.toReversed() },
+      plan: {
+        ...cluster.plan,
+        changes: [...kubernetesMoves(cluster.plan), ...nodeMoves(cluster.plan).toReversed()],
+      },
       pdbs: cluster.pdbs.toReversed(),
       pods: cluster.pods.toReversed(),
       capacities: cluster.capacities.toReversed(),
@@ -312,8 +316,8 @@ const cases: readonly (readonly [Defect, ...string[]])[] = [
   ],
   [{ kind: "managed-elsewhere", by: "tuppr" }, "blocker managed-by-tuppr"],
   [{ kind: "managed-elsewhere", by: "cluster-api" }, "blocker managed-by-cluster-api"],
-  [{ kind: "changed-object", object: "coredns" }, "warning manifest-overwritten"],
-  [{ kind: "changed-object", object: "kube-proxy" }, "warning manifest-overwritten"],
+  [{ kind: "changed-object", object: "coredns" }, "note manifest-edit-kept"],
+  [{ kind: "changed-object", object: "kube-proxy" }, "note manifest-edit-kept"],
   [{ kind: "stale-inventory-object", name: "old" }, "note manifest-pruned"],
 ];
 

@@ -26,7 +26,6 @@ async function serve(sim: SimulatedCluster) {
   const setting = {
     ...{ sim, operations, realClock: sim.clock, calendar: (ms: number) => new Date(ms) },
     history: recordEvents(sim.kubernetes),
-    applied: new Map(),
   };
   const server = createServer(
     (request, response) => void handleHttpRequest(setting, request, response),

@@ -269,7 +269,7 @@ describe("checkReleases", () => {
         brokenVersions: broken,
         extensions: broken,
       },
-      registry: { exists: broken },
+      registry: { exists: broken, architectures: broken },
     };
     await assert.rejects(
       checkReleases(releaseQuery({ talos: [vanilla("1.13.14")] }), ports),
@@ -283,7 +283,10 @@ const query = releaseQuery({ kubernetes: ["1.35.1", "1.36.0"] });
 function check(exists: (image: string) => Promise<boolean>, { snapshot } = query) {
   return checkKubernetesImages(
     { ...query, snapshot },
-    imageQueries({ factory: {} as ImageFactory, registry: { exists } }),
+    imageQueries({
+      factory: {} as ImageFactory,
+      registry: { exists, architectures: () => assert.fail() },
+    }),
   );
 }
 

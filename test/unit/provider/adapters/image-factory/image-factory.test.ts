@@ -112,6 +112,30 @@ describe("imageRegistry", () => {
       await assert.rejects(registry.exists(image), { kind: "unreachable" });
     }));
 
+  it("reads the architectures of an index, and of an image for one platform", () => {
+    const linux = (architecture: string) => ({ os: "linux", architecture });
+    const platforms = [linux("arm64"), { os: "windows", architecture: "amd64" }];
+    const bodies = new Map<string, object>([
+      ["/v2/a/b/manifests/index", { manifests: platforms.map((platform) => ({ platform })) }],
+      ["/v2/a/b/manifests/single", { config: { digest: "sha256:1" } }],
+      ["/v2/a/b/manifests/other", {}],
+      ["/v2/a/b/blobs/sha256:1", linux("amd64")],
+    ]);
+    return withWeb(
+      ({ path }) => ({
+        status: bodies.has(path) ? 200 : 404,
+        body: JSON.stringify(bodies.get(path) ?? {}),
+      }),
+      async ({ host }) => {
+        const read = (tag: string) => imageRegistry({ clock }).architectures(`${host}/a/b:${tag}`);
+        assert.deepEqual(await read("index"), ["arm64"]);
+        assert.deepEqual(await read("single"), ["amd64"]);
+        assert.equal(await read("missing"), undefined);
+        await assert.rejects(read("other"), { kind: "other" });
+      },
+    );
+  });
+
   it("distinguishes denied access, server errors and untrusted certificates from a missing image", async () => {
     const registry = imageRegistry({ clock });
     const responses: [number, string][] = [

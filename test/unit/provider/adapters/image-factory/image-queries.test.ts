@@ -10,7 +10,10 @@ describe("imageQueries", () => {
       queried.push(image);
       return Promise.resolve(true);
     };
-    const queries = imageQueries({ factory: {} as ImageFactory, registry: { exists } });
+    const queries = imageQueries({
+      factory: {} as ImageFactory,
+      registry: { exists, architectures: () => assert.fail() },
+    });
     const results = await Promise.all(["a", "b", "a"].map((image) => queries.exists(image)));
     assert.deepEqual(results[0], { kind: "answer", value: true });
     assert.deepEqual(queried, ["a", "b"]);
@@ -20,7 +23,7 @@ describe("imageQueries", () => {
     const failing = (error: Error) =>
       imageQueries({
         factory: {} as ImageFactory,
-        registry: { exists: () => Promise.reject(error) },
+        registry: { exists: () => Promise.reject(error), architectures: () => assert.fail() },
       }).exists("a");
     const refusal = new PortError({ kind: "unreachable", message: "a is far away." });
     assert.deepEqual(await failing(refusal), {
@@ -39,7 +42,10 @@ describe("imageQueries", () => {
       now--;
       return true;
     };
-    const queries = imageQueries({ factory: {} as ImageFactory, registry: { exists } });
+    const queries = imageQueries({
+      factory: {} as ImageFactory,
+      registry: { exists, architectures: () => assert.fail() },
+    });
     await Promise.all(Array.from({ length: 50 }, (_, index) => queries.exists(String(index))));
     assert.equal(most, 8);
   });

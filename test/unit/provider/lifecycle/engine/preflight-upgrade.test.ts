@@ -54,7 +54,10 @@ async function preflight({ cluster = planned(), talosctl, exists = true, inspect
   const dependencies: PreflightDependencies = {
     clock: { now: () => now },
     images: {
-      registry: { exists: () => Promise.resolve(exists) },
+      registry: {
+        exists: () => Promise.resolve(exists),
+        architectures: () => Promise.resolve(["amd64"]),
+      },
       factory: {
         schematic: () => Promise.resolve("customization: {}\n"),
         createSchematic: () => Promise.reject(new Error("preflight checks only read")),

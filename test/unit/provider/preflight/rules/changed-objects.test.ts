@@ -44,11 +44,24 @@ describe("changed objects", () => {
         [["manifest-refused", "blocker"]],
       );
       assert.match(findings[0]?.message ?? "", /field is immutable\.$/);
-      assert.match(
-        render(findings[0]?.remedy ?? ""),
-        /kubectl delete deployment coredns -n kube-system/,
-      );
     });
+
+    for (const [apiVersion, kind, status, isOffered] of [
+      ["batch/v1", "Job", { succeeded: 1 }, true],
+      ["batch/v1", "Job", { active: 1 }, false],
+      ["apiextensions.k8s.io/v1", "CustomResourceDefinition", {}, false],
+      ["apps/v1", "DaemonSet", {}, false],
+      ["v1", "PersistentVolumeClaim", {}, false],
+    ] as const)
+      it(`${isOffered ? "offers" : "does not offer"} to delete a rejected ${kind} with status ${JSON.stringify(status)}`, () => {
+        const pair = {
+          manifest: { ...coreDns, apiVersion, kind },
+          live: { status },
+          refusal: "denied",
+        };
+        const [finding = assert.fail()] = changedObjects(buildFacts({ manifests: [pair] }));
+        assert.equal(render(finding.remedy).includes("kubectl delete"), isOffered);
+      });
 
     it("lists images before other fields, and labels and annotations last", () => {
       const objectWith = (value: string) => ({

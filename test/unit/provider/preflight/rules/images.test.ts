@@ -99,7 +99,7 @@ describe("rule overridden-images", () => {
     assert.deepEqual(
       findings.map(({ code, severity }) => [code, severity]),
       [
-        ["kubelet-image-overridden", "blocker"],
+        ["kubelet-image-overridden", "note"],
         ["component-image-overridden", "blocker"],
       ],
     );

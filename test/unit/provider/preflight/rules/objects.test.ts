@@ -70,12 +70,12 @@ describe("rule removed-apis", () => {
 
 describe("rule stale-objects", () => {
   function found({ prune, talosVersion }: { prune: boolean; talosVersion: Version }) {
-    const snapshot = buildSnapshot();
+    const snapshot = buildSnapshot({ talosVersion });
     const move = { kind: "upgrade-kubernetes", from: "1.34.1", to: "1.35.1", prune } as const;
     const facts = buildFacts({
       staleObjects: [{ namespace: "kube-system", name: "old", group: "", kind: "ConfigMap" }],
       plan: buildPlan(snapshot, { changes: [move] }),
-      request: buildRequest({ talosVersion }),
+      request: buildRequest({ talosVersion: "1.13.0" }),
       snapshot,
     });
     return staleObjects(facts).map(({ severity, message }) => [severity, message]);
@@ -85,7 +85,7 @@ describe("rule stale-objects", () => {
     ["note", "Talos no longer ships ConfigMap kube-system/old; upgrade-k8s will leave it."],
   ];
 
-  it("warns if the object will be pruned, which requires talosctl 1.13 and prune-manifests", () => {
+  it("warns if the object will be pruned, which requires nodes on Talos 1.13 and prune-manifests", () => {
     assert.deepEqual(found({ prune: true, talosVersion: "1.13.0" }), [
       ["warning", "Talos no longer ships ConfigMap kube-system/old; upgrade-k8s will delete it."],
     ]);

@@ -14,7 +14,7 @@ function withProxy(kubernetesVersion: string, defective = kubernetesVersion) {
   injectDefect(sim, { kind: "proxy-cannot-sync", kubernetesVersion: defective });
   const names = sim.kubernetes.list("Pod").map(({ metadata }) => metadata.name);
   const named = (prefix: string) => names.find((name) => name.startsWith(prefix)) ?? assert.fail();
-  const setting = { sim, operations, calendar: (at: number) => new Date(at), applied: new Map() };
+  const setting = { sim, operations, calendar: (at: number) => new Date(at) };
   const get = (path: string) => {
     const url = new URL(
       `https://kubernetes/api/v1/namespaces/kube-system/pods/${named("kube-proxy")}${path}`,

@@ -16,9 +16,8 @@ function setUp(data?: Record<string, string>) {
     const metadata = { name: "a", namespace: "default" };
     store.create({ apiVersion: "v1", kind: "ConfigMap", metadata, data });
   }
-  const applied = new Map<string, unknown>();
   const patch = (type: string, value: unknown, further: Partial<PatchOptions> = {}) =>
-    patchObject({ store, applied }, request, {
+    patchObject(store, request, {
       body: { mediaType: `application/${type}`, value },
       isDryRun: false,
       manager: "talos",

@@ -50,9 +50,10 @@ describe("updateObject", () => {
     const { kubernetes } = testCluster().sim;
     const { metadata } = createObject(kubernetes, collection, { body, isDryRun: false });
     const next = { metadata, data: { x: "2" } };
-    updateObject(kubernetes, request, { body: next, isDryRun: false });
+    updateObject(kubernetes, request, { body: next, isDryRun: false, manager: "a" });
     const stale = { metadata, data: { x: "3" } };
-    const again = () => updateObject(kubernetes, request, { body: stale, isDryRun: false });
+    const again = () =>
+      updateObject(kubernetes, request, { body: stale, isDryRun: false, manager: "a" });
     assert.throws(again, hasCode(409));
     assert.deepEqual(kubernetes.get("ConfigMap", "default", "a")?.data, { x: "2" });
   });
@@ -61,7 +62,11 @@ describe("updateObject", () => {
     const { kubernetes } = testCluster().sim;
     const { metadata } = createObject(kubernetes, collection, { body, isDryRun: false });
     const put = (uid: string) => () =>
-      updateObject(kubernetes, request, { body: { metadata: { uid } }, isDryRun: false });
+      updateObject(kubernetes, request, {
+        body: { metadata: { uid } },
+        isDryRun: false,
+        manager: "a",
+      });
     assert.throws(put("another"), hasCode(409));
     put(metadata.uid ?? "")();
     kubernetes.delete("ConfigMap", "default", "a");
@@ -73,7 +78,7 @@ describe("updateObject", () => {
     const { kubernetes } = testCluster().sim;
     createObject(kubernetes, collection, { body, isDryRun: false });
     const next = { data: { x: "2" } };
-    const dry = updateObject(kubernetes, request, { body: next, isDryRun: true });
+    const dry = updateObject(kubernetes, request, { body: next, isDryRun: true, manager: "a" });
     assert.deepEqual(dry.data, { x: "2" });
     assert.deepEqual(kubernetes.get("ConfigMap", "default", "a")?.data, { x: "1" });
   });

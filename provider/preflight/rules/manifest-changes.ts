@@ -1,0 +1,82 @@
+import { configSetCommand } from "../../errors/commands";
+import { msg } from "../../errors/message";
+import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
+import type { Finding } from "../../model/plan";
+import { listed } from "../../model/text";
+import type { Facts } from "../facts";
+import { describeObject, isBuiltIn, keepObjectAdvice } from "../manifest-downgrades";
+import { imageFindings } from "../manifest-images";
+import { manifestSyncs } from "../manifest-sync";
+import { versionChanges } from "../version-changes";
+import { describeWorkloadChange } from "../workload-changes";
+
+/** Every Kubernetes hop applies all bootstrap manifests, so even a patch can install or upgrade add-ons. */
+export function changedWorkloads(facts: Facts): readonly Finding[] {
+  return (facts.workloadChanges ?? []).map((change) => {
+    const isRoutine = change.live !== undefined && isBuiltIn(change.manifest);
+    return {
+      code: "manifest-changes-workload",
+      severity: isRoutine ? "note" : "warning",
+      message: describeWorkloadChange(change),
+      remedy: isRoutine
+        ? "No action is needed: the running Talos ships this version."
+        : msg`No action is needed if you intend this. ${keepObjectAdvice(facts, change.manifest)}`,
+    };
+  });
+}
+
+export function unusableImages({ manifestImages = [], snapshot }: Facts): readonly Finding[] {
+  return manifestImages.flatMap((image) => imageFindings(image, snapshot.nodes));
+}
+
+/** Only a running Talos can be queried for its manifests. */
+export function unknownManifests(facts: Facts): readonly Finding[] {
+  const hops = manifestSyncs(facts).flatMap(({ move, laterTalos }) =>
+    laterTalos === undefined ? [] : `Kubernetes ${move.to} on Talos ${laterTalos}`,
+  );
+  if (hops.length === 0) return [];
+  return [
+    {
+      code: "manifest-changes-unknown",
+      severity: "note",
+      message: `What the bootstrap manifests change, such as CoreDNS, is not known until Talos is upgraded: ${hops.join(", ")}.`,
+      remedy: msg`The run checks and logs the changes before each hop. To review them first, upgrade Talos alone (${configSetCommand("upgradeType", "os")}) and Kubernetes afterwards.`,
+    },
+  ];
+}
+
+/** CRDs that go back without saying so in a label or an annotation. The others are downgrades like any. */
+export function reducedDefinitions(facts: Facts): readonly Finding[] {
+  return (facts.manifests ?? []).flatMap(({ manifest, live }) => {
+    if (manifest.kind !== "CustomResourceDefinition" || live === undefined) return [];
+    if (versionChanges(manifest.object, live).length > 0) return [];
+    const lost = missingProperties(schemaOf(live), schemaOf(manifest.object), "");
+    if (lost.length === 0) return [];
+    return {
+      code: "manifest-version-changed",
+      severity: "warning",
+      message: `upgrade-k8s may downgrade ${describeObject(manifest)}, whose manifest lacks ${listed(lost)}.`,
+      remedy: keepObjectAdvice(facts, manifest),
+    };
+  });
+}
+
+/** One schema whose properties are the API versions. */
+function schemaOf({ spec }: Fields): Fields {
+  const versions = listOf(fieldsOf(spec)["versions"]).map(
+    ({ name, schema }) => [textIn(name) ?? "", fieldsOf(schema)["openAPIV3Schema"]] as const,
+  );
+  return { properties: Object.fromEntries(versions) };
+}
+
+function missingProperties(live: unknown, shipped: unknown, prefix: string): readonly string[] {
+  const kept = propertiesOf(shipped);
+  return Object.entries(propertiesOf(live)).flatMap(([name, inner]) =>
+    name in kept ? missingProperties(inner, kept[name], `${prefix}${name}.`) : `${prefix}${name}`,
+  );
+}
+
+function propertiesOf(schema: unknown): Fields {
+  const { properties, items } = fieldsOf(schema);
+  return items === undefined ? fieldsOf(properties) : propertiesOf(items);
+}
