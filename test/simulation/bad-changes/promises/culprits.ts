@@ -15,6 +15,7 @@ import { type ApplicationStack, everywhere, minuteMs } from "../applications";
 import { changedImages, readImages, tagOf } from "./images";
 import { fixedVersions, requestedVersions, type Versions } from "./requests";
 import type { Row } from "./row";
+import { install, ship } from "../../cases/shipped-objects";
 
 /** What fails if the culprit itself never starts or crashes. */
 type Process =
@@ -92,12 +93,8 @@ const bootstrapManifest: Arrange = (stack) => {
       image: `quay.io/example/${name}:${tags[release]}`,
       pod: everywhere,
     });
-  const configure = (release: keyof typeof tags): void => {
-    const manifests = [{ name, contents: JSON.stringify(manifest(release)) }];
-    for (const node of controlPlanesOf(stack.sim))
-      setConfigurationValue(node, ["cluster", "inlineManifests"], manifests);
-  };
-  injectObjects(stack.sim, [manifest("previous")]);
+  const configure = (release: keyof typeof tags): void => ship(stack.sim, [manifest(release)]);
+  install(stack.sim, [manifest("previous")]);
   configure("faulty");
   return { ...ofPods(stack, `${name}:${tags.faulty}`, "node"), configure };
 };

@@ -24,6 +24,7 @@ export interface Job extends JobResult {
   readonly installed: readonly Image[];
   /** The images that differ between its start and its end. */
   readonly changed: readonly Image[];
+  readonly tookMs: number;
   /** For how long the symptom had been showing when it ended. */
   readonly showingMs: number;
   /** How long after the latest revert the fault ended, if it did so during this job. */
@@ -83,6 +84,7 @@ async function observeJob(
   const plan = await stack.plan({ ...request, __run: { isPreview: true } });
   const preview = [...plan, ...lines];
   const before = readImages(sim);
+  const startedAt = clock.now();
   const installed: Image[] = [];
   let latest = before;
   let showingMs = 0;
@@ -110,6 +112,7 @@ async function observeJob(
     preview,
     installed,
     changed: changedImages(before, readImages(sim)),
+    tookMs: clock.now() - startedAt,
     showingMs: isShowing() ? showingMs : 0,
     endedAfterRevertMs,
   };

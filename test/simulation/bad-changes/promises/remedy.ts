@@ -6,7 +6,7 @@ import { findNode } from "../../../../simulator/cluster/nodes";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
 import { operations } from "../../../../simulator/cluster/operations";
 import { patchImages } from "../../../../simulator/in-process/talosctl/patch";
-import { strategicMergePatch } from "../../../../simulator/kubernetes-api/patches";
+import { patchAs } from "../../cases/shipped-objects";
 import { withConfigCommands } from "../../runner/config-commands";
 import { type ApplicationStack, minuteMs } from "../applications";
 import { byHand } from "../operator";
@@ -62,7 +62,7 @@ function revisionOf({ revision, metadata }: KubernetesObject): number {
   return Number(revision ?? metadata.annotations?.["deployment.kubernetes.io/revision"]);
 }
 
-function undoRollout({ store }: ApplicationStack, command: string): void {
+function undoRollout({ sim, store }: ApplicationStack, command: string): void {
   const [, type = "", name = ""] = /(daemonset|deployment)[/ ]([\w-]+)/i.exec(command) ?? [];
   const isDeployment = type.toLowerCase() === "deployment";
   const namespace = /(?:-n|--namespace)[ =]([\w-]+)/.exec(command)?.[1];
@@ -79,5 +79,5 @@ function undoRollout({ store }: ApplicationStack, command: string): void {
   const template = templateOf(revision);
   delete template.metadata?.labels?.["pod-template-hash"];
   const patch = revision.data ?? { spec: { template: { ...template, $patch: "replace" } } };
-  store.update(strategicMergePatch(workload, patch) as KubernetesObject);
+  patchAs(sim, "kubectl", workload, patch);
 }

@@ -26,7 +26,7 @@ export function isBroken({ breach, exception }: Verdict): boolean {
 const pollMs = 15_000;
 
 export function falseSuccess(jobs: readonly Job[]): string | undefined {
-  const claims = jobs.filter(({ code, text }) => code === "done" || text.includes("has verified"));
+  const claims = jobs.filter(({ code }) => code === "done" || code === "ROLLED_BACK");
   const wrong = claims.find(({ showingMs }) => showingMs > pollMs);
   return wrong && `job ${jobs.indexOf(wrong) + 1} ends as ${wrong.code}`;
 }
