@@ -152,28 +152,27 @@ function goBuild(version: string): Tool["builds"][number] {
   };
 }
 
-const etcdVersion = "3.6.8";
-
-/** The etcd server, for tests with real members. */
-export const etcd: Tool = {
+/** The etcd server of this version, which is built from `module` if it cannot be downloaded. */
+export function etcdRelease(version: string, module = `etcd-${version}`): Tool {
+ return {
   name: "etcd",
-  version: etcdVersion,
-  wanted: etcdVersion,
-  accepts: (found) => found === etcdVersion,
+  version,
+  wanted: version,
+  accepts: (found) => found === version,
   versionCommand: { arguments: ["--version"], pattern: /^etcd Version: (\S+)/m },
   companions: [],
-  variables: [{ name: "PULUMI_TALOS_UPGRADE_ETCD", isExact: true }],
+  variables: [],
   release: {
     addressVariable: "PULUMI_TALOS_UPGRADE_ETCD_RELEASES",
     address: "https://github.com/etcd-io/etcd/releases/download",
     file: (platform) =>
-      `v${etcdVersion}/etcd-v${etcdVersion}-${platform.system}-${goProcessor(platform)}.tar.gz`,
-    checksums: `v${etcdVersion}/SHA256SUMS`,
+      `v${version}/etcd-v${version}-${platform.system}-${goProcessor(platform)}.tar.gz`,
+    checksums: `v${version}/SHA256SUMS`,
     form: "tar.gz",
   },
   builds: [
     {
-      module: "etcd",
+      module,
       package: "go.etcd.io/etcd/server/v3",
       program: "etcd",
       tags: "",
@@ -182,6 +181,17 @@ export const etcd: Tool = {
   ],
   packageFiles: [],
 };
+
+}
+
+/** The etcd server, for tests with real members. */
+export const etcd: Tool = {
+  ...etcdRelease("3.6.8", "etcd"),
+  variables: [{ name: "PULUMI_TALOS_UPGRADE_ETCD", isExact: true }],
+};
+
+/** One patch of each minor from which etcd supports the upgrade to the next. */
+export const etcdMinors = ["3.5.30", "3.6.12", "3.7.1"] as const;
 
 /** etcd's snapshot tool. It ships in the same archive as the server. */
 export const etcdutl: Tool = {

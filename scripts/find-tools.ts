@@ -13,6 +13,8 @@ import {
   age,
   currentPulumi,
   etcd,
+  etcdMinors,
+  etcdRelease,
   etcdutl,
   goHost,
   kubeApiserver,
@@ -45,6 +47,11 @@ export const findEtcd = pathOf(etcd);
 export const findEtcdutl = pathOf(etcdutl);
 export const findKubeApiserver = pathOf(kubeApiserver);
 export const findVersitygw = pathOf(versitygw);
+
+/** The path of an etcd of one of `etcdMinors`. */
+export function findEtcdRelease(version: string): Promise<string> {
+  return pathOf(etcdRelease(version))();
+}
 
 /** The path of a talosctl of this exact version, such as `1.13.0`. Rejects if it is not installed. */
 export function findTalosctl(version: string, host?: HostEnvironment): Promise<string> {
@@ -150,6 +157,7 @@ const allNeeds: readonly Need[] = [
   ...[pulumi, ...testVersions.map(talosctl), etcd, kubeApiserver, etcdutl, versitygw].map(
     (tool) => ({ tool }),
   ),
+  ...etcdMinors.map((version) => ({ tool: etcdRelease(version) })),
   { tool: pythonHost },
   { tool: age, without: "The tests of encryption run without the real age." },
 ];

@@ -25,6 +25,8 @@ export interface ClusterView<Pod extends PodFacts> {
   readonly nodes?: readonly { readonly name: string; readonly takesPods: boolean }[];
   /** Must include the PDBs in the namespaces of the node's pods. */
   readonly pdbs: readonly PdbFacts[];
+  /** Selects the pods that fail with their node's change, and that the drain removes despite their PDB. */
+  readonly isFailing?: ((pod: Pod) => boolean) | undefined;
   /** Returns the pods whose replacements cannot be scheduled. */
   readonly unschedulablePods?: (pods: readonly Pod[]) => readonly PodFacts[];
   /** Whether the workload, such as `Deployment default/web`, has no ready replica on another node. */
@@ -90,7 +92,7 @@ export function assessNode<Pod extends PodFacts>(
     addOns: knownAddOns(request),
     isAlone: nodes?.every(({ name, takesPods }) => name === node || !takesPods) ?? false,
   };
-  const running = evicted.filter(({ terminating }) => !terminating);
+  const running = evicted.filter((pod) => !pod.terminating && view.isFailing?.(pod) !== true);
   const coverages = drain.pdbs
     .map((pdb) => ({ pdb, pods: running.filter((pod) => canBeBlockedBy(pod, pdb)) }))
     .filter(({ pods }) => pods.length > 0);

@@ -64,6 +64,16 @@ export function findEtcdProblems(observed: ObservedEtcd): readonly EtcdProblem[]
   ];
 }
 
+/** All problems, except that the member of a node that is about to be repaired does not respond. */
+export function findOtherEtcdProblems(
+  observed: ObservedEtcd,
+  failedMember: string | undefined,
+): readonly EtcdProblem[] {
+  return findEtcdProblems(observed).filter(
+    ({ fact, node }) => failedMember === undefined || node !== failedMember || fact !== "no-answer",
+  );
+}
+
 /** The problems to report if no member list contains a voter. */
 function missingVoters(observed: ObservedEtcd): readonly EtcdProblem[] {
   const unresponsive = observed.nodes.filter(

@@ -42,6 +42,8 @@ export interface UpgradeNode {
   readonly replacedExtensions?: readonly ReplacedExtension[];
   /** Absent unless the node's etcd member moves to another minor. */
   readonly etcd?: EtcdChange;
+  /** Its etcd member is down on a version that has failed, so its reboot costs no vote. */
+  readonly hasFailedMember?: true;
   /** Why `rollbackOnFailure` will not undo it; absent if it will, and without that setting. */
   readonly noRollback?: string;
 }
@@ -62,6 +64,12 @@ export function rebootedNames(changes: readonly PendingChange[]): readonly strin
 /** The first change that reboots the node. */
 export function nextBoot(node: string, changes: readonly PendingChange[]): UpgradeNode | undefined {
   return changes.find((change): change is UpgradeNode => "image" in change && change.node === node);
+}
+
+/** The node that is repaired next although its etcd member is down. */
+export function failedMemberOf([next]: readonly Hop[]): string | undefined {
+  const first = next?.changes[0];
+  return first !== undefined && "node" in first && first.hasFailedMember ? first.node : undefined;
 }
 
 /** Whether the change reboots a node without installing anything. */

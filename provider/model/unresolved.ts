@@ -1,6 +1,6 @@
 import type { Pause, TargetVersions } from "./gate";
 import type { Version } from "./version";
-import type { Hop } from "./plan";
+import type { EtcdChange, Hop } from "./plan";
 import type { Inventory } from "./inventory";
 import type { Regression } from "./regression";
 import type { Pressure } from "./pressure";
@@ -79,6 +79,8 @@ export interface ChangedNode {
   readonly patched?: RecordedPatch | undefined;
   /** Present if the boot activates a staged machine configuration. `previous` locates the backup of the one before. */
   readonly staged?: { readonly fields: string; readonly previous?: string | undefined } | undefined;
+  /** Present if its etcd member moves to another minor. */
+  readonly etcd?: EtcdChange | undefined;
   /** Absent unless the hop changes the schematic. */
   readonly schematic?: string | undefined;
   /** The extensions of `schematic`. */

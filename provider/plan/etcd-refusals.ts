@@ -1,5 +1,5 @@
 import { membersOf, quorumOf, survivesLoss } from "../model/etcd";
-import { type EtcdFact, findEtcdProblems, mergeObstacles } from "../model/etcd-health";
+import { type EtcdFact, findOtherEtcdProblems, mergeObstacles } from "../model/etcd-health";
 import { type PendingChange, type Refusal, takesLegacyPath, type UpgradeNode } from "../model/plan";
 import type { ClusterSnapshot } from "../model/snapshot";
 import { refuse } from "./refusal";
@@ -11,7 +11,8 @@ export function etcdRefusals(
 ): readonly Refusal[] {
   const controlPlane = changes.filter(isControlPlane);
   if (controlPlane.length === 0) return [];
-  return [...unhealthyRefusal(snapshot), ...twoMembersRefusal(snapshot, controlPlane)];
+  const failedMember = controlPlane.find(({ hasFailedMember }) => hasFailedMember)?.node;
+  return [...unhealthyRefusal(snapshot, failedMember), ...twoMembersRefusal(snapshot, controlPlane)];
 }
 
 /** Whether the changes cause control-plane downtime: with one or two voters, a reboot loses quorum. */
@@ -56,8 +57,8 @@ export const permanentProblems: ReadonlySet<EtcdFact> = new Set<EtcdFact>([
   "not-started",
 ]);
 
-function unhealthyRefusal(snapshot: ClusterSnapshot): Refusal[] {
-  const problems = findEtcdProblems(snapshot).filter(({ fact }) => permanentProblems.has(fact));
+function unhealthyRefusal(snapshot: ClusterSnapshot, failedMember: string | undefined): Refusal[] {
+  const problems = findOtherEtcdProblems(snapshot, failedMember).filter(({ fact }) => permanentProblems.has(fact));
   if (problems.length === 0) return [];
   const { remedy } = mergeObstacles(problems);
   const known = membersOf(snapshot.etcd).filter(({ isLearner }) => !isLearner).length;

@@ -1,5 +1,5 @@
 import type { Rejection } from "../model/fallback";
-import { type Finding, type Hop, isRebootOnly, type Plan, type UpgradeNode } from "../model/plan";
+import { type EtcdChange, type Finding, type Hop, isRebootOnly, type Plan, type UpgradeNode } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
@@ -7,6 +7,7 @@ import { groupBy, listed } from "../model/text";
 import { isOlder, minorOf, type Version } from "../model/version";
 import { acceptsKubernetes, talosMinorOf } from "../releases/matrix";
 import { findAcceptance } from "./fallbacks";
+import { isEtcdReversible } from "../releases/etcd-versions";
 
 interface Cluster {
   readonly snapshot: ClusterSnapshot;
@@ -25,6 +26,7 @@ export function markIrreversible(hops: readonly Hop[], cluster: Cluster): readon
       if (!("node" in change)) return change;
       const accepted = findAcceptance(change, cluster.held, cluster.request);
       const noRollback =
+        whyEtcdNeverReturns(change, cluster.snapshot) ??
         whyIrreversible(change, kubernetes, cluster.matrix) ??
         (accepted && `allow has "retry-fallback:${accepted}"`);
       return noRollback === undefined ? change : { ...change, noRollback };
@@ -33,14 +35,28 @@ export function markIrreversible(hops: readonly Hop[], cluster: Cluster): readon
   });
 }
 
+/** The run chooses the order of the members, so `whyEtcdStays` decides again before a rollback. */
+function whyEtcdNeverReturns(change: UpgradeNode, { nodes }: ClusterSnapshot): string | undefined {
+  const { etcd, node: name } = change;
+  if (etcd === undefined || isOlder(change.to, change.from)) return undefined;
+  const node = nodes.find((each) => each.name === name);
+  const isOfTalos = !isRebootOnly(change) && !node?.stagedEtcd && !node?.configuration?.etcdImage;
+  const hasPeers = nodes.some((each) => each !== node && each.role === "controlplane");
+  return whyEtcdStays(etcd, isOfTalos && hasPeers ? [etcd.from] : []);
+}
+
+/** Why a member cannot return from a new minor while the others run these versions. Undefined if it can. */
+export function whyEtcdStays(etcd: EtcdChange | undefined, others: readonly Version[]): string | undefined {
+  if (etcd === undefined || isEtcdReversible(etcd, others)) return undefined;
+  return `a rollback of Talos does not downgrade etcd's data from ${minorOf(etcd.to)} to ${minorOf(etcd.from)}`;
+}
+
 /** Why a node cannot return from this change while these Kubernetes versions run. Undefined if it can. */
 export function whyIrreversible(
-  { from, to, etcd }: Pick<UpgradeNode, "from" | "to" | "etcd">,
+  { from, to }: Pick<UpgradeNode, "from" | "to">,
   kubernetes: readonly Version[],
   matrix: SupportMatrix,
 ): string | undefined {
-  if (etcd !== undefined)
-    return `a rollback of Talos does not downgrade etcd's data from ${minorOf(etcd.to)} to ${minorOf(etcd.from)}`;
   if (isOlder(to, from)) return `the change to Talos ${to} is itself a downgrade`;
   if (from === to) return undefined;
   const previous = talosMinorOf(matrix, from);
@@ -61,6 +77,11 @@ export function irreversibleFindings({ hops }: Plan, request: Request): readonly
       const names = listed(group.map(({ node }) => node));
       if (reason !== "") messages.push(`The ${hop} is not rolled back on ${names}: ${reason}.`);
     }
+    const etcd = nodes.find((change) => change.etcd && change.noRollback === undefined)?.etcd;
+    if (etcd !== undefined)
+      messages.push(
+        `The ${hop} is not rolled back on the control plane once its last node has started etcd ${minorOf(etcd.to)}.`,
+      );
   }
   const irreversible = messages.map((message): Finding => ({
     code: "no-rollback",

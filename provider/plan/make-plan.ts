@@ -56,6 +56,7 @@ import { acceptingNames, allowEntries } from "../model/allow";
 import { downgradesOnlyFrom, takesOnlyRequestedBack } from "./path/downgrades";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { markIrreversible } from "./irreversible";
+import { withBrokenNodesFirst } from "./repair-order";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
@@ -112,7 +113,7 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
     matrix,
     suspects: context.suspects,
   });
-  const hops = markIrreversible(unmarked, { ...planInput, matrix, held });
+  const hops = markIrreversible(withBrokenNodesFirst(unmarked, pathFacts), { ...planInput, matrix, held });
   const changes = changesOf(hops, { snapshot: observed, request, context });
   const hazards = sortHazards(hops.flatMap((hop) => hop.hazards));
   const reboots = planUngated({ ...planInput, matrix });

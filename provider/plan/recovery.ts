@@ -9,9 +9,10 @@ import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import { type OpenRollback, findMachine } from "../model/unresolved";
 import { nextRollbackStep } from "../state/rollbacks";
 import { describePlan } from "./lines/describe";
-import { whyIrreversible } from "./irreversible";
+import { whyEtcdStays, whyIrreversible } from "./irreversible";
 import { recordedPatch } from "../model/changes/parts";
 import { patchStateOn } from "../model/changes/kubernetes-images";
+import { otherEtcdVersions } from "../releases/etcd-versions";
 
 interface RecoveryFacts {
   readonly snapshot: ClusterSnapshot;
@@ -84,6 +85,7 @@ function isStillDue(open: OpenRollback, facts: RecoveryFacts): boolean {
   if (step !== "reboot") return step === "verify";
   // A machine that has replaced the node has a new Node, without the run's annotation, and no system to return to.
   const isSameMachine = node.bootId === open.rollback.bootId || node.attempt !== undefined;
+  if (whyEtcdStays(open.etcd, otherEtcdVersions(snapshot.etcd, open.node))) return false;
   const change = { from: open.from, to: open.rollback.version };
   return isSameMachine && !whyIrreversible(change, kubernetesVersionsOf(snapshot), facts.matrix);
 }

@@ -1,5 +1,5 @@
 import type { Component } from "../model/gate";
-import type { Hop } from "../model/plan";
+import type { Finding, Hop, Plan } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import { apiServerVersionsOf, type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
@@ -10,6 +10,8 @@ import { kubernetesDowngrades, takesOnlyRequestedBack, talosDowngrades } from ".
 import { findPath } from "./path/find-path";
 import type { Path, PathRequest } from "./path/search-space";
 import { pathRequest } from "./requested";
+import { configSetCommand } from "../errors/commands";
+import { msg } from "../errors/message";
 
 interface PathFacts {
   readonly snapshot: ClusterSnapshot;
@@ -58,6 +60,19 @@ export function findKeptKubernetes(
   );
   const isDue = wayBack.kind === "talos" || talosDowngrades(path).length > 0;
   return revertsTalos && isDue && requestsWayBack(path, wayBack) ? running : undefined;
+}
+
+/** Says what remains of the reverted update, and what to write into the stack. */
+export function keptKubernetesFindings({ keptKubernetes }: Plan): readonly Finding[] {
+  if (keptKubernetes === undefined) return [];
+  return [
+    {
+      code: "kubernetes-kept",
+      severity: "warning",
+      message: `Kubernetes stays on ${keptKubernetes}, because it cannot return to an earlier minor.`,
+      remedy: msg`Later runs are refused until the stack requests it: ${configSetCommand("kubernetesVersion", keptKubernetes)}`,
+    },
+  ];
 }
 
 /**

@@ -7,7 +7,8 @@ import { getOrCreate } from "../model/memoize";
 import { plannedSurge } from "./surge";
 import { leaveInTurn, remainingPdbs } from "../disruption/surge/plan-surge";
 import { workloadName } from "../workloads/workload";
-import { isServing, needsEviction } from "../workloads/pod";
+import { isServing, needsEviction, type PodFacts } from "../workloads/pod";
+import { isCrashLooping } from "../workloads/failing-pods";
 
 export type NodeAssessment = Assessment<PlacedPodFacts>;
 
@@ -17,6 +18,12 @@ const assessments = new WeakMap<Facts, readonly NodeAssessment[]>();
 /** What it means for each node to be drained. Their pods are sorted by name. */
 export function assessNodes(facts: Facts): readonly NodeAssessment[] {
   return getOrCreate(assessments, facts, assessAll);
+}
+
+/** Whether the pod fails on a node that the plan repairs. Without a probe, it is ready between two crashes. */
+export function awaitsRepair(pod: PodFacts, { damage, now }: Facts): boolean {
+  if (damage?.nodes.has(pod.node) !== true || pod.controller === undefined) return false;
+  return !pod.ready || isCrashLooping(pod, now);
 }
 
 function assessAll(facts: Facts): readonly NodeAssessment[] {
@@ -48,6 +55,7 @@ function assessAll(facts: Facts): readonly NodeAssessment[] {
     request,
     nodes: clusterNodes(snapshot),
     unschedulablePods,
+    isFailing: (pod: PodFacts) => awaitsRepair(pod, facts),
     isOnlyOn: (node: string, workload: string) =>
       (ready.get(workload) ?? []).every(
         (pod) => pod.node === node && !isMember(pod) && !moves(pod),

@@ -39,6 +39,7 @@ import { kubeletDrainNames } from "../model/changes/node-patches";
 import { byName } from "../model/text";
 import type { Replacement } from "./version-changes";
 import type { ImageRegistry } from "../ports/images";
+import type { Damage } from "../model/damage";
 
 /** A failed read. The checks that depend on it are skipped. */
 export interface FailedRead {
@@ -125,6 +126,8 @@ export interface Upgraders {
 /** The input of all preflight rules. Contains no secrets. A fact is undefined if it was unreadable or not needed. */
 export interface Facts {
   readonly snapshot: ClusterSnapshot;
+  /** Present if the plan starts with a repair. */
+  readonly damage?: Damage | undefined;
   readonly plan: Plan;
   readonly request: Request;
   readonly matrix: SupportMatrix;
@@ -290,6 +293,8 @@ export type ValidateConfiguration = (
 
 export interface PreflightInput {
   readonly snapshot: ClusterSnapshot;
+  /** Present if the plan starts with a repair. */
+  readonly damage?: Damage | undefined;
   readonly plan: Plan;
   readonly request: Request;
   /** The release data; the bundled data by default. */

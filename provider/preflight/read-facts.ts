@@ -65,6 +65,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
     request,
     matrix,
     featureStages: await featureStages,
+    damage: input.damage,
     estimatedMs: input.estimatedMs,
     ownPod: input.ownPod,
     lacksFallback: input.lacksFallback,

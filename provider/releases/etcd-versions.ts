@@ -94,6 +94,25 @@ export function memberAfterKubernetesUpgrade(member: PlannedMember): PlannedMemb
   return { ...member, staged: undefined };
 }
 
+/** The previous minor that reads each minor's data, as `etcd-versions.slow.test.ts` shows with real members. */
+const previousMinors: Readonly<Record<string, string>> = { "3.6": "3.5", "3.7": "3.6" };
+
+/**
+ * Whether a member can undo this upgrade while the members run these versions. etcd keeps the old protocol and storage
+ * format until the last of them has left the old minor (etcd v3.7 documentation, "Upgrade etcd", "Rollback").
+ */
+export function isEtcdReversible({ from, to }: EtcdChange, members: readonly Version[]): boolean {
+  if (previousMinors[minorOf(to)] !== minorOf(from)) return false;
+  return members.some((version) => minorOf(version) === minorOf(from));
+}
+
+/** The versions that the members of all other nodes report. */
+export function otherEtcdVersions(views: ClusterSnapshot["etcd"], node: string): readonly Version[] {
+  return views
+    .filter((view) => view.node !== node && !view.isLearner)
+    .flatMap(({ version }) => parseEtcdVersion(version ?? "") ?? []);
+}
+
 /** Undefined if the minor stays. */
 export function etcdChange(before: PlannedMember, after: PlannedMember): EtcdChange | undefined {
   const [from, to] = [before.version, after.version];

@@ -164,6 +164,7 @@ function changedNode(run: RunState, change: UpgradeNode): ChangedNode {
     systemUuid: observed?.systemUuid,
     nodeId: observed?.nodeId,
     ...previous,
+    ...(change.etcd && { etcd: change.etcd }),
     ...(staged && {
       configuration: configurationDigest,
       staged: {

@@ -37,6 +37,7 @@ import { oneAtATime } from "./shared-observations";
 import { isRebootOnly } from "../model/plan";
 import { isPatch } from "../model/changes/parts";
 import { scopeOf } from "../model/changes/patch-traits";
+import { pendingDamage } from "./damage";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -218,6 +219,7 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
       .findLast((change) => !isRebootOnly(change) && !isPatch(change))?.replacedExtensions,
     kubernetesVersion: run.progress.kubernetesVersion ?? requestedIfReached(run),
     inFlight: withNewNodes(new Set(run.progress.nodes.skipped), run.snapshot, now),
+    damage: pendingDamage(run, now),
   };
 }
 

@@ -52,6 +52,7 @@ const changedNode = z.object({
     z.object({ fields: z.string().max(1_024), previous: orAbsent(z.string().max(4_096)) }),
   ),
   configuration: orAbsent(word),
+  etcd: orAbsent(z.object({ from: version, to: version })),
   schematic: orAbsent(word),
   extensions: orAbsent(validItems(z.string())),
   systemUuid: orAbsent(word),

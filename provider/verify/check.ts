@@ -4,6 +4,7 @@ import type { Node } from "../model/node";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { Version } from "../model/version";
 import type { KubernetesApi, TalosApi } from "../ports";
+import type { Damage } from "../model/damage";
 
 export type CheckResult =
   | { readonly kind: "passed" }
@@ -41,6 +42,8 @@ export interface Expectation {
   readonly inFlight: ReadonlySet<string>;
   /** Nodes that are checked, but that a run keeps cordoned. Default: none. */
   readonly outOfService?: ReadonlySet<string>;
+  /** Present during a repair. */
+  readonly damage?: Damage | undefined;
 }
 
 /** The input of a check. */
@@ -72,6 +75,11 @@ export function skipped(reason: string): CheckResult {
 /** The nodes to check: all except those that are being upgraded right now. */
 export function nodesToCheck({ snapshot, expected }: CheckSubject): readonly Node[] {
   return snapshot.nodes.filter(({ name }) => !expected.inFlight.has(name));
+}
+
+/** The nodes that must be healthy: those to check, unless a repair has yet to reach them. */
+export function nodesRequiredHealthy(subject: CheckSubject): readonly Node[] {
+  return nodesToCheck(subject).filter(({ name }) => !subject.expected.damage?.nodes.has(name));
 }
 
 export interface NamedResult {

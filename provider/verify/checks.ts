@@ -1,6 +1,5 @@
-import { type EtcdProblem, findEtcdProblems, mergeObstacles } from "../model/etcd-health";
+import { type EtcdProblem, findEtcdProblems, findOtherEtcdProblems, mergeObstacles } from "../model/etcd-health";
 import { type ControlPlaneComponent, disables, type Node, controlPlaneNames } from "../model/node";
-import type { Version } from "../model/version";
 import { extensionsWithout } from "../model/images";
 import { bootRemedy, describeStage } from "../ports/pending-services";
 import { type ServiceFacts, unlessPortError } from "../ports";
@@ -10,10 +9,12 @@ import {
   type CheckSubject,
   type Expectation,
   failedBy,
+  nodesRequiredHealthy,
   nodesToCheck,
   passed,
   skipped,
 } from "./check";
+import { isHealthyNode } from "../model/damage";
 
 export const nodesReady: Check = {
   name: "nodes-ready",
@@ -27,7 +28,7 @@ export const nodesReady: Check = {
     const missing = expected.before.nodes
       .filter(({ name }) => !expected.inFlight.has(name) && !known.has(name))
       .map(({ name }) => `${name} has left the cluster`);
-    const notReady = nodesToCheck(subject)
+    const notReady = nodesRequiredHealthy(subject)
       .filter(({ kubernetesReady }) => !kubernetesReady)
       .map(({ name }) => `${name} is not Ready`);
     return failedBy([...unreadable, ...missing, ...notReady]);
@@ -76,26 +77,31 @@ export const controlPlaneComponents: Check = {
     failedBy(
       nodesToCheck(subject)
         .filter(({ role }) => role === "controlplane")
-        .flatMap((node) => componentProblems(node, subject.expected.kubernetesVersion)),
+        .flatMap((node) => componentProblems(node, subject.expected)),
     ),
 };
 
-function componentProblems(node: Node, wanted: Version | undefined): readonly string[] {
+function componentProblems(node: Node, expected: Expectation): readonly string[] {
+  const mayLackPods = expected.damage?.nodes.has(node.name) === true && !isHealthyNode(node);
   return controlPlaneNames.flatMap((name) => {
     if (disables(node, name)) return [];
     const pods = node.components.filter((component) => component.name === name);
-    if (pods.length === 0) return [`${node.name} runs no ${name}`];
-    return pods.flatMap((pod) => podProblems(`${name} on ${node.name}`, pod, wanted));
+    if (pods.length === 0 && !mayLackPods) return [`${node.name} runs no ${name}`];
+    return pods.flatMap((pod) => podProblems({ ...pod, node: node.name }, expected));
   });
 }
 
+interface ComponentPod extends Omit<ControlPlaneComponent, "name"> {
+  readonly name: string;
+  readonly node: string;
+}
+
 function podProblems(
-  subject: string,
-  { version, ready }: Omit<ControlPlaneComponent, "name">,
-  wanted = version,
+  { name, node, version, ready }: ComponentPod,
+  { kubernetesVersion: wanted = version, damage }: Expectation,
 ): readonly string[] {
-  if (!ready) return [`${subject} is not ready`];
-  return version === wanted ? [] : [`${subject} runs ${version}, not ${wanted}`];
+  if (!ready && !damage?.includesComponent(node, version)) return [`${name} on ${node} is not ready`];
+  return version === wanted ? [] : [`${name} on ${node} runs ${version}, not ${wanted}`];
 }
 
 export const kubeProxy: Check = {
@@ -114,7 +120,7 @@ export const kubeProxy: Check = {
       snapshot.kubeProxy
         .filter(({ node }) => !expected.inFlight.has(node))
         .flatMap((pod) =>
-          podProblems(`kube-proxy on ${pod.node}`, pod, expected.kubernetesVersion),
+          podProblems({ ...pod, name: "kube-proxy" }, expected),
         ),
     );
   },
@@ -132,6 +138,7 @@ export const coredns: Check = {
     const { desired, ready } = workload;
     if (ready < desired && (expected.outOfService?.size ?? 0) > 0)
       return { kind: "skipped", reason: "a replica may need a cordoned node", isPostponed: true };
+    if (ready < desired && expected.damage !== undefined) return skipped("a repair is pending");
     return failedBy(ready < desired ? [`${ready} of ${desired} replicas are ready`] : []);
   },
 };
@@ -161,7 +168,7 @@ export const machinesRunning: Check = {
   name: "machines-running",
   title: "Every machine is in stage running and Talos reports it ready",
   run: (subject) => {
-    const nodes = nodesToCheck(subject);
+    const nodes = nodesRequiredHealthy(subject);
     const result = failedBy(
       nodes.flatMap((node) => {
         if (node.stage !== "running") return [describeStage(node)];
@@ -269,7 +276,7 @@ export const servicesHealthy: Check = {
 
 /** The machine status of a settled worker, which is read before each drain and reboot, also covers its services. */
 function unsettledNodes(subject: CheckSubject): readonly Node[] {
-  return nodesToCheck(subject).filter(({ name }) => !subject.snapshot.settledWorkers?.has(name));
+  return nodesRequiredHealthy(subject).filter(({ name }) => !subject.snapshot.settledWorkers?.has(name));
 }
 
 function serviceProblems(node: string, { id, running, healthy }: ServiceFacts): readonly string[] {
@@ -287,7 +294,7 @@ function diagnosedNodes(subject: CheckSubject): readonly Node[] {
     settledWorkers.has(name),
   );
   const sample = [...new Set([...upgraded, ...settledWorkers])].slice(0, maxSettledWorkers);
-  return nodesToCheck(subject).filter(
+  return nodesRequiredHealthy(subject).filter(
     ({ name }) => !settledWorkers.has(name) || sample.includes(name),
   );
 }
@@ -323,7 +330,7 @@ export const etcdMembers: Check = {
   title: "Every etcd member responds, is in sync, and all agree on members, leader and term",
   run: ({ snapshot, expected }) =>
     failedByEtcd(
-      findEtcdProblems(snapshot).filter(
+      findOtherEtcdProblems(snapshot, expected.damage?.member).filter(
         ({ fact, node = "" }) =>
           fact !== "alarm" && !(fact === "no-member" && expected.inFlight.has(node)),
       ),

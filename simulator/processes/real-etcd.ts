@@ -31,6 +31,8 @@ interface RealEtcdOptions {
   readonly directory: string;
   /** Names of the members. */
   readonly names: readonly string[];
+  /** Further flags for every member. */
+  readonly flags?: readonly string[];
   /** Real time. */
   readonly clock: SimulatedClock;
 }
@@ -82,7 +84,7 @@ interface MemberConfig {
 const heartbeatMs = 100;
 
 async function createMember(
-  { program, directory }: RealEtcdOptions,
+  { program, directory, flags = [] }: RealEtcdOptions,
   config: MemberConfig,
   all: readonly Pick<MemberConfig, "name" | "peerUrl">[],
   state: "new" | "existing" = "new",
@@ -102,6 +104,7 @@ async function createMember(
       // Written data survives a killed process without fsync, and a slow disk then cannot affect the timing.
       "--unsafe-no-fsync",
       ...["--log-level", "warn"],
+      ...flags,
     ],
     logPath: join(dataDirectory, "log"),
   });

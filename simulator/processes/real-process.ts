@@ -7,8 +7,8 @@ import { killOnExit } from "./exit-with-parent";
 
 /** A real server process that can be killed and restarted along with its simulated machine. */
 export interface RealProcess {
-  /** Starts it unless it is running. */
-  readonly start: () => void;
+  /** Starts it unless it is running, on request from another binary. */
+  readonly start: (program?: string) => void;
   /** Kills it, and resolves when it has exited. */
   readonly kill: () => Promise<void>;
   /** Suspends it with SIGSTOP. It keeps its connections but does not respond. */
@@ -38,9 +38,9 @@ export function realProcess(command: ProgramStart): RealProcess {
   let starts = 0;
   let isFrozen = false;
   return {
-    start: () => {
+    start: (program = command.program) => {
       if (running !== undefined) return;
-      const child = spawnLogged(command);
+      const child = spawnLogged({ ...command, program });
       starts += 1;
       isFrozen = false;
       const started = { child, gone: untilExit(child) };

@@ -25,6 +25,7 @@ import { listPulls } from "../../run/steps/images";
 import { stagedFindings } from "../../preflight/staged-findings";
 import { startupFindings } from "../../preflight/startup-findings";
 import { kubeletDrainNames } from "../../model/changes/node-patches";
+import { findDamage } from "../../state/damage";
 
 export interface PreflightDependencies {
   readonly clock: Pick<Clock, "now">;
@@ -121,7 +122,7 @@ async function checkWithTalosctl(
 }
 
 async function checkCluster(
-  { cluster, snapshot, plan, request, matrix }: PreflightRequest,
+  { cluster, snapshot, plan, request, matrix, repair }: PreflightRequest,
   { clock, images, readOwnPod }: PreflightDependencies,
   validate: ValidateConfiguration,
 ): Promise<readonly Finding[]> {
@@ -132,6 +133,7 @@ async function checkCluster(
     plan,
     request,
     matrix,
+    damage: repair && findDamage(repair, { hops: plan.hops, nodes: snapshot.nodes }),
     ports: {
       talos: {
         ...inspection.talos,

@@ -32,6 +32,7 @@ import { stagingFindings } from "../../plan/reboots";
 import { installationFindings } from "../../plan/pending-installations";
 import { containmentFindings } from "../../plan/recovery";
 import { irreversibleFindings } from "../../plan/irreversible";
+import { keptKubernetesFindings } from "../../plan/way-back";
 
 /** The live cluster, its pending changes, and the findings of the preflight checks. */
 export interface Preview {
@@ -111,6 +112,7 @@ async function previewOn(
     ...installationFindings(plan),
     ...containmentFindings(snapshot),
     ...irreversibleFindings(plan, request),
+    ...keptKubernetesFindings(plan),
     ...outageFindings(planned, snapshot),
     ...failureFindings(unresolved, plan, rollback),
     ...(await checkProfileSchematic(request, snapshot.nodes, files)),

@@ -43,6 +43,8 @@ import { requireRequest } from "./failures";
 import { notifyError } from "./notify-refusal";
 import { releaseFirst } from "./release-first";
 import { runUnderLease } from "./run-under-lease";
+import { keptKubernetesFindings } from "../../plan/way-back";
+import { logFindings } from "./log-findings";
 
 export interface UpgradeCall {
   readonly inputs: Properties;
@@ -244,6 +246,7 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
   if (refusal !== undefined) throw fail(refusal.withChanged(result.changed), outputs);
   if (result.kind === "done" && (result.changed.length > 0 || state.unresolved.isUnverified))
     progress.info(describeSuccess(result));
+  logFindings(progress, keptKubernetesFindings(plan));
   if (gate !== undefined) progress.info(describeGate(gate));
   return { id, outputs };
 }

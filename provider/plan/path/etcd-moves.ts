@@ -1,7 +1,7 @@
 import type { EtcdChange } from "../../model/plan";
 import type { BadRelease } from "../../model/releases";
 import { isInRange, minorDistance } from "../../model/version";
-import { etcdChange, memberAfterBoot } from "../../releases/etcd-versions";
+import { etcdChange, isEtcdReversible, memberAfterBoot } from "../../releases/etcd-versions";
 import type { ClusterState, Group, SearchSpace, TalosPoint } from "./search-space";
 
 /** The changes of etcd's minor if these groups boot `to`. */
@@ -10,15 +10,15 @@ export function etcdChanges(moving: readonly Group[], to: TalosPoint): readonly 
 }
 
 /**
- * etcd goes up one minor at a time, and not down without a procedure of its own (etcd v3.7 documentation, "Upgrade
- * policy" and "Downgrade etcd"). No member may end up two minors below another.
+ * etcd goes up one minor at a time, and no member may end up two minors below another (etcd v3.7 documentation, "Upgrade
+ * policy"). It goes down only to undo an unfinished upgrade.
  */
 export function keepsEtcdCompatible(changes: readonly EtcdChange[], state: ClusterState): boolean {
-  return changes.every(
-    ({ from, to }) =>
-      minorDistance(from, to) > 0 &&
-      state.groups.every(({ etcd }) => !etcd || minorDistance(etcd.version, to) <= 1),
-  );
+  return changes.every(({ from, to }) => {
+    const members = state.groups.flatMap(({ etcd }) => etcd?.version ?? []);
+    if (minorDistance(from, to) < 0) return isEtcdReversible({ from: to, to: from }, members);
+    return members.every((version) => minorDistance(version, to) <= 1);
+  });
 }
 
 /** The members that still run an older minor than one that these changes start. */

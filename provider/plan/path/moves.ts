@@ -156,7 +156,7 @@ export function compareCosts(left: Cost, right: Cost): number {
 /**
  * The possible Talos moves. Requested nodes below a stop can move to it if its installer supports their version and no
  * running pair moves further from the support matrix. Skipping a minor requires `skip-talos-minor`. A downgrade
- * requires `downgrade` and goes one minor at a time. No move takes an etcd member to an older minor.
+ * requires `downgrade` and goes one minor at a time.
  */
 export function talosMoves(state: ClusterState, space: SearchSpace): readonly TalosMove[] {
   if (space.requestedTalos === undefined) return [];

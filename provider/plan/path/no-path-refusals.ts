@@ -18,7 +18,7 @@ import { search, type Stage } from "./search";
 import { describeNodesAhead, rangeOf, type RequestContext } from "./request-refusals";
 import { isInRange } from "../../model/version";
 import { blockingOverrides } from "./override-refusals";
-import { describeNodes, keepTalosAdvice } from "./downgrade-advice";
+import { describeNodes, keepTalosAdvice, unlessFailed } from "./downgrade-advice";
 
 /** Explains why a valid request has no path, and includes the path that allowing a hazard would enable. */
 export function noPathRefusals(context: RequestContext): Extract<Path, { kind: "refused" }> {
@@ -153,10 +153,10 @@ function downgrade(context: RequestContext): Refusal | undefined {
   const ahead = describeNodesAhead(request);
   if (ahead === undefined) return undefined;
   const advice =
-    "Talos goes down one minor at a time, and on the control plane never across an etcd minor";
+    "Talos goes down one minor at a time, and on the control plane never across an etcd minor that every member has reached";
   return refuse({
     code: "TALOS_DOWNGRADE",
-    values: { ...ahead, advice, keep: keepTalosAdvice(request, matrix) },
+    values: { ...ahead, advice, keep: keepTalosAdvice(request, matrix), ...unlessFailed(request, ahead.running, advice) },
     nearest: adviceFor(request, matrix, "").nearest,
   });
 }

@@ -2,7 +2,7 @@ import { msg } from "../../errors/message";
 import type { Refusal } from "../../model/plan";
 import { isInRange } from "../../model/version";
 import { forOverride, refuse } from "../refusal";
-import { etcdChanges } from "./etcd-moves";
+import { etcdChanges, keepsEtcdCompatible } from "./etcd-moves";
 import { hasPath } from "./search";
 import { rangeOf, type RequestContext } from "./request-refusals";
 import { accepts, type PathRequest, type TalosPoint, versionOverrides } from "./search-space";
@@ -25,7 +25,7 @@ function downgrade(to: TalosPoint, { request, matrix, start }: RequestContext): 
   const [newest] = above.map(({ talos }) => talos).toSorted((a, b) => b.rank - a.rank);
   if (newest === undefined) return [];
   const allowed: PathRequest = { ...request, allow: [...request.allow, "downgrade"] };
-  const crossesEtcd = etcdChanges(above, to).length > 0;
+  const crossesEtcd = !keepsEtcdCompatible(etcdChanges(above, to), start);
   if (request.allow.includes("downgrade") && !crossesEtcd) return [];
   const ahead = nodesAhead(request, to.version);
   const canBeAllowed = hasPath(allowed, matrix);
@@ -38,7 +38,7 @@ function downgrade(to: TalosPoint, { request, matrix, start }: RequestContext): 
     ),
     advice: canBeAllowed
       ? msg`To roll back, set: ${allowDowngradeLine(request)}`
-      : "Talos goes down only to a version that supports the running Kubernetes, and on a control-plane node never across an etcd minor",
+      : "Talos goes down only to a version that supports the running Kubernetes, and on a control-plane node never across an etcd minor that every member has reached",
   };
   return [
     refuse({ code: "TALOS_DOWNGRADE", values, ...(canBeAllowed && { hazard: "downgrade" }) }),

@@ -77,7 +77,7 @@ function talosDowngrade(context: RequestContext): Refusal[] {
   const canBeAllowed = hasPath(allowed, matrix);
   const advice = canBeAllowed
     ? msg`To downgrade anyway, set: ${allowDowngradeLine(request)}`
-    : "allow cannot permit this downgrade: Talos goes down one minor at a time, on the control plane never across an etcd minor, and only if it supports the running Kubernetes";
+    : "allow cannot permit this downgrade: Talos goes down one minor at a time, on the control plane never across an etcd minor that every member has reached, and only if it supports the running Kubernetes";
   return [
     refuse({
       code: "TALOS_DOWNGRADE",

@@ -1,6 +1,6 @@
 import { pulumiUp } from "../../errors/commands";
 import { msg } from "../../errors/message";
-import { type EtcdFact, findEtcdProblems } from "../../model/etcd-health";
+import { type EtcdFact, findEtcdProblems, findOtherEtcdProblems } from "../../model/etcd-health";
 import type { Finding, Plan, Refusal } from "../../model/plan";
 import type { Node } from "../../model/node";
 import type { SupportMatrix } from "../../model/releases";
@@ -26,11 +26,12 @@ const codes: Partial<Readonly<Record<EtcdFact, string>>> = {
 };
 
 /** A degraded etcd is a blocker if the plan reboots a control-plane node. */
-export function etcdHealth({ snapshot, plan }: Facts): readonly Finding[] {
+export function etcdHealth({ snapshot, plan, damage }: Facts): readonly Finding[] {
   const rebootsControlPlane = nodeMoves(plan).some(
     ({ kind }) => kind === "upgrade-control-plane-node",
   );
-  return findEtcdProblems(snapshot).flatMap(({ fact, severity, node, what, remedy }) => {
+  const problems = findOtherEtcdProblems(snapshot, damage?.member);
+  return problems.flatMap(({ fact, severity, node, what, remedy }) => {
     const code = codes[fact];
     if (code === undefined) return [];
     const message = `${what}.`;

@@ -120,9 +120,9 @@ const stuckAfterMs = 300_000;
  * Nodes that have not finished booting, which fail the run's first health check. A boot in progress is only a
  * warning, since the run waits for it.
  */
-export function bootingNodes({ snapshot, now }: Facts): readonly Finding[] {
+export function bootingNodes({ snapshot, now, damage }: Facts): readonly Finding[] {
   return snapshot.nodes
-    .filter(({ stage }) => stage === "booting")
+    .filter(({ name, stage }) => stage === "booting" && !damage?.nodes.has(name))
     .map((node) => ({
       code: "node-booting",
       severity: isStuck(node, now) ? "blocker" : "warning",

@@ -12,7 +12,7 @@ import { type Finding, takesLegacyPath } from "../../model/plan";
 import { hasPreparingHook } from "../../model/request";
 import { counted, listed, nameOf } from "../../model/text";
 import { operatorOf } from "../../ports/inspection";
-import { assessNodes, type NodeAssessment } from "../assess-nodes";
+import { assessNodes, awaitsRepair, type NodeAssessment } from "../assess-nodes";
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { describeSurgeObstacles, isOpenedBySurge, surgeAdvice } from "../surge";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
@@ -91,6 +91,10 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
     node,
     message: `${describeBlockingPdb(blocking)}.`,
   };
+  if (outlook === "degraded" && opensAfterRepair(blocking, node, facts)) {
+    const remedy = "The nodes of the failing pods are repaired first. This drain then waits for them.";
+    return { ...finding, severity: "warning", remedy };
+  }
   if (outlook === "never" || outlook === "operator" || outlook === "degraded") {
     const isCertain = outlook === "never" && operatorOf(pdb, pods) === undefined;
     const workloads = pods.map(workloadName);
@@ -106,6 +110,11 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
         "Make sure that the operator releases these pods when their node is cordoned.")
       : "pulumi up waits for that before it changes anything.";
   return { ...finding, severity: "warning", remedy };
+}
+
+function opensAfterRepair({ pdb }: BlockingPdb, node: string, facts: Facts): boolean {
+  const { unreadyPods = [] } = pdb;
+  return !facts.damage?.nodes.has(node) && unreadyPods.some((pod) => awaitsRepair(pod, facts));
 }
 
 /** Pods covered by more than one PDB. Only a warning if `force-drain` is allowed. */

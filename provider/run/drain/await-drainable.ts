@@ -17,6 +17,8 @@ import { blockedError, refusedError } from "./obstacles";
 import { evictablePods } from "./pods";
 import { watched } from "../../ports/requests";
 import { createSurgePlanner } from "./plan-live-surge";
+import type { PodFacts } from "../../workloads/pod";
+import { failsWithChange } from "../damage";
 
 const intervalMs = 10_000;
 
@@ -99,7 +101,8 @@ async function readDelays(run: RunState, state: DrainWait): Promise<readonly Del
     nodes.length > 1
       ? await kubernetes.pdbs()
       : await kubernetes.pdbs(namespacesOf(allPods), { liveFor: allPods });
-  const view = { request, nodes: state.view };
+  const isFailing = (pod: PodFacts): boolean => failsWithChange(run, pod);
+  const view = { request, nodes: state.view, isFailing };
   const { remainingPdbs } = createSurgePlanner(kubernetes, view);
   const addOns = knownAddOns(request);
   const delays: Delay[] = [];

@@ -13,7 +13,7 @@ import { hasSingleNode } from "./cordon";
 
 interface DrainCheck extends Pick<
   DrainTask,
-  "node" | "settings" | "allow" | "brokenPods" | "addOns" | "inFlight"
+  "node" | "settings" | "allow" | "brokenPods" | "addOns" | "inFlight" | "isFailing"
 > {
   /** A hook has yet to run, and may make room for the pods. */
   readonly awaitsHook?: boolean;
@@ -57,7 +57,7 @@ async function drainRefusal(
   const { node } = drain;
   const pods = await evictablePods(kubernetes, node);
   const nodes = viewOfNodes(await kubernetes.nodes(), drain.inFlight);
-  const view = { request: settingsOf(drain), nodes };
+  const view = { request: settingsOf(drain), nodes, isFailing: drain.isFailing };
   let assessment = await assessLive(kubernetes, { node, pods }, view);
   const refused = obstaclesOfKind(assessment, "protected").find((pod) => pod.outlook === "never");
   if (refused !== undefined) return refusedError(node, refused);

@@ -2,6 +2,8 @@ import { withRetry } from "../../verify/wait-for";
 import { needsEviction, type PodFacts } from "../../workloads/pod";
 import { perRun, type RunState } from "../run-state";
 import { liveScheduler } from "./assess";
+import { pendingDamage } from "../damage";
+import { findNode } from "./cordon";
 
 /** The UIDs of the pods that drains leave in place right now. */
 export const strandedPods = perRun(() => new Set<string>());
@@ -24,6 +26,27 @@ export async function leavingStrandedPods(
   } finally {
     for (const { uid } of stranded) strandedPods(run).delete(uid);
   }
+}
+
+/**
+ * Lets the unready pods of a node that a repair finds not Ready go down with it. Without a kubelet, an evicted pod never
+ * terminates. Returns a function that ends this.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED.
+ */
+export async function leavePodsWithoutKubelet(run: RunState, node: string): Promise<() => void> {
+  const { ports } = run;
+  const request = async (): Promise<readonly PodFacts[]> => {
+    if (pendingDamage(run)?.nodes.has(node) !== true) return [];
+    const facts = await findNode(ports.kubernetes, node);
+    return facts?.ready === false ? ports.kubernetes.podsOnNode(node) : [];
+  };
+  const pods = await withRetry(ports, { node, what: "its pods to be listed", request });
+  const unready = pods.filter(({ ready }) => !ready);
+  for (const { uid } of unready) strandedPods(run).add(uid);
+  return () => {
+    for (const { uid } of unready) strandedPods(run).delete(uid);
+  };
 }
 
 async function findStranded(

@@ -20,8 +20,9 @@ import { asWaiting, firstLineOf } from "../../verify/wait-for";
 import { isRecentlyConfirmed } from "../checks";
 import type { Condition, Verdict } from "../../verify/await-conditions";
 import { requireConditions } from "../require-conditions";
-import { type RunState, isReverting } from "../run-state";
+import type { RunState } from "../run-state";
 import { handOffLeadership, leads, readEtcd } from "./leadership";
+import { failedMemberOf } from "../../model/plan";
 
 // An election after a member rejoins takes seconds. The rest is margin for a slow disk.
 const guardTimeoutMs = 120_000;
@@ -39,8 +40,9 @@ export function keepsQuorum(run: RunState, node: Node): Condition {
   let handOffs = 0;
   return etcdCondition(run, {
     subject: node.name,
+    node: node.name,
     what: "etcd to be safe without it",
-    obstacles: (seen) => obstaclesTo(run, seen),
+    obstacles: (seen) => obstaclesTo(run, seen, node.name),
     prepare: async ({ etcd, nodes }) => {
       if (!leads(etcd, node.name)) return false;
       if (handOffs === maxHandOffs) {
@@ -85,6 +87,8 @@ function etcdIsHealthy(run: RunState): Condition {
 interface Guard {
   /** What is about to restart. */
   readonly subject: string;
+  /** The node that is about to go down, if any. */
+  readonly node?: string;
   readonly what: string;
   readonly obstacles: (seen: ObservedEtcd) => readonly Obstacle[];
   /** Runs once etcd is safe. Returns whether it changed etcd. */
@@ -92,7 +96,7 @@ interface Guard {
 }
 
 function etcdCondition(run: RunState, guard: Guard): Condition {
-  const readEveryMember = memberReader(run);
+  const readEveryMember = memberReader(run, guard.node);
   const { progress, ports } = run;
   let seen: ControlPlaneStatus;
   const probe = async (): Promise<Verdict> => {
@@ -132,7 +136,7 @@ export function quorumAtRisk(node: string, { what, remedy }: Obstacle): UpgradeE
 
 /** Rechecks the conditions of `keepsQuorum` once. False if the node is the leader or a member is unreachable. */
 export async function isSafeNow(run: RunState, node: Node): Promise<boolean> {
-  const seen = await checkOnce(run, memberReader(run));
+  const seen = await checkOnce(run, node.name, memberReader(run, node.name));
   return seen.obstacles.length === 0 && !leads(seen.etcd, node.name);
 }
 
@@ -141,7 +145,7 @@ export async function isSafeNow(run: RunState, node: Node): Promise<boolean> {
  * lag, since the installer writes to the same disk.
  */
 export function obstacleReader(run: RunState, node: string): () => Promise<readonly Obstacle[]> {
-  const readEveryMember = memberReader(run);
+  const readEveryMember = memberReader(run, node);
   const readOthers = async (): Promise<ControlPlaneStatus> => {
     const seen = await readEveryMember();
     const etcd = seen.etcd.map((view) =>
@@ -149,16 +153,17 @@ export function obstacleReader(run: RunState, node: string): () => Promise<reado
     );
     return { ...seen, etcd };
   };
-  return async () => (await checkOnce(run, readOthers)).obstacles;
+  return async () => (await checkOnce(run, node, readOthers)).obstacles;
 }
 
 async function checkOnce(
   run: RunState,
+  node: string,
   readEveryMember: () => Promise<ControlPlaneStatus>,
 ): Promise<{ readonly etcd: readonly EtcdView[]; readonly obstacles: readonly Obstacle[] }> {
   try {
     const seen = await readEveryMember();
-    return { etcd: seen.etcd, obstacles: obstaclesTo(run, seen) };
+    return { etcd: seen.etcd, obstacles: obstaclesTo(run, seen, node) };
   } catch (error) {
     // Without quorum the Kubernetes API is down too, so the members' current addresses cannot be looked up.
     if (!(error instanceof PortError) && !(error instanceof UpgradeError)) throw error;
@@ -167,11 +172,17 @@ async function checkOnce(
 }
 
 /** Why no control-plane node may go down now; empty if one may. `allow` can permit a loss of quorum. */
-function obstaclesTo({ request, direction }: RunState, seen: ObservedEtcd): readonly Obstacle[] {
-  const allowsDowntime = request.allow.includes("control-plane-downtime");
-  if (direction.kind === "revert")
-    return obstaclesToRollback(seen, direction.node, { allowsDowntime });
+function obstaclesTo(run: RunState, seen: ObservedEtcd, node: string): readonly Obstacle[] {
+  const allowsDowntime = run.request.allow.includes("control-plane-downtime");
+  const failed = failedMember(run, node);
+  if (failed !== undefined) return obstaclesToRollback(seen, failed, { allowsDowntime });
   return [...findEtcdProblems(seen), ...(allowsDowntime ? [] : checkMemberLoss(seen.etcd))];
+}
+
+/** The member that need not be healthy while this node goes down: its own, if its change may have broken it. */
+function failedMember({ direction, planned }: RunState, node: string | undefined): string | undefined {
+  if (direction.kind === "revert") return direction.node;
+  return failedMemberOf(planned.plan.hops) === node ? node : undefined;
 }
 
 /** Why a node whose own member may be broken must not go down. All other members must be healthy, and have quorum. */
@@ -199,35 +210,37 @@ interface ControlPlaneStatus extends ObservedEtcd {
  * Reads every member at its last known address. If one is unreachable or unknown, observes the cluster and reads all of
  * them again.
  */
-function memberReader(run: RunState): () => Promise<ControlPlaneStatus> {
+function memberReader(run: RunState, leaving: string | undefined): () => Promise<ControlPlaneStatus> {
   const { talos, clock } = run.ports;
   const { unreadable } = run.snapshot;
+  const failed = failedMember(run, leaving);
   let nodes: readonly Node[] = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
   const read = async (): Promise<ControlPlaneStatus> => {
     const queried = nodes;
     const readStatus = ({ node }: EtcdView) =>
       talos.etcdStatus(queried.find(({ name }) => name === node)?.address ?? node);
-    const etcd = await waitForCatchUp({ clock, readStatus }, await readViews(run, queried));
+    const etcd = await waitForCatchUp({ clock, readStatus }, await readViews(run, queried, failed));
     return { etcd, nodes: queried, unreadable };
   };
   return async () => {
     const seen = await read().catch(() => undefined);
-    if (seen !== undefined && (isReverting(run) || !listsUnknown(seen.etcd))) return seen;
+    if (seen !== undefined && (failed !== undefined || !listsUnknown(seen.etcd))) return seen;
     nodes = await controlPlaneNow(run, nodes);
     return read();
   };
 }
 
-/** Requests to a broken member hang, so that of a node that is rolled back is read only if it leads. */
+/** Requests to a broken member hang, so one that may have failed is read only if it leads. */
 async function readViews(
   { ports, direction }: RunState,
   nodes: readonly Node[],
+  failed: string | undefined,
 ): Promise<readonly EtcdView[]> {
-  if (direction.kind === "apply") return readEtcd(ports.talos, nodes);
-  if (direction.isOffline) return [];
+  if (failed === undefined) return readEtcd(ports.talos, nodes);
+  if (direction.kind === "revert" && direction.isOffline) return [];
   const others = await readEtcd(
     ports.talos,
-    nodes.filter(({ name }) => name !== direction.node),
+    nodes.filter(({ name }) => name !== failed),
   );
   const ids = others.map(({ memberId }) => memberId);
   const isLeader = others.some((view) => hasLeader(view) && !ids.includes(view.leaderId));

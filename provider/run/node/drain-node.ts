@@ -24,13 +24,14 @@ import type { PodFacts } from "../../workloads/pod";
 import { findMovedPodFailure, isLastWorkingReplica } from "../observation/moved-pods";
 import { readVolumeClients } from "../../disruption/volume-servers";
 import type { SurgeTask } from "../drain/await-replacements";
-import { mayBeSlow } from "../workloads/start-times";
+import { failsWithChange } from "../damage";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
 export function checkDrainAllowed(
-  { ports, request, progress }: RunState,
+  run: RunState,
   node: string,
 ): Promise<void> {
+  const { ports, request, progress } = run;
   const { drain: settings, allow, brokenPods, addOns } = request;
   const { inFlight } = progress.nodes;
   const awaitsHook = hasPreparingHook(request);
@@ -42,6 +43,7 @@ export function checkDrainAllowed(
     addOns,
     inFlight,
     awaitsHook,
+    isFailing: (pod) => failsWithChange(run, pod),
   });
 }
 
@@ -101,13 +103,6 @@ async function movePods(
       notes.push(`pods deleted from ${node} despite disruption budgets: ${names}`);
     }
   }
-}
-
-/** Whether the pod is among those that this node's rollback is meant to bring back. */
-function failsWithChange(run: RunState, pod: PodFacts): boolean {
-  if (!isReverting(run) || pod.ready) return false;
-  // A database that is still recovering its data keeps the protection of its PDB.
-  return !mayBeSlow(run, pod);
 }
 
 async function drainNode(

@@ -51,7 +51,7 @@ import { concludeRegression, judgedNodes } from "../failure/regressions";
 import { keepPreviousConfiguration, noteOutcome, prepareClearance } from "./changed-turns";
 import { observeFailedTurn } from "./observe-failure";
 import { maxPassAgeMs } from "../../verify/await-conditions";
-import { leavingStrandedPods } from "../drain/stranded-pods";
+import { leavePodsWithoutKubelet, leavingStrandedPods } from "../drain/stranded-pods";
 import { listed, nameOf } from "../../model/text";
 import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
 
@@ -76,6 +76,7 @@ export async function upgradeAndAwaitReplicas(
   { last, deadlineMs }: { last: readonly WorkloadRef[]; deadlineMs: number },
 ): Promise<void> {
   const drainedForKubelet = isPatch(change) && change.isDrained ? [change.node] : [];
+  const stopLeavingPods = await leavePodsWithoutKubelet(run, change.node);
   await leavingStrandedPods(run, drainedForKubelet, (stranded) => {
     const staying = new Set(stranded.map(workloadName));
     if (staying.size > 0)
@@ -84,7 +85,7 @@ export async function upgradeAndAwaitReplicas(
       );
     const leaving = last.filter((workload) => !staying.has(describeWorkload(workload)));
     return upgradeAndWatch(run, change, { last: leaving, deadlineMs });
-  });
+  }).finally(stopLeavingPods);
 }
 
 async function upgradeAndWatch(

@@ -26,6 +26,7 @@ import { warnOfRemainingWork } from "../drain/await-work";
 import { stagedRefusals } from "../../plan/reboot-refusals";
 import { findPart } from "../../model/changes/parts";
 import { describePrevious } from "../../model/changes/part-traits";
+import { findEtcdObstacle } from "../etcd/minor-rollback";
 
 /** One node's rollback: a reboot without an installer, through the phases of an upgrade. */
 export interface NodeRollback {
@@ -235,6 +236,8 @@ async function reboot(rollback: NodeRollback): Promise<void> {
   const { step, live } = await readStep(rollback);
   const { bootId } = live;
   if (step !== "reboot") return;
+  const obstacle = await findEtcdObstacle(turn.run, open);
+  if (obstacle !== undefined) throw stoppedBy(obstacle);
   turn.bootId = bootId;
   rollback.open = { ...open, rollback: { ...open.rollback, bootId, isRequested: true } };
   recordRollback(turn.run, open.node, rollback.open.rollback);

@@ -27,6 +27,7 @@ import {
   revertNode,
   stagePrevious,
 } from "./roll-back-node";
+import { findEtcdObstacle } from "../etcd/minor-rollback";
 import { removeTaints } from "../drain/taints";
 import { hasOldSystem } from "../follow-node";
 import { releaseNodes } from "../node/release";
@@ -172,7 +173,7 @@ async function begin(
   const { name } = turn.node;
   const changed = run.progress.hop?.nodes.find(({ node }) => node === name);
   if (changed === undefined) return "the run has begun another hop since";
-  const obstacle = run.stopping.reason()?.reason ?? findObstacle(turn);
+  const obstacle = run.stopping.reason()?.reason ?? findObstacle(turn) ?? (await findEtcdObstacle(run, changed));
   if (obstacle !== undefined) return obstacle;
   const request = () => readMachine(run, { ...turn.node, address: turn.change.address });
   const live = await withRetry(run.ports, { node: name, what: "it to respond", request }).catch(

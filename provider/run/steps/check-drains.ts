@@ -14,6 +14,7 @@ import { leavingStrandedPods } from "../drain/stranded-pods";
 import { isFailing } from "../../model/regression";
 import { isRepairing } from "../begun-hop";
 import { recordedRegressions } from "../failure/regressions";
+import { pendingDamage } from "../damage";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
 export const checkDrains: Step = {
@@ -30,6 +31,13 @@ export const checkDrains: Step = {
 
 function drainedNodes(run: RunState): readonly string[] {
   return [...rebootedNames(run.planned.plan.changes), ...drainedOnlyForKubelets(run)];
+}
+
+/** The PDBs on other nodes may allow an eviction only once the damaged nodes are repaired. Each drain is still checked. */
+function firstDrainedNodes(run: RunState): readonly string[] {
+  const damage = pendingDamage(run);
+  const damaged = drainedNodes(run).filter((node) => damage?.nodes.has(node));
+  return damaged.length > 0 ? damaged : drainedNodes(run);
 }
 
 function drainedOnlyForKubelets(run: RunState): readonly string[] {
@@ -49,7 +57,7 @@ async function checkAll(run: RunState): Promise<void> {
       before: "before it changed anything",
     });
     await awaitRebuilds(run, drainedNodes(run));
-    await requireConditions(run, [drainIsUnblocked(run, drainedNodes(run), "start")], {
+    await requireConditions(run, [drainIsUnblocked(run, firstDrainedNodes(run), "start")], {
       node: "cluster",
       before: "before it changed anything",
     });

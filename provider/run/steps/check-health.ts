@@ -24,6 +24,7 @@ import {
 } from "../run-state";
 import { throwIfStopped, stopError } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
+import { isRepairing } from "../begun-hop";
 
 // With a cordoned node, `talosctl health` always runs into its timeout. The earlier checks have finished by this time.
 const cordonedMs = 60_000;
@@ -53,6 +54,11 @@ export const checkHealth: Step = {
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.healthMs,
   action: async (run, deadlineMs) => {
+    // talosctl cannot leave out what the failed version has broken.
+    if (isRepairing(run)) {
+      await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
+      return;
+    }
     const unsupported = await runTalosctlHealth(run, deadlineMs);
     if (unsupported === undefined) return;
     run.ports.reporter.info(

@@ -10,9 +10,10 @@ import { upgradeNodeAlone } from "../node/upgrade-node";
 import { dueSoak, hasUnsoakedPods, soak } from "../workers/soak";
 import { isStop } from "../stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
-import { recordSoak } from "../begun-hop";
+import { isRepairing, recordSoak } from "../begun-hop";
 import { rankFirstNodes } from "../node/first-node";
 import type { Version } from "../../model/version";
+import { isHealthyNode } from "../../model/damage";
 
 /** One node at a time. The loop plans again before the next. */
 export const upgradeControlPlaneNodes: Step = {
@@ -45,11 +46,14 @@ async function upgradeNextControlPlaneNode(run: RunState, deadlineMs: number): P
   else recordSoak(run, undefined);
 }
 
-/** A contained node goes first, because the checks let no other node go down while it is broken. */
+/** A broken or contained node goes first, because the cluster may not tolerate the loss of another. */
 async function chooseNext(
   run: RunState,
   changes: readonly [UpgradeNode, ...UpgradeNode[]],
 ): Promise<UpgradeNode> {
+  const [first] = changes;
+  const isBroken = run.snapshot.nodes.some((node) => node.name === first.node && !isHealthyNode(node));
+  if (first.hasFailedMember ?? (isBroken && isRepairing(run))) return first;
   const contained = changes.find(({ node }) => run.progress.nodes.outOfService.has(node));
   if (contained !== undefined) return contained;
   const [failed, ...others] = changes.filter((change) => leavesFailedVersion(run, change));

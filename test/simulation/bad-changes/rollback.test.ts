@@ -116,12 +116,13 @@ describe("rollbackOnFailure", () => {
     assert.equal((await stack.up({ ...request, timeouts })).code, "ROLLED_BACK");
   });
 
-  it("does not cross a minor of etcd, which the preview announces", async () => {
+  it("does not cross a minor of etcd with its only member, which the preview announces", async () => {
     const running = { talosVersion: "1.13.10" };
-    const stack = await existingStack(running, running);
+    const stack = await existingStack({ ...running, controlPlanes: 1 }, running);
+    const allow = ["control-plane-downtime", "etcd-minor-crossing"];
     injectDefect(stack.sim, { kind: "plugin-crashes", talosVersion: "1.14.2" });
     await stack.wait(60_000);
-    const { code, text } = await stack.up({ ...settings, talosVersion: "1.14.2" });
+    const { code, text } = await stack.up({ ...settings, allow, talosVersion: "1.14.2" });
     assert.equal(code, "NODE_HAS_LESS", text);
     assert.match(text, /not rolled back: .*etcd/);
     assert.ok(stack.lines.some((line) => line.includes("no-rollback")));

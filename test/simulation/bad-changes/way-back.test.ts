@@ -89,8 +89,8 @@ describe("requesting the version that a failed hop started from", () => {
       "KUBERNETES_DOWNGRADE",
     ],
     [
-      "a new minor of etcd",
-      () => failedStack({ ...checkAgainst("1.11.6"), talosVersion: "1.11.6" }, oldEtcd),
+      "a minor of etcd that every member has reached",
+      () => failedStack({ ...checkAgainst("1.11.6", worker), talosVersion: "1.11.6" }, oldEtcd),
       oldEtcd,
       "TALOS_DOWNGRADE",
     ],

@@ -7,7 +7,6 @@ describe("whyIrreversible", () => {
   for (const [title, change, kubernetes, expected] of [
     ["an ordinary upgrade", upgrade, ["1.35.0"], /^none$/],
     ["a reboot", { ...upgrade, to: "1.12.0" }, ["1.36.0"], /^none$/],
-    ["a new minor of etcd", { ...upgrade, etcd: { from: "3.6.8", to: "3.7.0" } }, [], /3\.7.*3\.6/],
     ["a Kubernetes that is too new", upgrade, ["1.35.0", "1.36.0"], /1\.12\.0.*1\.36\.0/],
     ["an unknown Talos", { ...upgrade, from: "1.1.0" }, ["1.35.0"], /1\.1\.0/],
     ["a downgrade", { ...upgrade, from: "1.13.4" }, ["1.35.0"], /downgrade/],

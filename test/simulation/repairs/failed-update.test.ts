@@ -1,0 +1,159 @@
+import assert from "node:assert/strict";
+import { armFault } from "../../../simulator/cluster/faults";
+import { programContainers } from "../../../simulator/cluster/kubernetes/container-programs";
+import type { SimulatedNode } from "../../../simulator/cluster/types";
+import { crash } from "../bad-changes/applications";
+import { withConfigCommands } from "../runner/config-commands";
+import { bad, before, fixed, type RepairStack, repairStack } from "./repair-stack";
+
+const { talosVersion, kubernetesVersion } = bad;
+const runsBadTalos = ({ running }: SimulatedNode) => running.talosVersion === talosVersion;
+const runsBadKubelet = ({ kubelet }: SimulatedNode) => kubelet.image.endsWith(kubernetesVersion);
+
+/** Each node has the fault for as long as it is affected. */
+function faultWhile(
+  kind: "kubelet-not-ready" | "etcd-stays-down",
+  isAffected: (node: SimulatedNode) => boolean,
+) {
+  return ({ sim, nodes }: RepairStack): void => {
+    const repairs = new Map<string, () => void>();
+    const isOutdated = (node: SimulatedNode) => isAffected(node) !== repairs.has(node.name);
+    const update = (): void => {
+      for (const { name } of nodes.filter(isOutdated)) {
+        repairs.get(name)?.();
+        if (!repairs.delete(name)) repairs.set(name, armFault(sim, { kind, node: name }));
+      }
+    };
+    sim.listeners.add(() => {
+      if (nodes.some(isOutdated)) sim.clock.after(0, update);
+    });
+  };
+}
+
+const faults = {
+  "an application crashes on Talos": ({ inject }) =>
+    inject({ kind: "pods-crash", app: "web", talosVersion, afterSeconds: 5 }),
+  "Talos loses the pod network": ({ inject }) => inject({ kind: "pod-network-down", talosVersion }),
+  "a control-plane node is not Ready on Talos": faultWhile("kubelet-not-ready", runsBadTalos),
+  "a worker is not Ready on Talos": faultWhile(
+    "kubelet-not-ready",
+    (node) => node.role === "worker" && runsBadTalos(node),
+  ),
+  "etcd does not start on Talos": faultWhile("etcd-stays-down", runsBadTalos),
+  "the kubelet is not Ready": faultWhile("kubelet-not-ready", runsBadKubelet),
+  "the kubelet breaks an application": ({ inject }) =>
+    inject({ kind: "kubelet-breaks-pods", app: "web", kubernetesVersion, pods: "all" }),
+  "the API server crashes": ({ inject }) =>
+    inject({ kind: "component-crashes", component: "kube-apiserver", kubernetesVersion }),
+  "the scheduler crashes": ({ inject }) =>
+    inject({ kind: "component-crashes", component: "kube-scheduler", kubernetesVersion }),
+  "kube-proxy crashes": ({ sim }) =>
+    programContainers(sim, {
+      selects: (pod) => JSON.stringify(pod.spec).includes(`kube-proxy:v${kubernetesVersion}`),
+      behave: () => crash,
+    }),
+} satisfies Record<string, (stack: RepairStack) => unknown>;
+
+describe("after a commit that has raised both versions", () => {
+  for (const [title, arrange] of Object.entries(faults))
+    describe(title, () => {
+      it("the error leads back, and so does the reverted commit", async () => {
+        const stack = await repairStack();
+        arrange(stack);
+        const error = await stack.fails(bad);
+        if (process.env["SHOW"]) console.log(error);
+        await stack.ends(before, "done");
+        stack.assertHealthyOn(before);
+      });
+
+      it("a fixed release leads forward", async () => {
+        const stack = await repairStack();
+        arrange(stack);
+        await stack.fails(bad);
+        await stack.ends(fixed, "done");
+        stack.assertHealthyOn(fixed);
+      });
+    });
+
+  it("a repair still requires the nodes that the failed version has not reached", async () => {
+    const stack = await repairStack();
+    faults["Talos loses the pod network"](stack);
+    await stack.fails({ talosVersion });
+    const boots = stack.boots();
+    armFault(stack.sim, { kind: "kubelet-not-ready", node: "demo-worker-2" });
+    await stack.ends(before, "CHECKS_FAILED");
+    assert.deepEqual(stack.boots(), boots);
+  });
+
+  it("a repair still requires every other etcd member", async () => {
+    const stack = await repairStack();
+    faults["Talos loses the pod network"](stack);
+    await stack.fails({ talosVersion });
+    const other = stack.nodes.find((node) => !runsBadTalos(node));
+    stack.inject({ kind: "missing-member", node: other?.name ?? "" });
+    const boots = stack.boots();
+    await stack.fails(before);
+    assert.deepEqual(stack.boots(), boots);
+  });
+});
+
+describe("reverting a commit with a Kubernetes minor", () => {
+  const minor = "1.36.1";
+
+  it("takes Talos back, and says what to write into the stack", async () => {
+    const stack = await repairStack();
+    faults["Talos loses the pod network"](stack);
+    await stack.fails({ talosVersion, kubernetesVersion: minor });
+    await stack.ends(before, "done");
+    const kept = { ...before, kubernetesVersion: minor };
+    stack.assertHealthyOn(kept);
+    assert.deepEqual(withConfigCommands(before, stack.lines.at(-1) ?? ""), kept);
+    assert.deepEqual(withConfigCommands(before, await stack.ends(before, "KUBERNETES_DOWNGRADE")), kept);
+  });
+
+  it("takes the first API server back", async () => {
+    const stack = await repairStack();
+    stack.inject({ kind: "component-crashes", component: "kube-apiserver", kubernetesVersion: minor });
+    await stack.fails({ kubernetesVersion: minor });
+    await stack.ends(before, "done");
+    stack.assertHealthyOn(before);
+  });
+
+  it("is refused once the control plane runs it, without an offer of the failed version", async () => {
+    const stack = await repairStack();
+    stack.inject({ kind: "kubelet-breaks-pods", app: "web", kubernetesVersion: minor, pods: "all" });
+    const error = await stack.fails({ kubernetesVersion: minor });
+    if (process.env["SHOW"]) console.log(error);
+    assert.deepEqual(withConfigCommands(before, await stack.ends(before, "KUBERNETES_DOWNGRADE")), before);
+  });
+});
+
+describe("a Talos minor with a new minor of etcd", () => {
+  const upgrade = { talosVersion: "1.14.8" };
+
+  it("goes back from its first node on request", async () => {
+    const stack = await repairStack();
+    stack.inject({ kind: "pod-network-down", ...upgrade });
+    await stack.fails(upgrade);
+    await stack.ends(before, "done");
+    stack.assertHealthyOn(before);
+  });
+
+  it("goes back from its first node with rollbackOnFailure", async () => {
+    const stack = await repairStack({}, { rollbackOnFailure: true });
+    stack.inject({ kind: "pod-network-down", ...upgrade });
+    await stack.ends(upgrade, "ROLLED_BACK");
+    stack.assertHealthyOn(before);
+  });
+
+  it("stays once the last member has it", async () => {
+    const stack = await repairStack({}, { rollbackOnFailure: true });
+    stack.at("down", 3, () => {
+      const node = stack.logged("down").at(-1)?.node ?? "";
+      stack.inject({ kind: "pod-network-down", ...upgrade, node });
+    });
+    await stack.fails(upgrade);
+    await stack.ends(before, "TALOS_DOWNGRADE");
+    assert.deepEqual(stack.boots(), [1, 1, 1, 0, 0]);
+  });
+});

@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import { withConfigCommands } from "../runner/config-commands";
+import { bad, before, fixed, type RepairStack, repairStack } from "./repair-stack";
+import { byHand } from "../bad-changes/operator";
+
+/** The upgrade has succeeded, and every pod of `web` has been crashing on its Talos since. */
+async function withDeadApplication(upgrade: Properties): Promise<RepairStack> {
+  const stack = await repairStack();
+  await stack.ends(upgrade, "done");
+  stack.inject({ kind: "pods-crash", app: "web", talosVersion: bad.talosVersion });
+  for (const { metadata } of stack.pods().filter((pod) => pod.metadata.labels?.app === "web"))
+    byHand(stack, () => stack.sim.kubernetes.delete("Pod", "default", metadata.name));
+  return stack;
+}
+
+describe("after an update that has succeeded, with a dead application", () => {
+  const { talosVersion } = bad;
+  const downgrade = { allow: [`downgrade-from:${talosVersion}`] };
+
+  for (const [title, raised, kubernetesVersion] of [
+    ["both patches", bad.kubernetesVersion, before.kubernetesVersion],
+    ["Talos and a Kubernetes minor", "1.36.1", "1.36.1"],
+  ] as const)
+    it(`one refusal with one remedy reverts ${title}`, async () => {
+      const stack = await withDeadApplication({ talosVersion, kubernetesVersion: raised });
+      const refusal = await stack.ends(before, "TALOS_DOWNGRADE");
+      assert.doesNotMatch(refusal, /KUBERNETES_DOWNGRADE/);
+      await stack.ends(withConfigCommands(before, refusal), "done");
+      stack.assertHealthyOn({ ...before, kubernetesVersion });
+    });
+
+  it("its PDB does not block the downgrade of Talos", async () => {
+    const stack = await withDeadApplication({ talosVersion });
+    await stack.ends(downgrade, "done");
+    stack.assertHealthyOn(before);
+  });
+
+  it("the PDB of a working application still does", async () => {
+    const stack = await withDeadApplication({ talosVersion });
+    stack.inject({ kind: "budget-without-disruptions", node: "demo-worker-1" });
+    const boots = stack.boots();
+    await stack.ends({ ...downgrade, drain: { surge: false } }, "drain-blocked-by-budget");
+    assert.deepEqual(stack.boots(), boots);
+  });
+
+  it("a newer release is a routine upgrade, which its PDB refuses", async () => {
+    const stack = await withDeadApplication({ talosVersion });
+    await stack.ends(fixed, "drain-blocked-by-budget");
+  });
+});
