@@ -43,6 +43,14 @@ const exceptions: readonly Exception[] = [
     applies: ({ jobs }) =>
       jobs.some(({ endedAfterRevertMs = Infinity }) => endedAfterRevertMs <= 120_000),
   },
+  {
+    promise: "no false hold",
+    reason:
+      "An outage of only the rebooted nodes looks like the release's fault, unless it outlasts a rollback.",
+    applies: ({ row, jobs }) =>
+      row.symptom === "shows after a reboot" &&
+      (!row.rollbackOnFailure || jobs[0]?.endedAfterRevertMs === Infinity),
+  },
 ];
 
 export function findException(open: OpenRow, promise: Verdict["promise"]): string | undefined {

@@ -27,7 +27,7 @@ export interface Job extends JobResult {
   readonly tookMs: number;
   /** For how long the symptom had been showing when it ended. */
   readonly showingMs: number;
-  /** How long after the latest revert the fault ended, if it did so during this job. */
+  /** How long after the latest revert the fault ended, if it did so during this job. Infinite before any revert. */
   readonly endedAfterRevertMs: number | undefined;
 }
 

@@ -14,17 +14,23 @@ import { byHand } from "../operator";
 const changingCommand =
   /pulumi config set|talosctl (?:patch|rollback|apply-config|reboot)|kubectl [^:]*?rollout undo/;
 
-/** The first commands in an error that change something. "Fix the cause and run pulumi up" is no remedy. */
+/** The first commands in an error that change something. Neither running again nor accepting the damage is a remedy. */
 export function firstRemedy(error: string): readonly string[] {
   const lines = error.replace(/ &&\n */g, " && ").split("\n");
   const first = lines.findIndex((line) => changingCommand.test(line));
   if (first < 0) return [];
-  const end = lines.findIndex(
-    (line, index) => index > first && line.trim().search(changingCommand) !== 0,
-  );
+  const end = lines.findIndex((line, index) => index > first && !continuesRemedy(line));
   const block = lines.slice(first, end < 0 ? undefined : end).join(" ");
   const commands = block.split(/(?=\b(?:pulumi|talosctl|kubectl) )/);
-  return commands.filter((command) => command.search(changingCommand) === 0);
+  const changes = commands.filter((command) => command.search(changingCommand) === 0);
+  return changes.every((command) => command.startsWith("pulumi config set allow")) ? [] : changes;
+}
+
+/** A configuration is restored with one instruction for each node. */
+function continuesRemedy(line: string): boolean {
+  return (
+    line.trim().search(changingCommand) === 0 || line.includes("the previous configuration of")
+  );
 }
 
 /** Runs the commands as an operator would, and returns the request that they leave in the stack. */

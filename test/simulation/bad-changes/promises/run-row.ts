@@ -42,7 +42,7 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
   }
   if (!isCoincidence(row)) record("true success", falseSuccess(jobs));
   else if (first.hasSucceeded) record("no false hold", undefined);
-  else if (row.next !== "fixed release") {
+  else if (!isAbandoned(open)) {
     const { hasSucceeded, code } = await runHourlyJobs(open, request);
     record("no false hold", hasSucceeded ? undefined : `still ${code}`);
   }
@@ -52,6 +52,11 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
     checker.finish()[0]?.invariant ?? jobs.find(({ code }) => code === "RUN_BROKE")?.code,
   );
   return { jobs, verdicts };
+}
+
+/** The operator has moved on to another version, or has rejected this one by reverting a node with talosctl. */
+function isAbandoned({ row, stack }: OpenRow): boolean {
+  return row.next === "fixed release" || stack.sim.log.some(({ by }) => by === "operator");
 }
 
 /** Two jobs, because the first may only finish or cancel a rollback. */
@@ -68,8 +73,11 @@ async function takeWayOut(
   first: Job,
   request: Properties,
 ): Promise<string | undefined> {
-  if (open.row.next === "printed remedy")
+  if (open.row.next === "printed remedy") {
+    // This part of the advice has no command, because the configuration has another owner.
+    if (first.text.includes("still staged")) open.culprit.configure?.("previous");
     return followRemedy(open, firstRemedy(first.text), request);
+  }
   const edited = { ...request, ...commit(open) };
   const job = await open.runJob(edited);
   // After a success, one refusal guards against a stale branch.
