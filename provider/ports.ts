@@ -207,6 +207,8 @@ export interface UpgradeKubernetesCommand {
   readonly prune: boolean;
   /** Leaves the kubelets alone, and with them all workers. */
   readonly skipsKubelets?: boolean;
+  /** Runs the checks, and changes no image. */
+  readonly isDryRun?: boolean;
   /** Custom repositories, for components that do not use the default. */
   readonly images?: KubernetesImages;
   /** Host and port of the Kubernetes API. Default: the endpoint in the machine configuration. */
@@ -395,8 +397,8 @@ export interface KubernetesApi extends PodProxy, DryRuns {
   objectCounts(): Promise<readonly ObjectCount[]>;
   /** The raw objects, with dates and quantities unparsed; undefined if the API does not serve the kind. */
   objects(selection: ObjectSelection): Promise<readonly Fields[] | undefined>;
-  /** Updates an object as it was read, under our own field manager. PortError `conflict` if it has changed since. */
-  replaceObject(object: Fields): Promise<void>;
+  /** Updates an object as it was read, by default under our own field manager. PortError `conflict` if it has changed since. */
+  replaceObject(object: Fields, manager?: "talos"): Promise<void>;
   /** Sets unschedulable, annotations and labels in one patch. */
   patchNode(
     node: string,

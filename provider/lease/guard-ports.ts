@@ -97,9 +97,9 @@ function guardKubernetes(
       if (state === "absent") tainted.delete(node);
       recordAnnotations(node, { hasTaints: tainted.size > 0 });
     },
-    replaceObject: (object) =>
+    replaceObject: (object, manager) =>
       guarded(`a change of a ${String(object["kind"])}`, freshMs, () =>
-        kubernetes.replaceObject(object),
+        kubernetes.replaceObject(object, manager),
       ),
     evict: (pod) =>
       guarded(`the eviction of ${pod.namespace}/${pod.name}`, freshMs, () => kubernetes.evict(pod)),

@@ -48,6 +48,18 @@ export interface Rejection extends Omit<Fallback, "kind"> {
   readonly needsOwnName?: true | undefined;
   /** Present if `image` is that of a Kubernetes component. Its whole version is then held back. */
   readonly part?: (typeof patchKinds)[number] | undefined;
+  /** Present if add-ons of that upgrade may be the cause. The manifests are not applied while they have these templates. */
+  readonly templates?: readonly HeldTemplate[] | undefined;
+  /** With `templates`, the version itself is held back only while the request has this version of Talos. */
+  readonly request?: { readonly talosVersion?: string | undefined } | undefined;
+}
+
+/** A workload of Talos' manifests, with the digest of its template there. */
+interface HeldTemplate {
+  readonly kind: "DaemonSet" | "Deployment" | "StatefulSet";
+  readonly namespace: string;
+  readonly name: string;
+  readonly shipped: string;
 }
 
 /** Annotation of a Node that fell back; its value is the `Fallback` as JSON, without the node's name. */

@@ -2,7 +2,10 @@
 export interface Evidence {
   /** `fails`: it fails now, and may still recover. `keeps-failing`: it has failed repeatedly, or beyond its deadline. */
   readonly withChange: (typeof resultsWithChange)[number];
-  /** The result of a comparable start without the change. `needs-rollback`: no unchanged node can provide one. */
+  /**
+   * The result of a comparable start without the change. `needs-rollback`: no unchanged node can provide one.
+   * `recovers-late`: it works, but only after more time or more crashes than its start explains.
+   */
   readonly withoutChange: (typeof resultsWithoutChange)[number];
   /** It works on at least as many changed nodes as it fails on. */
   readonly worksElsewhere?: boolean | undefined;
@@ -16,6 +19,7 @@ export const resultsWithoutChange = [
   "keeps-failing",
   "untested",
   "needs-rollback",
+  "recovers-late",
 ] as const;
 
 /**
@@ -34,7 +38,7 @@ export interface Regression {
   readonly signal: string;
   /** What fails: the name of a node, or the `templateKey` of pods. */
   readonly subject: string;
-  /** The changed nodes on which it has failed. */
+  /** The changed nodes on which it has failed. Empty if it points at what a Kubernetes hop has changed for all nodes. */
   readonly nodes: readonly string[];
   /** A clause, such as `pod web-1 is in a crash loop`. */
   readonly symptom: string;

@@ -5,7 +5,7 @@ import type { Inventory } from "./inventory";
 import type { Regression } from "./regression";
 import type { Pressure } from "./pressure";
 import { isSameMachine, type KubernetesImages, type Node } from "./node";
-import type { patchKinds } from "./fallback";
+import type { patchKinds, Rejection } from "./fallback";
 
 /** Identifies a health check in a record: its `checkId`, or its index in the records of earlier releases. */
 export type CheckRef = string | number;
@@ -39,7 +39,9 @@ export interface BegunHop {
    * did not record them.
    */
   readonly failure?: { readonly checks?: readonly CheckRef[] | undefined } | undefined;
-  /** The nodes whose upgrade was started, oldest first. */
+  /** What a Kubernetes hop has changed for all nodes. The Talos hop that follows keeps it, because it stays a suspect. */
+  readonly kubernetes?: KubernetesChange | undefined;
+  /** The nodes whose Talos or kubelet upgrade was started, oldest first. */
   readonly nodes: readonly ChangedNode[];
   /** What has failed with this change, or with one that it replaces, and has not been cleared. */
   readonly regressions?: readonly Regression[] | undefined;
@@ -65,6 +67,61 @@ export interface WayBack {
   /** The kind of the hop that has failed, or that has begun to repair it. */
   readonly kind: Hop["kind"];
   readonly upgrades: readonly BegunUpgrade[];
+}
+
+export interface KubernetesChange {
+  readonly from: Version;
+  readonly to: Version;
+  /** When it began, in milliseconds since 1970. Absent in the records of earlier releases. */
+  readonly at?: number | undefined;
+  /** The patches of the control plane, oldest first. */
+  readonly controlPlane: readonly ChangedNode[];
+  readonly rollouts: readonly WorkloadRollout[];
+  readonly dataPath?: DataPathBaseline | undefined;
+  /** A rollback was inconclusive, so the version has had another try. */
+  readonly wasRetried?: true | undefined;
+}
+
+export const rolloutKinds = ["DaemonSet", "Deployment", "StatefulSet"] as const;
+
+/** A workload of Talos' manifests, and what applying them has done to it. */
+export interface WorkloadRollout {
+  readonly kind: (typeof rolloutKinds)[number];
+  readonly namespace: string;
+  readonly name: string;
+  /** Talos renders its manifest, as opposed to a user's add-on. */
+  readonly isOfTalos: boolean;
+  /** The digest of the template in its manifest. */
+  readonly shipped?: string | undefined;
+  /** Absent if the workload did not exist. */
+  readonly before?: TemplateRevision | undefined;
+  /** Present once it was seen with another template. */
+  readonly after?: TemplateRevision | undefined;
+  /** How many of its pods were not ready before. */
+  readonly unavailable: number;
+  /** A run has failed, and this rollout may be the cause. */
+  readonly isSuspect?: true | undefined;
+}
+
+/** Identifies a pod template. Write access to the Lease must not be enough to choose what a workload runs. */
+export interface TemplateRevision {
+  readonly digest: string;
+  /** Without their registry, such as `coredns:v1.13.1`. */
+  readonly images: readonly string[];
+}
+
+export const ipFamilies = ["IPv4", "IPv6"] as const;
+
+export type IpFamily = (typeof ipFamilies)[number];
+
+/** How Services and the pod network worked before the manifests were applied. */
+interface DataPathBaseline {
+  /** The families for which kube-proxy could not sync already. */
+  readonly unsynced: readonly IpFamily[];
+  /** The workloads whose pods responded to an API server on another node. */
+  readonly workloads: readonly string[];
+  /** The nodes on which they did not. */
+  readonly isolatedNodes: readonly string[];
 }
 
 /** What a node ran before a hop, which a rollback returns it to. */
@@ -103,6 +160,11 @@ export interface ChangedNode {
   readonly before?: NodeBaseline | undefined;
   /** The Kubernetes versions with which its rollback was found to be possible. */
   readonly reversibleWith?: string | undefined;
+}
+
+/** The patches of the control plane, and then the hop's nodes. A node can be in both. */
+export function changedNodes(hop: BegunHop | undefined): readonly ChangedNode[] {
+  return [...(hop?.kubernetes?.controlPlane ?? []), ...(hop?.nodes ?? [])];
 }
 
 /** The node of a record, unless another machine has taken its name. */
@@ -235,6 +297,8 @@ export interface Unresolved {
   readonly begun: TargetVersions;
   /** Undefined in the records of earlier releases. */
   readonly hop?: BegunHop | undefined;
+  /** The rejections that hold back pod templates of Talos' manifests. */
+  readonly heldTemplates?: readonly Rejection[] | undefined;
   readonly backupPoint?: BackupPoint | undefined;
   readonly workWaits?: readonly WorkWait[] | undefined;
   /** Its afterRun hooks have not run. */

@@ -41,12 +41,15 @@ export function heldChanges(
 export function blockingFallbacks(
   hops: readonly Hop[],
   held: readonly Rejection[],
-  { retryFallback }: Pick<Request, "retryFallback">,
+  { retryFallback, talosVersion }: Pick<Request, "retryFallback" | "talosVersion">,
 ): readonly Rejection[] {
   const changes = hops.flatMap((hop) => hop.changes);
-  return held.filter(
-    (each) => !isAccepted(each, retryFallback) && changes.some((change) => repeats(change, each)),
-  );
+  // CoreDNS and Flannel come with Talos, so another Talos may be the fix. The run keeps their old templates meanwhile.
+  const holdsVersion = ({ templates, request }: Rejection): boolean =>
+    templates === undefined || (request !== undefined && request.talosVersion === talosVersion);
+  return held
+    .filter((each) => holdsVersion(each) && !isAccepted(each, retryFallback))
+    .filter((each) => changes.some((change) => repeats(change, each)));
 }
 
 /**

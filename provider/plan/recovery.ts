@@ -68,9 +68,8 @@ function replacePlan(
 function planRollbacks(facts: RecoveryFacts): PendingChange[] {
   const { request, rollbacks = [] } = facts;
   if (!request.rollbackOnFailure) return [];
-  return rollbacks
-    .filter((open) => isStillDue(open, facts))
-    .map(({ node }) => ({ kind: "roll-back", node }));
+  const due = rollbacks.filter((open) => isStillDue(open, facts)).map(({ node }) => node);
+  return [...new Set(due)].map((node) => ({ kind: "roll-back", node }));
 }
 
 /** An operator may have done anything since the rollback began. The run also checks that its reason still applies. */

@@ -8,6 +8,12 @@ import type { PodFacts } from "../workloads/pod";
  */
 export type Reachability = "reached" | "unreachable" | "forbidden" | "unknown";
 
+/** An HTTP response. One with an error status may be that of the API server. */
+export interface PodResponse {
+  readonly status: number;
+  readonly body: string;
+}
+
 /** The API server's proxy to pods. Its requests cross the pod network from the API server's node. */
 export interface PodProxy {
   /**
@@ -15,4 +21,6 @@ export interface PodProxy {
    * kubeconfig's server. Throws no PortError.
    */
   probePod(pod: PodFacts, address?: string): Promise<Reachability>;
+  /** Sends one GET request to the pod. Undefined without a response. Throws no PortError. */
+  queryPod(pod: PodFacts, port: number, path: string): Promise<PodResponse | undefined>;
 }

@@ -2,7 +2,14 @@ import { storableImage, withoutSecretValues } from "../errors/redact";
 import { targetOf } from "../model/target-versions";
 import { schematicIn } from "../model/images";
 import { type Hop, isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../model/plan";
-import type { BegunHop, ChangedNode, RollbackRecord } from "../model/unresolved";
+import {
+  type BegunHop,
+  type ChangedNode,
+  type RollbackRecord,
+  changedNodes,
+  type KubernetesChange,
+  type WorkloadRollout,
+} from "../model/unresolved";
 import { isOlder } from "../model/version";
 import { pendingHop } from "./progress";
 import { type RunState, perRun } from "./run-state";
@@ -28,6 +35,9 @@ import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import { plannedParts, isPatch, type NodePatch } from "../model/changes/parts";
 import { scopeOf } from "../model/changes/patch-traits";
 import { type Regression, withoutEvidence } from "../model/regression";
+import { isDeepStrictEqual } from "node:util";
+import { timeOfDay } from "../ports";
+import { isSameWorkload } from "../model/changes/kubernetes-change";
 
 type Run = Pick<RunState, "planned" | "progress" | "unresolved">;
 
@@ -44,8 +54,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   const same = ifSameHop(progress.hop, hop);
   // The run has got past the earlier failure.
   const others = same?.nodes
-    .filter(({ node }) => !("node" in change) || node !== change.node)
-    .filter((each) => !isSettledBy(change, each))
+    .filter(({ node }) => !isOfOneNode(change) || node !== change.node)
     .map(({ hasFailed: _failed, isSuspect: _suspect, rollback: _rollback, ...node }) => node);
   const goal = targetOf(planned.plan)[kind];
   const repair = findRepair(repairFacts(run));
@@ -69,14 +78,15 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     tolerated,
     // Any other hop has got past the failure.
     failure: leadsToRepair ? progress.hop?.failure && { checks: tolerated } : undefined,
-    nodes: [...(others ?? []), ...("node" in change ? [changedNode(run, change)] : [])],
+    kubernetes: kubernetesAfter(run, change),
+    nodes: [...(others ?? []), ...(isOfOneNode(change) ? [changedNode(run, change)] : [])],
     regressions: remainingRegressions(
       progress.hop,
       (node) => others?.some((each) => each.node === node) === true,
     ),
     failingTemplates: progress.failingTemplates,
     wasCleared: same?.wasCleared,
-    ...(same?.isControlPlaneVerified && isPatch(change) && { isControlPlaneVerified: true }),
+    ...(same?.isControlPlaneVerified && isOfOneNode(change) && { isControlPlaneVerified: true }),
     soak: soakAfter(run, change, same),
   });
 }
@@ -87,14 +97,39 @@ function remainingRegressions(
   keepsChange: (node: string) => boolean,
 ): readonly Regression[] | undefined {
   return hop?.regressions?.flatMap((regression) => {
-    if (regression.nodes.every(keepsChange)) return regression;
+    if (regression.nodes.length > 0 && regression.nodes.every(keepsChange)) return regression;
     return regression.signal === "pods" ? withoutEvidence(regression) : [];
   });
 }
 
-/** The control plane has been verified before the first kubelet changes, and stays whatever becomes of that. */
-function isSettledBy(change: UpgradeKubernetes | UpgradeNode, { patched }: ChangedNode): boolean {
-  return isPatch(change) && scopeOf(change.part) === "node" && scopeOf(patched) === "cluster";
+function isOfOneNode(change: UpgradeKubernetes | UpgradeNode): change is UpgradeNode {
+  return "node" in change && !(isPatch(change) && scopeOf(change.part) === "cluster");
+}
+
+function kubernetesAfter(
+  run: RunState,
+  change: UpgradeKubernetes | UpgradeNode,
+): KubernetesChange | undefined {
+  const { hop: last } = run.progress;
+  const earlier = last?.kubernetes;
+  if ("node" in change && !isPatch(change)) {
+    // After a second Talos hop, the nodes may no longer support the previous Kubernetes.
+    const isFirstHop = last?.kind === "kubernetes" || last?.to === change.to || isRepairing(run);
+    return isFirstHop ? earlier : undefined;
+  }
+  const { from, to } = change;
+  // A repair is compared with what worked before the failure.
+  const { rollouts = [], dataPath } = (isRepairing(run) ? earlier : undefined) ?? {};
+  const at = Math.round(timeOfDay(run.ports.clock));
+  const current =
+    earlier?.to === to ? earlier : { from, to, at, controlPlane: [], rollouts, dataPath };
+  // The run has got past the earlier failure.
+  const controlPlane = current.controlPlane.map(
+    ({ hasFailed: _failed, rollback: _rollback, ...node }) => node,
+  );
+  if (!isPatch(change) || scopeOf(change.part) === "node") return { ...current, controlPlane };
+  const others = controlPlane.filter(({ node }) => node !== change.node);
+  return { ...current, controlPlane: [...others, patchedNode(run, change)] };
 }
 
 function followedKubernetes(
@@ -111,16 +146,15 @@ function soakAfter(
   change: UpgradeKubernetes | UpgradeNode,
   same: BegunHop | undefined,
 ): BegunHop["soak"] {
-  const isOfCluster = isPatch(change) && scopeOf(change.part) === "cluster";
-  if (!("node" in change) || isOfCluster) return same?.soak;
+  if (!isOfOneNode(change)) return same?.soak;
   return request.soakMs > 0 ? { node: change.node } : undefined;
 }
 
 function patchedNode({ snapshot, progress }: RunState, change: NodePatch): ChangedNode {
   const { node, kind, part } = change;
   const { systemUuid, nodeId } = snapshot.nodes.find(({ name }) => name === node) ?? {};
-  // After an interrupted patch, only the record still has the previous tags.
-  const earlier = ifSameHop(progress.hop, { kind: "kubernetes", to: part.to })?.nodes.find(
+  // After an interrupted patch, or the first pass of a minor, only the record still has the previous tags.
+  const earlier = changedNodes(ifSameHop(progress.hop, { kind: "kubernetes", to: part.to })).find(
     (each) => each.node === node && each.from === part.from && each.patched?.kind === part.kind,
   );
   const previousTags = { ...part.previousTags, ...earlier?.patched?.previousTags };
@@ -202,6 +236,52 @@ export function recordSoak(run: RunState, soak: BegunHop["soak"]): void {
 export function recordVerifiedControlPlane(run: RunState): void {
   const hop = continuedHop(run);
   if (hop !== undefined) updateHop(run, { ...hop, isControlPlaneVerified: true });
+}
+
+/** After a rollback, another try must apply the manifests again. */
+export function recordUnverifiedControlPlane(run: RunState): void {
+  const { hop } = run.progress;
+  if (hop !== undefined) updateHop(run, { ...hop, isControlPlaneVerified: undefined });
+}
+
+export function updateKubernetesChange(run: RunState, facts: Partial<KubernetesChange>): void {
+  const { hop, backup } = run.progress;
+  if (hop?.kubernetes === undefined) return;
+  const next = { ...hop, kubernetes: { ...hop.kubernetes, ...facts } };
+  if (isDeepStrictEqual(next, hop)) return;
+  // Until this run has its backup, the Lease keeps the earlier run's record.
+  if (backup === undefined) run.progress.hop = next;
+  else updateHop(run, next);
+}
+
+export function updateControlPlane(
+  run: RunState,
+  update: (each: ChangedNode) => ChangedNode,
+): void {
+  const { controlPlane = [] } = run.progress.hop?.kubernetes ?? {};
+  updateKubernetesChange(run, { controlPlane: controlPlane.map(update) });
+}
+
+/** Records that the cluster has passed its checks with the control-plane nodes that have changed so far. */
+export function recordCheckedControlPlane(run: RunState): void {
+  updateControlPlane(run, (each) => ({
+    ...each,
+    patched: each.patched && { ...each.patched, isWatched: true },
+  }));
+}
+
+export function recordSuspectRollouts(run: RunState, suspects: readonly WorkloadRollout[]): void {
+  const rollouts = run.progress.hop?.kubernetes?.rollouts.map(({ isSuspect: _was, ...each }) =>
+    suspects.some((suspect) => isSameWorkload(suspect, each))
+      ? { ...each, isSuspect: true as const }
+      : each,
+  );
+  updateKubernetesChange(run, { rollouts: rollouts ?? [] });
+}
+
+/** Whether this run itself has begun a part of a Kubernetes hop. */
+export function hasChangedKubernetes({ progress }: RunState): boolean {
+  return progress.begun.some((change) => change.kind === "upgrade-kubernetes" || isPatch(change));
 }
 
 /** Records how far the rollback of a node has come, or with undefined that it has ended. */

@@ -27,7 +27,10 @@ export function watchOtherWriters(
       (each) => each.kind === "upgrade-kubernetes" || isPatch(each),
     )?.to;
     const others = versions.filter(
-      ({ node, version }) => version !== ours && progress.patched.get(node) !== "revert",
+      ({ node, version }) =>
+        version !== ours &&
+        !progress.restoredVersions.has(version) &&
+        progress.patched.get(node) !== "revert",
     );
     const changes = describeVersionChanges(known, others);
     for (const each of versions) known.set(versionKey(each), each.version);

@@ -136,6 +136,8 @@ interface Progress {
   readonly upgraded: Map<string, UpgradedNode>;
   /** The nodes whose Kubernetes images this run has set in the current hop, and in which direction. */
   readonly patched: Map<string, Direction["kind"]>;
+  /** The Kubernetes versions to which a rollback has returned a component. */
+  readonly restoredVersions: Set<Version>;
   /** Nodes that fell back in this run, by name. */
   readonly fallbacks: Map<string, Fallback>;
   /** Names of the nodes whose earlier fallback this run cleared. */
@@ -203,6 +205,7 @@ export function newProgress(): Progress {
     begun: [],
     upgraded: new Map(),
     patched: new Map(),
+    restoredVersions: new Set(),
     workloadBaselines: new Map(),
     nodeBaselines: new Map(),
     fallbacks: new Map(),
@@ -277,5 +280,6 @@ export function requireControlPlaneNode(run: RunState): Node {
 
 /** Whether this run has undone the node's change. */
 export function isRolledBack({ progress }: RunState, node: string): boolean {
-  return progress.upgraded.get(node)?.isRolledBack ?? progress.patched.get(node) === "revert";
+  if (progress.hop?.kind === "kubernetes") return progress.patched.get(node) === "revert";
+  return progress.upgraded.get(node)?.isRolledBack === true;
 }

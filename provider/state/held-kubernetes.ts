@@ -2,14 +2,35 @@ import { configuredVersion, patchStateOn } from "../model/changes/kubernetes-ima
 import { type PatchPart, recordedPatch } from "../model/changes/parts";
 import type { Rejection } from "../model/fallback";
 import { defaultRepositories, installerContents } from "../model/images";
-import type { Node } from "../model/node";
-import { type BegunHop, findMachine } from "../model/unresolved";
+import { type Node, disables } from "../model/node";
+import {
+  type BegunHop,
+  findMachine,
+  changedNodes,
+  type KubernetesChange,
+  type WorkloadRollout,
+} from "../model/unresolved";
 import { isOlder } from "../model/version";
 
 /** Holds back the part's Kubernetes version, from whichever repository. */
-export function patchRejection(node: string, { kind, from, to }: PatchPart): Rejection {
+export function patchRejection(
+  node: string,
+  { kind, from, to }: Pick<PatchPart, "kind" | "from" | "to">,
+): Rejection {
   const image = `${defaultRepositories[kind === "kubelet" ? "kubelet" : "kube-apiserver"]}:v${to}`;
   return { node, kind: "rolled-back", part: kind, image, from, bootId: "", needsOwnName: true };
+}
+
+/** Holds back the templates that the manifests had for these rollouts. */
+export function templateRejection(
+  node: string,
+  { from, to }: KubernetesChange,
+  rollouts: readonly WorkloadRollout[],
+): Rejection {
+  const templates = rollouts.flatMap(({ kind, namespace, name, shipped }) =>
+    shipped === undefined ? [] : { kind, namespace, name, shipped },
+  );
+  return { ...patchRejection(node, { kind: "control-plane", from, to }), templates };
 }
 
 /** The rejection that follows if an operator has reverted a part of the hop, or has removed a node that failed with it. */
@@ -19,7 +40,7 @@ export function findOperatorRejection(
   isPresent: (name: string) => boolean,
 ): Rejection | undefined {
   if (hop?.kind !== "kubernetes") return undefined;
-  for (const changed of hop.nodes) {
+  for (const changed of changedNodes(hop)) {
     const part = recordedPatch(changed, hop.to);
     if (part === undefined || !isOlder(part.from, part.to)) continue;
     if (!changed.patched?.isApplied) continue;
@@ -39,9 +60,17 @@ function isControlPlaneAhead({ to }: PatchPart, nodes: readonly Node[]): boolean
     .every((node) => configuredVersion(node, "kube-apiserver") === to);
 }
 
-/** A hold ends once every kubelet has reached or passed its version. */
-export function isKubernetesStillHeld({ image }: Rejection, nodes: readonly Node[]): boolean {
+/** A hold ends once every kubelet and kube-proxy has reached its version. That of templates ends when Talos ships others. */
+export function isKubernetesStillHeld(
+  { image, templates }: Rejection,
+  nodes: readonly Node[],
+): boolean {
   const { version } = installerContents(image);
   if (version === undefined) return false;
-  return nodes.length === 0 || nodes.some(({ kubeletVersion }) => isOlder(kubeletVersion, version));
+  if (templates !== undefined || nodes.length === 0) return true;
+  const proxies = nodes
+    .filter((node) => node.role === "controlplane" && !disables(node, "kube-proxy"))
+    .flatMap((node) => configuredVersion(node, "kube-proxy") ?? []);
+  const kubelets = nodes.map(({ kubeletVersion }) => kubeletVersion);
+  return [...kubelets, ...proxies].some((each) => isOlder(each, version));
 }

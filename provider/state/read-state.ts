@@ -129,9 +129,10 @@ export function deriveState(
   const unresolved = readUnresolved(earlier, snapshot, versionHistory);
   const { annotated, rejected: recorded = [] } = earlier;
   const fallbacks = unresolvedFallbacks(snapshot, { stored: inState, recorded: annotated });
+  const heldTemplates = recorded.filter(({ templates }) => templates !== undefined);
   return {
     ...earlier,
-    unresolved,
+    unresolved: heldTemplates.length > 0 ? { ...unresolved, heldTemplates } : unresolved,
     lastHop: unresolved.hop,
     rollbacks: openRollbacks(unresolved.hop),
     fallbacks,

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { components } from "../model/gate";
-import { type BegunHop, endpointNames, lossSignals } from "../model/unresolved";
+import { type BegunHop, endpointNames, lossSignals, ipFamilies } from "../model/unresolved";
 import { parseVersion } from "../model/version";
 import { inventorySchema } from "./inventory-schema";
 import { orAbsent, validItems } from "./lenient-schemas";
@@ -8,6 +8,7 @@ import { convertVerdicts, fitRegressions, regressionsSchema } from "./recorded-r
 import { pressureConditions } from "../model/pressure";
 import { controlPlaneNames } from "../model/node";
 import { patchKinds } from "../model/fallback";
+import { fitRollouts, workloadRolloutsSchema } from "./recorded-rollouts";
 
 const maxNodes = 64;
 const maxUpgrades = 32;
@@ -100,6 +101,18 @@ const patchedNode = changedNode.extend({
   }),
 });
 
+const kubernetesChange = z.object({
+  from: version,
+  to: version,
+  at: orAbsent(z.int()),
+  controlPlane: validItems(patchedNode),
+  rollouts: workloadRolloutsSchema,
+  dataPath: orAbsent(
+    z.object({ unsynced: validItems(z.enum(ipFamilies)), workloads: names, isolatedNodes: names }),
+  ),
+  wasRetried: orAbsent(z.literal(true)),
+});
+
 /** `failure` is null if there was none, and absent in the records of earlier releases. */
 export const hopSchema = z.object({
   kind: z.enum([...components, "reboot"]),
@@ -121,6 +134,7 @@ export const hopSchema = z.object({
   wasCleared: orAbsent(z.literal(true)),
   isControlPlaneVerified: orAbsent(z.literal(true)),
   patchedNodes: validItems(patchedNode).optional(),
+  kubernetes: orAbsent(kubernetesChange),
   afterKubernetes: orAbsent(version),
   soak: orAbsent(z.object({ node: word, since: orAbsent(z.int()) })),
 });
@@ -133,7 +147,11 @@ export function readHop(
   const converted = stored.nodes.flatMap(convertVerdicts);
   const changed = patchedNodes?.slice(-maxNodes) ?? stored.nodes;
   const nodes = changed.map(({ fault: _fault, loss: _loss, ...node }) => node);
-  const hop = { ...stored, nodes, ...(converted.length > 0 && { regressions: converted }) };
+  const hop = separateControlPlane({
+    ...stored,
+    nodes,
+    ...(converted.length > 0 && { regressions: converted }),
+  });
   if (reverts !== undefined)
     return { ...hop, upgrades: revertedUpgrades(reverts), failure: failure ?? { checks: [] } };
   const known = failure === undefined && hasRunFailed ? {} : failure;
@@ -143,6 +161,20 @@ export function readHop(
 function revertedUpgrades(hop: z.infer<typeof revertedHop>): BegunHop["upgrades"] {
   const starts = new Set([hop, ...hop.nodes].flatMap(({ from }) => from ?? []));
   return [...starts].map((from) => ({ kind: hop.kind, from, to: hop.failed }));
+}
+
+/** Version 0.6.0 listed the patches of the control plane among the nodes, until the first kubelet changed. */
+function separateControlPlane(hop: BegunHop): BegunHop {
+  const first = hop.nodes.find(({ patched }) => patched !== undefined);
+  if (first === undefined || hop.kubernetes !== undefined) return hop;
+  const controlPlane = hop.nodes.filter(({ patched }) => patched?.kind === "control-plane");
+  const nodes = hop.nodes.filter((each) => !controlPlane.includes(each));
+  const kubernetes = { from: first.from, to: hop.to, controlPlane, rollouts: [] };
+  return {
+    ...hop,
+    nodes,
+    kubernetes: { ...kubernetes, ...(hop.wasCleared && { wasRetried: true }) },
+  };
 }
 
 interface StoredHop extends Omit<BegunHop, "failure"> {
@@ -155,6 +187,8 @@ interface StoredHop extends Omit<BegunHop, "failure"> {
 export function fitHop(hop: BegunHop): StoredHop {
   const fitted = { ...hop, failure: hop.failure ?? null, nodes: hop.nodes.slice(-maxNodes) };
   if (hop.regressions !== undefined) fitted.regressions = fitRegressions(hop.regressions);
+  if (hop.kubernetes !== undefined)
+    fitted.kubernetes = { ...hop.kubernetes, rollouts: fitRollouts(hop.kubernetes.rollouts) };
   // An incomplete list would mean that the other templates have worked.
   if (JSON.stringify(hop.failingTemplates ?? []).length > maxTemplatesLength)
     delete fitted.failingTemplates;

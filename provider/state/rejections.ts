@@ -15,6 +15,7 @@ import {
 import { orAbsent, validItems } from "./lenient-schemas";
 import { version } from "./recorded-hop";
 import { findOperatorRejection, isKubernetesStillHeld } from "./held-kubernetes";
+import { heldTemplatesSchema } from "./recorded-rollouts";
 
 /** An eighth of the run record. */
 const maxLength = 8_192;
@@ -29,6 +30,8 @@ export const rejectionsSchema = validItems(
     extensions: orAbsent(validItems(z.string())),
     needsOwnName: orAbsent(z.literal(true)),
     part: orAbsent(z.enum(patchKinds)),
+    templates: heldTemplatesSchema.optional(),
+    request: orAbsent(z.object({ talosVersion: orAbsent(version) })),
   }),
 );
 

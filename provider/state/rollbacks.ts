@@ -1,12 +1,12 @@
 import { runsImage } from "../model/images";
 import type { Node } from "../model/node";
-import type { BegunHop, OpenRollback } from "../model/unresolved";
+import { type BegunHop, type OpenRollback, changedNodes } from "../model/unresolved";
 import { findPart, hasPart, type NodeChange, recordedParts } from "../model/changes/parts";
 
 /** The rollbacks that a run has begun and not ended. */
 export function openRollbacks(hop: BegunHop | undefined): readonly OpenRollback[] {
   const open: OpenRollback[] = [];
-  for (const { rollback, ...changed } of hop?.nodes ?? []) {
+  for (const { rollback, ...changed } of changedNodes(hop)) {
     if (rollback !== undefined) open.push({ ...changed, rollback });
   }
   return open;

@@ -140,7 +140,9 @@ export function firstLineOf(error: Error): string {
 export const retryTimeoutMs = 120_000;
 const retryIntervalMs = 5_000;
 
-interface RetriedRequest<T> extends Partial<Pick<Wait<T>, "node" | "deadlineMs" | "intervalMs">> {
+interface RetriedRequest<T> extends Partial<
+  Pick<Wait<T>, "node" | "deadlineMs" | "intervalMs" | "interruption">
+> {
   readonly what: string;
   readonly request: () => Promise<T>;
   /** The error at the deadline. Default: CLUSTER_CALL_FAILED. */

@@ -101,7 +101,7 @@ export function objectFinder(read: ReadCluster): KubernetesInspection["object"] 
 
 export function objectReplacer({ client, read }: LazyClient): KubernetesApi["replaceObject"] {
   const resourceOf = resourceFinder(read);
-  return async (body) => {
+  return async (body, manager) => {
     const reference: ObjectReference = {
       apiVersion: String(body["apiVersion"]),
       kind: String(body["kind"]),
@@ -112,7 +112,7 @@ export function objectReplacer({ client, read }: LazyClient): KubernetesApi["rep
     const resource = await resourceOf(reference);
     if (resource === undefined)
       throw new PortError({ kind: "not-found", message: `${call}: the kind is not served` });
-    const path = `${pathOf(reference, resource)}?fieldManager=pulumi-talos-upgrade`;
+    const path = `${pathOf(reference, resource)}?fieldManager=${manager ?? "pulumi-talos-upgrade"}`;
     await writeOnce(client, call, { method: "PUT", path, body });
   };
 }

@@ -23,6 +23,19 @@ export function podProxy(
       const client = await (address === undefined ? endpoint() : nodeClient?.(address));
       return client === undefined ? "unknown" : probe(client, pod);
     },
+    queryPod: async ({ namespace, name }, port, path) => {
+      const pods = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods`;
+      const target = `${pods}/http:${encodeURIComponent(name)}:${port}/proxy${path}`;
+      try {
+        const client = await endpoint();
+        return {
+          status: 200,
+          body: await client.getText(target, { timeoutMs: marginMs, maxBytes }),
+        };
+      } catch (error) {
+        return error instanceof HttpFailure ? { status: error.code, body: error.body } : undefined;
+      }
+    },
   };
 }
 

@@ -83,7 +83,7 @@ export function patchArguments(target: CommandTarget, patch: string): string[] {
 
 interface UpgradeKubernetesTask extends Pick<
   UpgradeKubernetesCommand,
-  "from" | "endpoint" | "images" | "skipsKubelets"
+  "from" | "endpoint" | "images" | "skipsKubelets" | "isDryRun"
 > {
   readonly target: CommandTarget;
   readonly clientVersion: Version;
@@ -109,6 +109,7 @@ export function upgradeKubernetesArguments(task: UpgradeKubernetesTask): string[
     ...(task.endpoint === undefined ? [] : ["--endpoint", task.endpoint]),
     ...imageFlags(task.images),
     ...(task.skipsKubelets === true ? ["--upgrade-kubelet=false"] : []),
+    ...(task.isDryRun === true ? ["--dry-run", "--pre-pull-images=false"] : []),
     "--with-docs=false",
     "--with-examples=false",
     ...(keepsManifests ? ["--manifests-no-prune"] : []),

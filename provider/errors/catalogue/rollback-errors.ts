@@ -6,19 +6,26 @@ import { optional } from "../error-entry";
 export const rollbackErrors = {
   ROLLED_BACK: {
     title: "A change failed and was rolled back.",
-    why: ({ undone = "", failure = msg`` }) =>
-      msg`${failure} The run then returned ${undone}, and has verified the result.`,
-    next: () =>
-      msg`Find the cause. For as long as the change is requested or staged, ${pulumiUp} refuses it, and prints how to accept it by name.`,
+    why: ({ undone = "", failure = msg``, untested = optional() }) =>
+      untested
+        ? msg`${failure} The run then returned ${undone}. It has not tried ${untested} there again.`
+        : msg`${failure} The run then returned ${undone}, and has verified the result.`,
+    next: ({ released = optional() }) =>
+      released
+        ? msg`The recovery does not show that the change was the cause, so the next ${pulumiUp} tries it once more.`
+        : msg`Find the cause. For as long as the change is requested or staged, ${pulumiUp} refuses it, and prints how to accept it by name.`,
   },
   ROLLBACK_DID_NOT_HELP: {
     title: "A change was rolled back, and the rollback did not help.",
-    why: ({ undone = "", failure = msg``, reason = msg`` }) =>
-      msg`${failure} The run then returned ${undone}, but: ${reason}`,
-    next: ({ released = optional() }) =>
-      released
-        ? msg`The version is not held back. Fix what still fails. The next ${pulumiUp} then continues the upgrade.`
-        : msg`The change may not be the cause. Fix what still fails, then run ${pulumiUp}, which prints how to accept the change by name.`,
+    why: ({ undone = "", failure = msg``, reason = msg``, remaining = optional() }) =>
+      msg`${failure} The run then returned ${undone}, but: ${reason}${remaining && ` Not rolled back, and still a possible cause: ${remaining}.`}`,
+    next: ({ released = optional(), remaining = optional() }) => {
+      if (!released)
+        return msg`The change may not be the cause. Fix what still fails, then run ${pulumiUp}, which prints how to accept the change by name.`;
+      return remaining
+        ? msg`Fix what still fails. ${pulumiUp} continues the upgrade only once that works again.`
+        : msg`The version is not held back. Fix what still fails. The next ${pulumiUp} then continues the upgrade.`;
+    },
   },
   ROLLBACK_CANCELLED: {
     title: "An unfinished rollback was cancelled, because its reason is gone.",

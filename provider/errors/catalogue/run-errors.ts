@@ -126,6 +126,15 @@ export const runErrors = {
         ? msg`Check the node's workloads, and report this with your talosctl version. The next run avoids the command that failed, so ${again}`
         : msg`Unless you intended the change, apply the node's configuration again, from your repository or this run's backup: talosctl apply-config -n ${address} --file <file>. Then ${again}`,
   },
+  ROLLOUT_FAILED: {
+    title: "A workload that Talos' manifests have changed does not work.",
+    why: ({ rollouts = "", reason = "" }) => `After the rollout of ${rollouts}: ${reason}.`,
+    next: ({
+      logs = "kubectl logs --namespace kube-system daemonset/kube-proxy",
+      accept = msg`add the workload to allow`,
+    }) =>
+      msg`No run continues the upgrade until it works. To see why it fails:\n  ${logs}\nTo continue although it is down:\n  ${accept}`,
+  },
   SCHEMATIC_NOT_KEPT: {
     title: "An image would remove the extensions of a node.",
     why: ({ node = "", image = "", schematic = "" }) =>

@@ -1,4 +1,4 @@
-import type { Node } from "../node";
+import { type Node, controlPlaneNames } from "../node";
 import type { PendingChange } from "../plan";
 import type { Request } from "../request";
 import type { ClusterSnapshot } from "../snapshot";
@@ -40,24 +40,39 @@ export function kubeletDrainNames(
 }
 
 /**
- * One patch for each control-plane node whose components do not run the version yet. None if any runs another minor:
- * the skew policy then puts all API servers first, which is left to talosctl.
+ * The patches of the control-plane components that do not run the version yet, in order. Within a minor, each node has
+ * one. Otherwise the skew policy requires two passes, because no component may be newer than an API server.
  */
 export function controlPlanePatches(
   to: Version,
   { nodes }: Cluster["snapshot"],
 ): readonly NodePatch[] {
-  const all = nodes.flatMap(({ components }) => components);
-  if (all.some(({ version }) => minorDistance(version, to) !== 0)) return [];
-  return nodes.flatMap((node) => {
-    const pending = node.components.filter(({ version }) => version !== to);
-    const from = lowestVersion(pending.map(({ version }) => version));
-    if (from === undefined) return [];
-    const previousTags = Object.fromEntries(
-      pending.map(({ name, version }) => [name, runningTag(node, name, version)]),
-    );
-    return patchOf(node, { kind: "control-plane", from, to, previousTags });
-  });
+  // Where a component is down already, no further API server is put at risk.
+  const isDown = ({ components }: Node): boolean => components.some(({ ready }) => !ready);
+  const ordered = nodes.toSorted((left, right) => Number(isDown(right)) - Number(isDown(left)));
+  return passesTo(to, nodes).flatMap((names) =>
+    ordered.flatMap((node) => {
+      const pending = node.components.filter(
+        ({ name, version }) => names.includes(name) && version !== to,
+      );
+      const from = lowestVersion(pending.map(({ version }) => version));
+      if (from === undefined) return [];
+      const previousTags = Object.fromEntries(
+        pending.map(({ name, version }) => [name, runningTag(node, name, version)]),
+      );
+      return patchOf(node, { kind: "control-plane", from, to, previousTags });
+    }),
+  );
+}
+
+function passesTo(to: Version, nodes: readonly Node[]): readonly (readonly string[])[] {
+  const distances = nodes
+    .flatMap(({ components }) => components)
+    .filter(({ name }) => name === "kube-apiserver")
+    .map(({ version }) => minorDistance(version, to));
+  if (distances.every((distance) => distance === 0)) return [controlPlaneNames];
+  const passes = [["kube-apiserver"], ["kube-controller-manager", "kube-scheduler"]];
+  return distances.some((distance) => distance > 0) ? passes : passes.toReversed();
 }
 
 /** The change that applies a part without a drain. */

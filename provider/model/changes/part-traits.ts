@@ -44,7 +44,10 @@ const traits: { readonly [Kind in Part["kind"]]: PartTraits<PartOf<Kind>> } = {
     mechanism: "patch",
     isRunningOn: (part, node) => patchStateOn(part, node) === "applied",
     describe: ({ to }) => `the control plane of Kubernetes ${to}`,
-    describePrevious: ({ from }) => `the control plane of Kubernetes ${from}`,
+    describePrevious: ({ from, previousTags }) =>
+      "kube-apiserver" in previousTags
+        ? `the control plane of Kubernetes ${from}`
+        : `${Object.keys(previousTags).join(" and ")} ${from}`,
   },
 };
 

@@ -30,7 +30,7 @@ interface KubeletPart extends ImagesPart {
   readonly kind: "kubelet";
 }
 
-/** The images of a node's control-plane components, within one minor. */
+/** The images of a node's control-plane components. */
 interface ControlPlanePart extends ImagesPart {
   readonly kind: "control-plane";
 }

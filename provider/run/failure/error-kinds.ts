@@ -48,6 +48,7 @@ const kinds = new Map<string, ErrorKind>(
     CHANGED_NODE_UNHEALTHY: "regression",
     CHANGE_BREAKS_NODE: "regression",
     CHANGE_BREAKS_PODS: "regression",
+    ROLLOUT_FAILED: "regression",
     ROLLBACK_UNFINISHED: "regression",
     NODE_UNREADABLE: "refused",
     PLAN_REFUSED: "refused",

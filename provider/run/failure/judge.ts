@@ -8,6 +8,10 @@ export interface ObservedRegression extends Regression {
   readonly exposed?: readonly string[] | undefined;
   /** The node has yet to show that it is healthy after its change. */
   readonly isUnverified?: boolean | undefined;
+  /** The name of the workload whose pods fail. */
+  readonly workload?: string | undefined;
+  /** A rollback would also end it if its cause were temporary, like the outage of a registry. */
+  readonly mayBeTransient?: boolean | undefined;
 }
 
 /** What follows from a regression. Each list has names of nodes. */
@@ -37,7 +41,7 @@ export function judge(regression: ObservedRegression): Judgement {
   const first = nodes.slice(0, 1);
   const affectsNode = impact === "node" || impact === "pod-network";
   if (state === "open") {
-    const needsTest = pointsAtChange(evidence) && evidence.withoutChange === "needs-rollback";
+    const needsTest = needsRollbackTest(regression);
     // Keeping a node cordoned takes less evidence than a rollback: a failed request is enough.
     const contained = affectsNode && (needsTest || isUnverified) ? first : [];
     const suspected = isFailing(regression) ? nodes : [];
@@ -62,6 +66,19 @@ export function isConfirmed(regression: Regression): boolean {
 
 export function isCleared(regression: Regression): boolean {
   return judge(regression).state === "cleared";
+}
+
+/** Whether it is open, and only a rollback can show whether the change is the cause. */
+export function needsRollbackTest({ evidence }: Regression): boolean {
+  return (
+    stateOf(evidence) === "open" &&
+    pointsAtChange(evidence) &&
+    evidence.withoutChange === "needs-rollback"
+  );
+}
+
+export function isRollbackDue(regression: Regression): boolean {
+  return isConfirmed(regression) || needsRollbackTest(regression);
 }
 
 function stateOf(evidence: Evidence): RegressionState {

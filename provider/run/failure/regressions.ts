@@ -76,6 +76,12 @@ function store(run: RunState, regression: Regression): void {
   if (progress.backup !== undefined) run.record.note({ kind: "hop-changed", hop: progress.hop });
 }
 
+/** How long ago this run first saw the regression. */
+export function openMsOf(run: RunState, key: RegressionKey): number {
+  const now = run.ports.clock.now();
+  return now - (memory(run).openSince.get(idOf(key)) ?? now);
+}
+
 /** Call once the run has stopped waiting for a regression. The remedies of a failed run follow from these alone. */
 export function concludeRegression(run: RunState, regression: ObservedRegression): void {
   memory(run).final.set(idOf(regression), regression);

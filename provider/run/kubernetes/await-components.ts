@@ -14,6 +14,12 @@ interface AwaitedComponents {
   readonly steadyMs: number;
 }
 
+/** The components that restart when the node gets these images: a new scheduler restarts the API server too. */
+export function withApiServer({ configuration }: Node, images: KubernetesImages): KubernetesImages {
+  const image = configuration?.images["kube-apiserver"];
+  return image === undefined ? images : { "kube-apiserver": image, ...images };
+}
+
 /** Waits until the node's control-plane components run the images. Returns what is missing if it times out. */
 export async function awaitComponents(
   run: RunState,

@@ -99,6 +99,13 @@ export async function restoreEdits(run: RunState): Promise<void> {
   await withRetry(run.ports, { what, request: () => clearSavedEdits(run) });
 }
 
+/** Call before the control plane changes. Throws UpgradeError MANIFEST_EDITS_AT_RISK, CLUSTER_CALL_FAILED. */
+export async function requireKeepableEdits(run: RunState): Promise<void> {
+  if (!isLive(run)) return;
+  for (const object of await readEdits(run, await readManifests(run)))
+    if (object.kind === "unsafe") throw atRiskError(run, object.manifest, describeUnsafe(object));
+}
+
 function isLive(run: RunState): run is LiveRun {
   return run.manifestAccess !== undefined;
 }

@@ -8,7 +8,7 @@ import { awaitEtcdHealth } from "../etcd/quorum";
 import type { RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
-import { awaitComponents } from "./await-components";
+import { awaitComponents, withApiServer } from "./await-components";
 import { requireComponentsReady } from "./broken-components";
 import { applyPatch, preparePatch } from "./patch-images";
 
@@ -18,25 +18,38 @@ const usualRestartMs = 90_000;
 const firstSteadyMs = 10_000;
 const laterSteadyMs = 5_000;
 
+interface TurnHooks {
+  /** Throws if the node must not change. */
+  readonly before: (node: Node) => Promise<void>;
+  /** Called once the node's components are ready again. */
+  readonly after: (node: Node) => Promise<void>;
+}
+
 /**
- * Within a minor, changes the three components of each control-plane node together, one node at a time. talosctl would
- * restart them one by one, and each API server twice.
+ * Changes the control plane one node at a time. talosctl does not wait for an API server
+ * that its scheduler's change has restarted, and can have all of them down (siderolabs/talos#14152).
  *
  * @throws UpgradeError IMAGE_NOT_PULLED, COMPONENT_NOT_READY, QUORUM_AT_RISK, and those of `preparePatch` and `applyPatch`.
  */
-export async function patchControlPlane(run: RunState, version: Version): Promise<void> {
+export async function patchControlPlane(
+  run: RunState,
+  version: Version,
+  hooks: TurnHooks,
+): Promise<void> {
   const changes = controlPlanePatches(version, run.snapshot);
-  const turns = run.snapshot.nodes.flatMap((node) =>
-    changes.filter((change) => change.node === node.name).map((change) => ({ node, change })),
+  const turns = changes.flatMap((change) =>
+    run.snapshot.nodes.filter(({ name }) => name === change.node).map((node) => ({ node, change })),
   );
   const pulls = await Promise.allSettled(
     turns.map(({ node, change }) => pullImages(run, node, change)),
   );
   for (const pull of pulls) if (pull.status === "rejected") throw pull.reason;
   for (const [index, { node, change }] of turns.entries()) {
+    await hooks.before(node);
     await awaitEtcdHealth(run);
     try {
       await patchNode(run, node, change, index === 0 ? firstSteadyMs : laterSteadyMs);
+      await hooks.after(node);
     } finally {
       run.ports.reporter.emit({
         kind: "phase-started",
@@ -80,7 +93,7 @@ async function patchNode(
   const { from, to, part } = change;
   const node = await preparePatch(run, known, change);
   await applyPatch(run, node, change);
-  const awaited = { images: newImages(part, node), steadyMs };
+  const awaited = { images: withApiServer(node, newImages(part, node)), steadyMs };
   let missing = await awaitComponents(run, node, { ...awaited, deadlineMs: usualRestartMs });
   // This also finds a component that has crashed on an earlier node in the meantime.
   await requireComponentsReady(run, to);

@@ -6,7 +6,7 @@ import type { Version } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { callFailedError } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
-import { awaitComponents, awaitStaticPods } from "./await-components";
+import { awaitComponents, awaitStaticPods, withApiServer } from "./await-components";
 import { awaitKubelet, findKubeletProblem } from "./await-kubelet";
 import { findBroken } from "./broken-components";
 
@@ -56,5 +56,9 @@ function awaitPreviousControlPlane(
   part: PatchPart,
 ): Promise<string | undefined> {
   const deadlineMs = run.request.timeouts.verifyMs;
-  return awaitComponents(run, node, { images: previousImages(part, node), deadlineMs, steadyMs });
+  return awaitComponents(run, node, {
+    images: withApiServer(node, previousImages(part, node)),
+    deadlineMs,
+    steadyMs,
+  });
 }

@@ -6,14 +6,14 @@ import { configurationReader, readStaged } from "../../observe/configuration-rea
 import type { CommandOptions } from "../../ports";
 import { redactValues } from "../../preflight/read-rejected";
 import { withRetry } from "../../verify/wait-for";
-import { recordChange, updateChangedNode } from "../begun-hop";
+import { recordChange, updateChangedNode, updateControlPlane } from "../begun-hop";
 import { readNode } from "../drain/cordon";
 import { followNode, ownBootId } from "../follow-node";
 import type { RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 import { whyPatchIsIrreversible } from "../../plan/irreversible";
-import type { ChangedNode, RecordedPatch } from "../../model/unresolved";
+import { type ChangedNode, type RecordedPatch, changedNodes } from "../../model/unresolved";
 import { guardedPatch } from "./guarded-patch";
 
 const patchMs = 60_000;
@@ -51,7 +51,7 @@ export async function preparePatch(run: RunState, known: Node, change: NodePatch
   requireNothingNewlyStaged(run, node);
   throwIfStopped(run, `before ${node.name} got Kubernetes ${change.to}`);
   recordChange(run, change);
-  updatePatch(run, node.name, { pressure: node.pressure });
+  updatePatch(run, node.name, { kind: change.part.kind, pressure: node.pressure });
   return node;
 }
 
@@ -72,13 +72,22 @@ export async function applyPatch(
     throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values: { from, to, outcome, missing } });
   }
   run.progress.patched.set(node.name, "apply");
-  updatePatch(run, node.name, { isApplied: true });
+  updatePatch(run, node.name, { kind: part.kind, isApplied: true });
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
 }
 
-export function updatePatch(run: RunState, node: string, facts: Partial<RecordedPatch>): void {
-  const { patched } = run.progress.hop?.nodes.find((each) => each.node === node) ?? {};
-  updateChangedNode(run, node, { patched: patched && { ...patched, ...facts } });
+export function updatePatch(
+  run: RunState,
+  node: string,
+  facts: Partial<RecordedPatch> & Pick<RecordedPatch, "kind">,
+): void {
+  const known = changedNodes(run.progress.hop).find(
+    (each) => each.node === node && each.patched?.kind === facts.kind,
+  );
+  if (known?.patched === undefined) return;
+  const patched = { ...known.patched, ...facts };
+  if (facts.kind === "kubelet") updateChangedNode(run, node, { patched });
+  else updateControlPlane(run, (each) => (each === known ? { ...each, patched } : each));
 }
 
 async function requireUnlocked({ ports }: RunState, node: string): Promise<void> {
@@ -126,10 +135,10 @@ export async function setImages(
 /** Why `rollbackOnFailure` does not revert the node's part of the current hop, as a clause. Undefined if it does. */
 export function whyPatchStays(
   { request, progress, snapshot }: RunState,
-  { node, from }: ChangedNode,
+  { node, from }: Pick<ChangedNode, "node" | "from">,
 ): string | undefined {
-  const { to = from, replaces } = progress.hop ?? {};
-  if (replaces === from) return "its previous version had failed too";
+  const { to = from } = progress.hop?.kubernetes ?? progress.hop ?? {};
+  if (progress.hop?.replaces === from) return "its previous version had failed too";
   if (snapshot.nodes.some(({ name, lock }) => name === node && lock !== undefined))
     return "it is locked";
   return whyPatchIsIrreversible({ from, to }, request);

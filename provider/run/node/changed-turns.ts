@@ -5,6 +5,7 @@ import { followNode } from "../follow-node";
 import { perRun, type RunState } from "../run-state";
 import type { NodeTurn } from "./node-turn";
 import { resumedTurn } from "./resumed-turn";
+import { isPatch } from "../../model/changes/parts";
 
 /**
  * How the turn ended in which this run has changed a node.
@@ -27,13 +28,20 @@ export function noteOutcome(turn: NodeTurn, outcome: TurnOutcome): void {
   endedTurns(turn.run).set(turn.node.name, { turn, outcome });
 }
 
+/** A kubelet's turn says nothing about a Talos hop, and the other way round. */
+function endedTurn(run: RunState, node: string): EndedTurn | undefined {
+  const ended = endedTurns(run).get(node);
+  const isOfKubernetes = run.progress.hop?.kind === "kubernetes";
+  return ended !== undefined && isPatch(ended.turn.change) === isOfKubernetes ? ended : undefined;
+}
+
 export function outcomeOf(run: RunState, node: string): TurnOutcome | undefined {
-  return endedTurns(run).get(node)?.outcome;
+  return endedTurn(run, node)?.outcome;
 }
 
 /** The turn in which this run or an earlier one has changed the node. */
 export function changedTurn(run: RunState, changed: ChangedNode): NodeTurn | undefined {
-  return endedTurns(run).get(changed.node)?.turn ?? resumedTurn(run, changed);
+  return endedTurn(run, changed.node)?.turn ?? resumedTurn(run, changed);
 }
 
 /** Call before the conditions of a node are read, and call the result once they have passed. */

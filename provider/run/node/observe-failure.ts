@@ -1,12 +1,11 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { type FailedCheck, runHealthChecks } from "../../health-checks/run-health-checks";
 import type { Evidence } from "../../model/regression";
 import type { ChangedNode } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import { hasKind, isOfHealth } from "../failure/error-kinds";
 import type { ObservedRegression } from "../failure/judge";
 import { concludeRegression, judgedNodes } from "../failure/regressions";
-import { runsChange, unchangedNodes } from "../observation/changed-nodes";
+import { runsChange } from "../observation/changed-nodes";
 import type { RunState } from "../run-state";
 import { isUnverified } from "../workloads/workload-baseline";
 import { changedTurn, type TurnOutcome, outcomeOf } from "./changed-turns";
@@ -72,7 +71,6 @@ export async function observeChangedNodes(run: RunState, error: UpgradeError): P
   if (hop === undefined || hop.kind === "kubernetes") return;
   // A node that is already known to be broken also fails the pods and checks of others.
   if (!isOfHealth(error) || judgedNodes(run, "reverted").length > 0) return;
-  const isCheckFailing = hasKind(error, "health-check") && (await failsHealthCheck(run));
   const nodes = await unlessPortError(run.ports.kubernetes.nodes());
   const unready = new Set(nodes?.filter(({ ready }) => !ready).map(({ name }) => name));
   for (const changed of hop.nodes.toReversed()) {
@@ -83,12 +81,6 @@ export async function observeChangedNodes(run: RunState, error: UpgradeError): P
     if (regression !== undefined) concludeRegression(run, regression);
     else if (unready.has(node) && runsChange(run, changed))
       concludeRegression(run, ofNode(node, failing, { isBroken: false }));
-    if (isCheckFailing && outcome === "passed")
-      concludeRegression(run, {
-        ...ofNode(node, definite, { isBroken: false }),
-        signal: "health-check",
-        impact: "cluster",
-      });
   }
 }
 
@@ -105,27 +97,4 @@ async function observeEarlierNode(
   // A fault that all nodes have would otherwise leave none in service.
   const isBroken = outcome !== "followed" && !(await isHealthyNow(turn));
   return ofNode(changed.node, definite, { isBroken });
-}
-
-/** Whether a check fails that may count against a change, was evaluated, and has no explanation on an unchanged node. */
-export async function failsHealthCheck(run: RunState): Promise<boolean> {
-  const judging = run.request.healthChecks.filter(({ guardOnly }) => guardOnly !== true);
-  const failed = await runHealthChecks(judging, { ...run.ports, signal: run.stopping.signal });
-  const isEvaluated = ({ monitoring, isUnreadable }: FailedCheck): boolean =>
-    monitoring === undefined && !isUnreadable;
-  if (!failed.some(isEvaluated)) return false;
-  const unchanged = unchangedNodes(run);
-  const nodes = await unlessPortError(run.ports.kubernetes.nodes());
-  return nodes?.every(({ name, ready }) => ready || !unchanged.includes(name)) === true;
-}
-
-/** Whether a regression of this module is still there after `rollback`, its node's return to the previous system. */
-export async function persistsAfterRollback(
-  { signal }: ObservedRegression,
-  rollback: NodeTurn,
-): Promise<boolean> {
-  const { run } = rollback;
-  if (signal === "node") return showsFault(rollback);
-  const isUndone = run.progress.hop?.nodes.every((changed) => !runsChange(run, changed));
-  return signal === "health-check" && isUndone === true && (await failsHealthCheck(run));
 }

@@ -1,73 +1,107 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { type ChangedNode, findMachine } from "../../model/unresolved";
-import type { Version } from "../../model/version";
-import { unlessPortError } from "../../ports";
-import { hasKind, isOfHealth } from "../failure/error-kinds";
-import { concludeRegression, judgedNodes } from "../failure/regressions";
-import { patchEffects } from "../kubernetes/patch-effects";
-import { runsChange } from "../observation/changed-nodes";
-import type { RunState } from "../run-state";
-import { failsHealthCheck } from "./observe-failure";
-import { recordedPatch } from "../../model/changes/parts";
-import { scopeOf } from "../../model/changes/patch-traits";
+import { begunRollouts, clusterWideChange } from "../../model/changes/kubernetes-change";
 import { patchStateOn } from "../../model/changes/kubernetes-images";
+import { recordedPatch } from "../../model/changes/parts";
+import { type ChangedNode, changedNodes, findMachine } from "../../model/unresolved";
+import type { Version } from "../../model/version";
 import { configurationReader } from "../../observe/configuration-reader";
+import { unlessPortError } from "../../ports";
+import { isPullFailing } from "../../workloads/failing-pods";
+import type { PodFacts } from "../../workloads/pod";
+import { hasChangedKubernetes } from "../begun-hop";
+import { hasKind, isOfHealth } from "../failure/error-kinds";
+import type { ObservedRegression } from "../failure/judge";
+import { concludeRegression } from "../failure/regressions";
+import { patchEffects } from "../kubernetes/patch-effects";
+import { concludeRollout, observeRollouts } from "../manifests/verify-rollouts";
+import { runsChange } from "../observation/changed-nodes";
+import { pollPods } from "../observation/pod-regressions";
+import { wasHealthy } from "../observation/working-templates";
+import type { RunState } from "../run-state";
+import { findLosses } from "../workloads/workload-baseline";
+import { mayBeSlow } from "../workloads/start-times";
 
-/** After a wait of a Kubernetes hop has found the cluster unhealthy, reports the patched nodes that have a part in it. */
-export async function observePatchedNodes(run: RunState, error: UpgradeError): Promise<void> {
-  const { hop, patched } = run.progress;
-  if (hop === undefined || !isOfHealth(error)) return;
-  // The nodes of an earlier run may have worked for days. Only its last one may not have been verified.
-  const unverified = run.unresolved.failure === undefined ? hop.nodes.at(-1) : undefined;
-  const changed = hop.nodes
-    .filter((each) => patched.has(each.node) || each.hasFailed === true || each === unverified)
-    .filter((each) => runsChange(run, each));
-  const nodes: string[] = [];
-  for (const each of changed.toReversed()) {
-    const isFailing = (await isDown(run, each, hop.to)) || lacksWorkloads(run, each, error);
-    if (isFailing && !(await isOverwritten(run, each, hop.to))) nodes.push(each.node);
-  }
-  const last = changed.at(-1);
-  if (last !== undefined && hasKind(error, "health-check") && (await failsHealthCheck(run)))
-    nodes.push(last.node);
-  if (nodes.length === 0) return;
-  concludeRegression(run, {
-    signal: "kubernetes",
-    subject: hop.to,
+/** `nodes` are those whose kubelet is the likeliest cause. Without any, it concerns the whole cluster. */
+export function kubernetesRegression(
+  signal: "kubelet" | "control-plane" | "workloads",
+  subject: string,
+  nodes: readonly string[],
+): ObservedRegression {
+  return {
+    signal,
+    subject,
     nodes,
-    symptom: "the node or its workloads are not healthy",
-    impact: "workload",
+    symptom: signal === "workloads" ? "workloads have not recovered" : "a component is not ready",
+    impact: nodes.length > 0 ? "workload" : "cluster",
     evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
-  });
+  };
 }
 
-/** A component also restarts when the owner of the machine configurations sets another version. */
-async function isOverwritten(run: RunState, changed: ChangedNode, to: Version): Promise<boolean> {
+/** After a wait of a Kubernetes hop has found the cluster unhealthy, reports the parts of the change that are involved. */
+export async function observeKubernetesParts(run: RunState, error: UpgradeError): Promise<void> {
+  const { hop, patched } = run.progress;
+  if (hop?.kind !== "kubernetes" || !isOfHealth(error)) return;
+  // What an earlier run has verified may have worked for days.
+  const wasInterrupted = run.unresolved.failure === undefined;
+  const recent = changedNodes(hop)
+    .filter(
+      (each) =>
+        patched.has(each.node) ||
+        each.hasFailed === true ||
+        (wasInterrupted && !each.patched?.isWatched),
+    )
+    .filter((each) => runsChange(run, each));
+  for (const changed of recent.toReversed()) await observeComponents(run, changed, hop.to);
+
+  const isClusterRecent =
+    hasChangedKubernetes(run) || (wasInterrupted && !hop.isControlPlaneVerified);
+  const rollouts = begunRollouts(hop.kubernetes).filter(
+    ({ isSuspect }) => isClusterRecent || isSuspect,
+  );
+  const kubelets = recent
+    .filter((each) => each.patched?.kind === "kubelet")
+    .map(({ node }) => node);
+  // A broken kubelet also fails the add-ons of its node.
+  if (kubelets.length === 0)
+    for (const failure of (await unlessPortError(observeRollouts(run, rollouts))) ?? [])
+      if (failure.kind === "failing") concludeRollout(run, failure);
+
+  if (!hasKind(error, "workloads")) return;
+  const hosts = (await unlessPortError(locateLosses(run))) ?? [];
+  const nodes = kubelets.filter((node) => hosts.includes(node));
+  const isOfCluster = hosts.length > 0 && isClusterRecent && clusterWideChange(hop) !== undefined;
+  if (nodes.length > 0 || isOfCluster)
+    concludeRegression(run, kubernetesRegression("workloads", hop.to, nodes));
+}
+
+async function observeComponents(run: RunState, changed: ChangedNode, to: Version): Promise<void> {
   const { talos } = run.ports;
   const live = findMachine(changed, run.snapshot.nodes);
   const part = recordedPatch(changed, to);
-  const active = live && (await unlessPortError(talos.machineConfiguration(live.address)));
-  if (part === undefined || active === undefined) return false;
-  return patchStateOn(part, configurationReader(talos)(active)) !== "applied";
+  if (live === undefined || part === undefined) return;
+  if (!(await patchEffects[part.kind].isDown(run, live, to))) return;
+  // A component also restarts when the owner of the machine configurations sets another version.
+  const active = await unlessPortError(talos.machineConfiguration(live.address));
+  if (active !== undefined && patchStateOn(part, configurationReader(talos)(active)) !== "applied")
+    return;
+  const nodes = part.kind === "kubelet" ? [live.name] : [];
+  concludeRegression(run, kubernetesRegression(part.kind, live.name, nodes));
 }
 
-async function isDown(
-  run: RunState,
-  { node, patched }: ChangedNode,
-  to: Version,
-): Promise<boolean> {
-  const live = run.snapshot.nodes.find(({ name }) => name === node);
-  if (live === undefined || patched === undefined) return false;
-  return patchEffects[patched.kind].isDown(run, live, to);
-}
-
-/** A kubelet affects the pods of its node, and a control plane those of all nodes. */
-function lacksWorkloads(
-  run: RunState,
-  { node, patched }: ChangedNode,
-  error: UpgradeError,
-): boolean {
-  if (!hasKind(error, "workloads")) return false;
-  const affected = judgedNodes(run, "suspected");
-  return scopeOf(patched) === "node" ? affected.includes(node) : affected.length > 0;
+/**
+ * The nodes on which something is missing that worked before the change. A template that has never worked is the user's
+ * own rollout. Throws PortError.
+ */
+async function locateLosses(run: RunState): Promise<readonly string[]> {
+  await pollPods(run, "ending");
+  const losses = await findLosses(run, [...run.progress.workloadBaselines.keys()], {});
+  const hasRegressed = (pod: PodFacts): boolean =>
+    wasHealthy(run, pod) && !isPullFailing(pod) && !mayBeSlow(run, pod);
+  return losses.flatMap(({ node, workloads, resources, unhealthy }) => {
+    const unready = workloads.flatMap(({ unreadyPods }) => unreadyPods);
+    const hosts = unready.filter(hasRegressed).map((pod) => pod.node || node);
+    // A custom resource is also unhealthy while its pods are.
+    const isOwn = resources.length > 0 || (unhealthy.length > 0 && unready.length === 0);
+    return isOwn ? [node, ...hosts] : hosts;
+  });
 }

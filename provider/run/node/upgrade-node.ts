@@ -197,6 +197,7 @@ async function changeKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
   else run.ports.reporter.emit({ kind: "node-upgraded", node, version: to, component: "kubelet" });
   await closeHooks(turn, successOutcome(to, "kubelet"));
   startPause(run);
+  noteOutcome(turn, "passed");
 }
 
 async function check(turn: NodeTurn): Promise<void> {
@@ -322,7 +323,7 @@ async function undo(turn: NodeTurn, error: unknown): Promise<void> {
   await closeHooks(turn, error instanceof UpgradeError ? error.code : "failed");
 }
 
-/** A drained node stays cordoned unless its new kubelet was verified. The rest is left to `rollBackPatches`. */
+/** A drained node stays cordoned unless its new kubelet was verified. The rest is left to `rollBackAfter`. */
 async function undoKubelet(turn: NodeTurn, error: unknown): Promise<void> {
   await settleService(turn, turn.hasBooted && turn.cordon !== undefined && !isStop(error));
   await closeHooks(turn, error instanceof UpgradeError ? error.code : "failed");

@@ -6,9 +6,9 @@ import { isSameMachine, type Node } from "../../model/node";
 import { isOlder } from "../../model/version";
 import { type NodeChange, recordedParts } from "../../model/changes/parts";
 import { describeParts, isRunningOn } from "../../model/changes/part-traits";
-import { scopeOf } from "../../model/changes/patch-traits";
 import { rebootedNames } from "../../model/plan";
 import { ifSameHop } from "../../state/repair";
+import { clusterWideChange } from "../../model/changes/kubernetes-change";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
@@ -31,8 +31,17 @@ export function awaitingRepair(run: RunState): ReadonlySet<string> {
   const { regressions = [] } = run.unresolved.hop ?? {};
   if (regressions.length === 0 || !isRepairing(run)) return new Set();
   const pending = [...rebootedNames(run.planned.plan.changes), ...pendingNodeNames(run)];
-  const isAwaited = regressions.some(({ nodes }) => nodes.some((node) => pending.includes(node)));
+  const isAwaited = regressions.some(({ nodes }) =>
+    nodes.length === 0 ? pending.length > 0 : nodes.some((node) => pending.includes(node)),
+  );
   return new Set(isAwaited ? regressions.map(({ subject }) => subject) : []);
+}
+
+/** Whether the pods of all nodes are observed: once the control plane has changed, no node is unchanged. */
+export function isClusterObserved(run: RunState): boolean {
+  const { hop } = run.progress;
+  if (hop?.kind !== "kubernetes" || clusterWideChange(hop) === undefined) return false;
+  return !isRepairing(run) || continuedHop(run)?.isControlPlaneVerified === true;
 }
 
 /** The parallel workers whose change has begun, and that are not under observation yet. */
@@ -102,7 +111,6 @@ export function runsChange(run: RunState, changed: ChangedNode): boolean {
 export function unobservedNodes(run: RunState): readonly string[] {
   const { hop, nodes, upgraded } = run.progress;
   return (hop?.nodes ?? [])
-    .filter(({ patched }) => scopeOf(patched) !== "cluster")
     .filter((changed) => changed.verified === undefined && runsChange(run, changed))
     .map(({ node }) => node)
     .filter((node) => !upgraded.has(node) && nodes.statusOf(node) === "in-service");

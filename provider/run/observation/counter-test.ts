@@ -19,6 +19,7 @@ import { isPulling, maxBackoffMs } from "./lasting-faults";
 import { type Placement, setTaints, steerPodsAway, whyProtected } from "./move-pods";
 import { isOnItsWay, type PodFault, usualStartMs } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
+import { expectedStartMs } from "../workloads/start-times";
 
 const intervalMs = 2_000;
 
@@ -80,11 +81,45 @@ export async function tryOnUnchangedNode(run: RunState, test: CounterTest): Prom
   await steerPodsAway(run, exposed);
   let result: TestResult | undefined;
   try {
-    const find = replacementFinder(run, test);
-    result = await watchTrial(run, { pod, find, steadyMs, startLimitMs });
+    const find = replacementFinder(run, test, unchangedNodes(run));
+    // Only a Kubernetes hop can repeat the test without a reboot.
+    const mustBePrompt = run.progress.hop?.kind === "kubernetes";
+    result = await watchTrial(run, { pod, find, steadyMs, startLimitMs, mustBePrompt });
     return result;
   } finally {
     if (result?.outcome !== "works") await setTaints(run, exposed, "absent").catch(() => undefined);
+  }
+}
+
+/**
+ * Moves a working pod to one of the nodes that were rolled back. The unchanged node on which it works has not rebooted.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST.
+ */
+export async function tryOnRestoredNode(
+  run: RunState,
+  test: CounterTest,
+  restored: readonly string[],
+): Promise<TestResult> {
+  const {
+    fault: { pod },
+    targets,
+    steadyMs,
+  } = test;
+  const avoided = targets.filter((node) => !restored.includes(node));
+  run.ports.reporter.info(`${pod.node}: pod ${nameOf(pod)} is evicted to test the rollback`);
+  await setTaints(run, avoided, "present");
+  try {
+    const startLimitMs =
+      Math.min(run.request.timeouts.recoveryMs, 4 * usualStartMs) + expectedStartMs(run, pod);
+    return await watchTrial(run, {
+      pod,
+      find: replacementFinder(run, test, restored),
+      steadyMs,
+      startLimitMs,
+    });
+  } finally {
+    await setTaints(run, avoided, "absent").catch(() => undefined);
   }
 }
 
@@ -94,9 +129,9 @@ type Found = PodFacts | PollResult<TestResult>;
 function replacementFinder(
   run: RunState,
   { fault: { pod }, siblings }: CounterTest,
+  unchanged: readonly string[],
 ): () => Promise<Found> {
   const known = new Set(siblings.map(({ uid }) => uid));
-  const unchanged = unchangedNodes(run);
   let isEvicted = false;
   return async () => {
     if (!isEvicted) {
@@ -116,12 +151,14 @@ function replacementFinder(
 
 /** Watches a pod where it is, until it has worked for `steadyMs` or has failed again. */
 export function watchInPlace(run: RunState, pod: PodFacts, steadyMs: number): Promise<TestResult> {
-  return watchTrial(run, { pod, find: podFinder(run, pod), steadyMs });
+  return watchTrial(run, { pod, find: podFinder(run, pod), steadyMs, mustBePrompt: true });
 }
 
 function podFinder(run: RunState, pod: PodFacts): () => Promise<Found> {
   return async () => {
-    const pods = await run.ports.kubernetes.listPods({ node: pod.node });
+    const pods = await run.ports.kubernetes.listPods(
+      pod.node === "" ? { namespace: pod.namespace } : { node: pod.node },
+    );
     const gone = { outcome: "untested", detail: `pod ${pod.name} is gone` } as const;
     return pods.find(({ uid }) => uid === pod.uid) ?? { kind: "passed", value: gone };
   };
@@ -136,6 +173,19 @@ interface Trial {
   readonly startLimitMs?: number | undefined;
   /** The pod has crashed repeatedly before, so one more crash is enough. */
   readonly endsAtCrash?: boolean;
+  /** A recovery that takes longer than a start is no evidence. */
+  readonly mustBePrompt?: boolean;
+}
+
+/** How long probes, a start and a backoff can keep this pod unready once the cause is gone. */
+function promptMs(run: RunState, pod: PodFacts): number {
+  const { probeFailureMs = 0 } = pod;
+  // After a reboot, it may also need other pods that are starting.
+  const hasRebooted = run.progress.upgraded.get(pod.node)?.isRolledBack === true;
+  const isRunning = historyOf(run, pod).wasReadyMs !== undefined && !hasRebooted;
+  if (isRunning) return usualStartMs + probeFailureMs;
+  const backoffMs = isStalled(pod) || hasRebooted ? maxBackoffMs : 0;
+  return 2 * usualStartMs + probeFailureMs + backoffMs + expectedStartMs(run, pod);
 }
 
 /** One restart decides nothing, since many pods exit once while their sidecar starts. */
@@ -147,9 +197,11 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
   let first: PodFacts | undefined;
   let last: PodFacts | undefined;
   let since = clock.now();
+  let lateAt = Infinity;
   const poll = async (): Promise<PollResult<TestResult>> => {
     const pod = await find();
     if ("kind" in pod) return pod;
+    if (first === undefined && trial.mustBePrompt) lateAt = clock.now() + promptMs(run, pod);
     first ??= pod;
     const hasRestarted = last !== undefined && restartCount(pod) !== restartCount(last);
     if (pod.ready !== last?.ready || (pod.ready && hasRestarted)) since = clock.now();
@@ -158,7 +210,10 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
     if (restarts >= crashLoopRestarts || (trial.endsAtCrash && restarts > 0 && isStalled(pod)))
       return { kind: "passed", value: fails(pod) };
     const elapsedMs = clock.now() - since;
-    if (pod.ready && elapsedMs >= steadyMs) return { kind: "passed", value: works(run, pod) };
+    if (pod.ready && elapsedMs >= steadyMs) {
+      const isLate = since > lateAt || (trial.mustBePrompt === true && restarts > 1);
+      return { kind: "passed", value: isLate ? recoversLate(pod) : works(run, pod) };
+    }
     if (pod.ready) return { kind: "waiting", reason: `pod ${pod.name} must stay ready` };
     if (elapsedMs > startLimitMs && !isPullFailing(pod) && !(await isPulling(run, pod)))
       return { kind: "passed", value: fails(pod) };
@@ -178,12 +233,15 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
 function works({ snapshot, progress }: RunState, { name, node }: PodFacts): TestResult {
   const observed = snapshot.nodes.find((each) => each.name === node)?.talosVersion;
   const version = progress.upgraded.get(node)?.to ?? observed ?? "";
-  const system =
-    progress.hop?.kind === "kubernetes"
-      ? "the previous kubelet"
-      : `Talos ${version} without the change`;
+  const isOfKubernetes = progress.hop?.kind === "kubernetes" || progress.restoredVersions.size > 0;
+  const system = isOfKubernetes ? "the previous version" : `Talos ${version} without the change`;
   const detail = `pod ${name} of the same template works on ${node}, which runs ${system}`;
   return { outcome: "works", detail };
+}
+
+function recoversLate({ name, node }: PodFacts): TestResult {
+  const detail = `pod ${name} kept failing on ${node} without the change, and then recovered`;
+  return { outcome: "recovers-late", detail };
 }
 
 function fails({ name, node }: PodFacts): TestResult {

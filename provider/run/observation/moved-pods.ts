@@ -65,7 +65,7 @@ function isDisplaced(run: RunState, pod: PodFacts, drained: string): boolean {
 
 /** The pods of the node's workloads. The faults also include any crash that no other node's absence can explain. */
 async function observeMovedPods(run: RunState, drained: string): Promise<PodObservation> {
-  const { pods, faults, hosts } = await pollPods(run, "under-way");
+  const { pods, faults, hosts, observed } = await pollPods(run, "under-way");
   const { interruptions } = memoryOf(run, drained);
   const isOnlyDrain = [...run.progress.nodes.inFlight].every((node) => node === drained);
   const isRelevant = (fault: PodFault): boolean => {
@@ -75,7 +75,7 @@ async function observeMovedPods(run: RunState, drained: string): Promise<PodObse
     return isDisplaced(run, pod, drained) || (isOnlyDrain && !isOnItsWay(fault));
   };
   const displaced = pods.filter((pod) => isDisplaced(run, pod, drained));
-  return { pods: displaced, faults: faults.filter(isRelevant), hosts };
+  return { pods: displaced, faults: faults.filter(isRelevant), hosts, observed };
 }
 
 /**

@@ -59,6 +59,27 @@ export async function measureNetwork(
   };
 }
 
+/** Probes a sample of the selected pods from other nodes, for a change that affects all nodes. Throws PortError. */
+export async function probeAcrossNodes(
+  run: RunState,
+  includes: (pod: PodFacts) => boolean,
+): Promise<readonly Probe[]> {
+  const targets = (await listTargets(run)).filter(
+    (pod) => includes(pod) && isUsable(run, pod.node),
+  );
+  const pods = [
+    ...new Set([...onePerNode(run, targets), ...choosePods(run, targets, templateKey)]),
+  ];
+  const send = (servers: readonly string[]): Promise<Probe[]> =>
+    sendProbes(
+      run,
+      pathsBetween(servers, pods).filter((path) => isRemote(run, path)),
+    );
+  const probes = await send(otherServers(run, []));
+  // This machine may have no route to the control-plane nodes.
+  return probes.every(({ result }) => result === "unknown") ? send([""]) : probes;
+}
+
 /** Probes the paths of a baseline again, with the pods that are at their ends now. Throws PortError. */
 export async function probeNetwork(
   run: RunState,

@@ -18,6 +18,8 @@ import { toReports } from "./pod-regressions";
 import type { Selection, Signal, SignalReport } from "./signal";
 import { endpointSignal } from "./observe-endpoint";
 import { pressureSignal } from "./observe-pressure";
+import { acceptRestarts } from "./pod-history";
+import { changedNodes } from "../../model/unresolved";
 
 /** A signal whose failure would also fail another is listed before it. */
 const signals: readonly Signal[] = [
@@ -50,6 +52,13 @@ export async function startObservation(run: RunState, node: string): Promise<voi
   await withRetry(run.ports, { node, what: "its pods to be listed", request });
 }
 
+/** Call once a node's control plane has restarted. From then on, an exit of one of its components counts. */
+export async function acceptStaticPods(run: RunState, node: string): Promise<void> {
+  const request = () => run.ports.kubernetes.listPods({ node });
+  const pods = await withRetry(run.ports, { node, what: "its pods to be listed", request });
+  for (const pod of pods.filter(({ isMirror }) => isMirror)) acceptRestarts(run, pod);
+}
+
 /**
  * Requires that everything which worked before the change works on the nodes that this hop has changed.
  *
@@ -73,7 +82,7 @@ export function requirePodsHealthy(run: RunState, selection: Selection): Promise
 /** An earlier run may have ended before its hop's last comparison passed. The next hop would overwrite the way back. */
 export async function endEarlierObservation(run: RunState): Promise<void> {
   const isOtherHop = continuedHop(run) === undefined && !isRepairing(run);
-  if (!isOtherHop || !run.progress.hop?.nodes.length) return;
+  if (!isOtherHop || changedNodes(run.progress.hop).length === 0) return;
   // An operator may have power-cycled the nodes before requesting a fixed release.
   await observeSignals(run, { stage: "ending" }, (signal) => signal !== bootSignal);
 }

@@ -1,13 +1,13 @@
 import { type Evidence, type Regression, withoutEvidence } from "../../model/regression";
 import { withRetry } from "../../verify/wait-for";
 import { hasFinished, isActive, type PodFacts } from "../../workloads/pod";
-import { templateKey, workloadName } from "../../workloads/workload";
+import { templateKey, workloadName, isNodeBound, workloadOf } from "../../workloads/workload";
 import { continuedHop } from "../begun-hop";
 import { isCleared, isConfirmed, judge } from "../failure/judge";
-import { reportRegression } from "../failure/regressions";
+import { reportRegression, openMsOf } from "../failure/regressions";
 import { isRolledBack, perRun, type RunState } from "../run-state";
 import { recordFailingReplacement } from "../workloads/crashing-pods";
-import { awaitingRepair, runsChange } from "./changed-nodes";
+import { awaitingRepair, runsChange, isClusterObserved } from "./changed-nodes";
 import {
   canMove,
   compareSiblings,
@@ -25,6 +25,8 @@ import {
   type PodFault,
   type TemplateFaults,
   isTestedByRevert,
+  hasCrashed,
+  hasRevertibleKubelet,
 } from "./pod-faults";
 import { unchangedMs, workingMs } from "./pod-history";
 import {
@@ -36,15 +38,25 @@ import {
   toRegression,
   toReports,
 } from "./pod-regressions";
-import { minSteadyMs } from "./pod-symptoms";
+import { minSteadyMs, lastRunMsOf } from "./pod-symptoms";
 import type { Selection, Signal, SignalReport } from "./signal";
-import { recordUnhealthy } from "./working-templates";
+import { recordUnhealthy, isUsersRollout } from "./working-templates";
+import {
+  begunRollouts,
+  clusterWideChange,
+  describeRollout,
+  isSameWorkload,
+} from "../../model/changes/kubernetes-change";
+import type { WorkloadRollout } from "../../model/unresolved";
 
 /** Pods that worked before the change must work on the changed nodes. */
 export const podSignal: Signal = { observe, retest };
 
 /** The templates whose pod has once been moved away without a verdict. */
 const rescued = perRun(() => new Set<string>());
+
+/** The templates that have also failed under an old kubelet. */
+const ofCluster = perRun(() => new Set<string>());
 
 const untested: Evidence = { withChange: "keeps-failing", withoutChange: "untested" };
 const earlierResult = "an earlier run saw the same template work on an unchanged node";
@@ -85,6 +97,12 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
     return { regression: known, pod, exposed, detail: earlierResult };
   }
 
+  const otherFaults = faults.filter(
+    (each) => !hosts.has(each.pod.node) && each.symptom !== "unsteady",
+  );
+  if (otherFaults.length > 0 || ofCluster(run).has(template))
+    return blameCluster(run, found, suspected);
+
   const worksElsewhere = countWorkingNodes(run, test, suspected) >= suspected.nodes.length;
   if (isTestedByRevert(run, fault) && !notBefore.has(template)) {
     if (worksElsewhere) {
@@ -92,7 +110,7 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
       notBefore.set(template, run.ports.clock.now() + remainingRecoveryMs(run, pod));
       return undefined;
     }
-    return leaveToRevert(run, test, suspected);
+    return leaveToRevert(run, found, test, suspected);
   }
   const isMoved = canMove(run, test) && !notBefore.has(template);
   if (isMoved) {
@@ -100,7 +118,7 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
     reportRegression(run, suspected);
   }
   const { outcome, detail } = isMoved
-    ? unlessAfterKubernetes(run, await tryOnUnchangedNode(run, test))
+    ? await tryOnUnchangedNode(run, test)
     : compareSiblings(run, test);
   // A restart also cures one pod that hangs for a reason of its own.
   const isFirstRescue = isMoved && !rescued(run).has(template);
@@ -108,20 +126,21 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   // But no drain may follow that would try it under a new kubelet again.
   const withChange =
     isSingle && run.progress.hop?.kind !== "kubernetes" ? "fails" : "keeps-failing";
-  const evidence: Evidence = { withChange, withoutChange: outcome, worksElsewhere };
+  const hasRecovered = outcome === "works" || outcome === "recovers-late";
+  // A second recovery is no coincidence.
+  const withoutChange = hasRecovered && !isFirstRescue ? "works" : outcome;
+  const evidence: Evidence = { withChange, withoutChange, worksElsewhere };
   const regression = { ...suspected, evidence };
-  if (isCleared(regression)) {
-    reportInnocence(run, { regression, pod, exposed, detail });
-    return undefined;
-  }
+  if (isCleared(regression)) return clearNodes(run, found, { regression, pod, exposed, detail });
   const hasStayed = !isMoved || outcome === "needs-rollback";
   if (hasStayed && !notBefore.has(template)) {
-    notBefore.set(template, run.ports.clock.now() + remainingRecoveryMs(run, pod));
+    const isQuick = !worksElsewhere && isQuicklyReverted(run, fault);
+    notBefore.set(template, run.ports.clock.now() + (isQuick ? 0 : remainingRecoveryMs(run, pod)));
     return undefined;
   }
   reportRegression(run, regression);
   if (isMoved && outcome === "works") await moveFailingPods(run, podsOf(faults));
-  if (isFirstRescue && outcome === "works" && !isConfirmed(regression)) {
+  if (isFirstRescue && hasRecovered && !isConfirmed(regression)) {
     // Nothing is down any more. The pod's next start on a changed node shows whether the failure repeats.
     rescued(run).add(template);
     reportRegression(run, withoutEvidence(regression));
@@ -130,6 +149,77 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   }
   const reason = worksElsewhere ? "the same template works on other changed nodes" : detail;
   return { regression, pod, exposed, detail: reason };
+}
+
+/** A container that cannot run at all is evidence enough for a revert that takes seconds. */
+function isQuicklyReverted(run: RunState, { pod, symptom }: PodFault): boolean {
+  if (symptom !== "crashing" || !hasRevertibleKubelet(run, pod)) return false;
+  return isNodeBound(workloadOf(pod)) || lastRunMsOf(pod) < minSteadyMs;
+}
+
+/** The pod also fails on an unchanged node. That clears the changed nodes, but not the Kubernetes that all nodes share. */
+function clearNodes(
+  run: RunState,
+  found: Examination,
+  finding: PodFinding,
+): PodFinding | undefined {
+  const { regression, pod } = finding;
+  const { hop } = run.progress;
+  const isShared =
+    (clusterWideChange(hop) ?? (hop?.kubernetes ? undefined : hop?.afterKubernetes)) !== undefined;
+  if (!isShared || isUsersRollout(run, pod)) {
+    reportInnocence(run, finding);
+    return undefined;
+  }
+  // In a Talos hop, the node to which the pod has moved is not observed.
+  return isClusterObserved(run)
+    ? blameCluster(run, found, regression)
+    : clusterFinding(run, pod, regression);
+}
+
+/** A load peak or the outage of a database usually ends sooner, and a revert of the control plane takes minutes. */
+const crashLoopPatienceMs = 300_000;
+
+/** Undefined while the workload still has time to recover by itself. */
+function blameCluster(
+  run: RunState,
+  { fault, notBefore }: Examination,
+  suspected: Regression,
+): PodFinding | undefined {
+  const { pod } = fault;
+  const { recoveryMs } = run.request.timeouts;
+  const finding = clusterFinding(run, pod, suspected);
+  const isOwn = pod.isMirror || findRollout(run, pod)?.isOfTalos === true;
+  const patienceMs = hasCrashed(fault) ? Math.min(crashLoopPatienceMs, recoveryMs) : recoveryMs;
+  const leftMs = patienceMs - openMsOf(run, suspected);
+  const hasWaited = ofCluster(run).has(suspected.subject) && notBefore.has(suspected.subject);
+  if ((isOwn && hasCrashed(fault)) || leftMs <= 0 || hasWaited) return finding;
+  ofCluster(run).add(suspected.subject);
+  reportRegression(run, finding.regression);
+  notBefore.set(suspected.subject, run.ports.clock.now() + leftMs);
+  return undefined;
+}
+
+function findRollout({ progress }: RunState, pod: PodFacts): WorkloadRollout | undefined {
+  return begunRollouts(progress.hop?.kubernetes).find((each) =>
+    isSameWorkload(each, workloadOf(pod)),
+  );
+}
+
+function clusterFinding(run: RunState, pod: PodFacts, suspected: Regression): PodFinding {
+  const { kubernetes, afterKubernetes = "" } = run.progress.hop ?? {};
+  const evidence: Evidence = { withChange: "keeps-failing", withoutChange: "needs-rollback" };
+  const rollout = findRollout(run, pod);
+  const detail =
+    rollout === undefined
+      ? `all nodes use Kubernetes ${kubernetes?.to ?? afterKubernetes}`
+      : `the manifests have changed ${describeRollout(rollout)} on all nodes`;
+  return {
+    regression: { ...suspected, nodes: [], impact: "cluster", evidence },
+    pod,
+    exposed: [],
+    detail,
+  };
 }
 
 function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding): void {
@@ -142,25 +232,16 @@ function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding)
 /** Undefined if the pod's siblings have failed under an old kubelet too. */
 function leaveToRevert(
   run: RunState,
+  found: Examination,
   test: CounterTest,
   suspected: Regression,
 ): PodFinding | undefined {
   const { outcome, detail } = compareSiblings(run, { ...test, targets: [] });
   const regression = { ...suspected, evidence: { ...suspected.evidence, withoutChange: outcome } };
   const finding = { regression, pod: test.fault.pod, exposed: test.exposed, detail };
-  if (isCleared(regression)) {
-    reportInnocence(run, finding);
-    return undefined;
-  }
+  if (isCleared(regression)) return clearNodes(run, found, finding);
   if (isConfirmed(regression)) return finding;
   return { ...finding, detail: "only the previous kubelet can show whether it is the cause" };
-}
-
-/** The unchanged nodes have the new kubelet too, so a pod that fails there may still be a victim of this upgrade. */
-function unlessAfterKubernetes({ progress }: RunState, result: TestResult): TestResult {
-  const version = progress.hop?.afterKubernetes;
-  if (version === undefined || result.outcome !== "keeps-failing") return result;
-  return { outcome: "untested", detail: `${result.detail}, but with Kubernetes ${version}` };
 }
 
 /** A pod that cannot move gets all of `recoverySeconds`, because only a stop or a rollback can follow. */
@@ -202,9 +283,10 @@ async function withOtherWorkloads(
     }
     // The revert of a kubelet is faster than an eviction.
     const isReverted = first.some(({ regression }) => judge(regression).reverted.length > 0);
+    const movable = groups.filter((faults) => faults.every(({ pod }) => hosts.has(pod.node)));
     await rescue(
       run,
-      groups.filter(([fault]) => !isReverted || !isTestedByRevert(run, fault)),
+      movable.filter(([fault]) => !isReverted || !isTestedByRevert(run, fault)),
       hosts,
     );
   }
@@ -274,8 +356,12 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   const { subject, steadyMs = minSteadyMs } = regression;
   const hosts = nodesWithChange(run);
   const pods = (await listPods(run)).filter((pod) => isActive(pod) && templateKey(pod) === subject);
-  const witness = pods.find(({ node }) => isRolledBack(run, node));
-  const suspect = pods.find(({ node }) => hosts.has(node));
+  // A rollback of Kubernetes concerns all nodes.
+  const isEverywhere = run.progress.hop?.kind === "kubernetes" || regression.nodes.length === 0;
+  const [witness] = pods
+    .filter(({ node }) => isEverywhere || isRolledBack(run, node))
+    .toSorted((left, right) => workingMs(run, left) - workingMs(run, right));
+  const suspect = isEverywhere ? undefined : pods.find(({ node }) => hosts.has(node));
   const pod = suspect ?? witness;
   if (pod === undefined) return undefined;
   const placement = await readPlacement(run, pod, hosts);

@@ -17,7 +17,7 @@ import {
 import { findRegression } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
 import { expectedStartMs, needsOperator } from "../workloads/start-times";
-import { awaitingRepair, type ObservedNode } from "./changed-nodes";
+import { awaitingRepair, type ObservedNode, isClusterObserved } from "./changed-nodes";
 import { historyOf, restartHistory, trackPods, workingMs } from "./pod-history";
 import { lastRunMsOf, minSteadyMs, type Symptom, symptomOf } from "./pod-symptoms";
 import {
@@ -28,6 +28,7 @@ import {
   wasHealthy,
 } from "./working-templates";
 import { whyPatchStays } from "../kubernetes/patch-images";
+import { minorDistance } from "../../model/version";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
@@ -45,6 +46,8 @@ export interface PodObservation {
   readonly faults: readonly PodFault[];
   /** The names of the changed nodes. */
   readonly hosts: ReadonlySet<string>;
+  /** The names of the nodes whose pods were compared. */
+  readonly observed: ReadonlySet<string>;
 }
 
 /**
@@ -58,16 +61,24 @@ export async function observePods(
   const hosts = new Set(changed.map(({ node }) => node));
   for (const template of changed.flatMap(({ verified }) => verified.unhealthy))
     recordUnhealthy(run, template);
-  const pods = await listConfirmed(run, hosts);
+  const others = isClusterObserved(run) ? run.snapshot.nodes.map(({ name }) => name) : [];
+  const observed = new Set([
+    ...hosts,
+    ...others.filter((name) => !run.progress.nodes.inFlight.has(name)),
+  ]);
+  const pods = await listConfirmed(run, observed);
   trackPods(run, pods);
   await trackTemplates(run, pods, hosts);
   const postponed = awaitingRepair(run);
   const faults: PodFault[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
     if (wasHealthy(run, siblings[0]) && !postponed.has(template))
-      faults.push(...findFaults(run, siblings, hosts));
+      faults.push(...findFaults(run, siblings, observed));
   }
-  return { pods, faults, hosts };
+  // In a large cluster, some pod is always starting. The wait for the workloads finds one that never does.
+  const elsewhere = faults.filter((fault) => !hosts.has(fault.pod.node) && !isOnItsWay(fault));
+  const onHosts = faults.filter(({ pod }) => hosts.has(pod.node));
+  return { pods, faults: [...onHosts, ...elsewhere], hosts, observed };
 }
 
 function findFaults(
@@ -99,11 +110,20 @@ const maxShortRunMs = 300_000;
 /** A first crash is a reason to wait until the container has outlived it. */
 function requiredWorkingMs(run: RunState, pod: PodFacts): number {
   const { steadyMs = 0 } = findRegression(run, { signal: "pods", subject: templateKey(pod) }) ?? {};
-  // The control plane's components exit whenever they lose their leader election, and have their own check.
-  const hasExited = !pod.isMirror && restartCount(pod) > historyOf(run, pod).expectedRestarts;
+  const hasExited =
+    countsExits(run, pod) && restartCount(pod) > historyOf(run, pod).expectedRestarts;
   const lastRunMs = lastRunMsOf(pod);
   if (!hasExited || lastRunMs > maxShortRunMs) return steadyMs;
   return Math.max(steadyMs, 1.2 * lastRunMs + minSteadyMs);
+}
+
+/** The control plane's components also exit during a reboot of etcd's leader, and under a kubelet of another minor. */
+function countsExits({ progress: { hop }, snapshot }: RunState, pod: PodFacts): boolean {
+  if (!pod.isMirror) return true;
+  if (hop?.kind !== "kubernetes") return false;
+  const isMinor = minorDistance(hop.from ?? hop.to, hop.to) !== 0;
+  const kubelet = snapshot.nodes.find(({ name }) => name === pod.node)?.kubeletVersion;
+  return !isMinor || (kubelet !== hop.to && hop.nodes.every(({ node }) => node !== pod.node));
 }
 
 /** For a pod whose kubelet reports an error. */
@@ -137,7 +157,11 @@ function maxFlapMs({ probeFailureMs = 0, isMirror }: PodFacts): number {
 
 /** Reverting a kubelet takes seconds and restarts no pod, so it is the best test of a pod that has only lost its readiness. */
 export function isTestedByRevert(run: RunState, { pod, symptom }: PodFault): boolean {
-  if (symptom !== "no-longer-ready" || !run.request.rollbackOnFailure) return false;
+  return symptom === "no-longer-ready" && hasRevertibleKubelet(run, pod);
+}
+
+export function hasRevertibleKubelet(run: RunState, pod: PodFacts): boolean {
+  if (!run.request.rollbackOnFailure) return false;
   const changed = run.progress.hop?.nodes.find(({ node }) => node === pod.node);
   return changed?.patched !== undefined && whyPatchStays(run, changed) === undefined;
 }
@@ -205,7 +229,8 @@ export async function acceptPods(
 ): Promise<readonly string[]> {
   const { ready: expected = {} } = run.progress.workloadBaselines.get(node) ?? {};
   for (const pod of await run.ports.kubernetes.listPods({ node }, "watch")) {
-    restartHistory(run, pod);
+    // A new kubelet explains no restart, and the control plane may have caused the earlier ones.
+    if (!isClusterObserved(run)) restartHistory(run, pod);
     const workload = workloadOf(pod);
     const wasUnready = isNodeBound(workload) && !(workloadKey(workload) in expected);
     if (isActive(pod) && !pod.ready && wasUnready) recordUnhealthy(run, templateKey(pod));

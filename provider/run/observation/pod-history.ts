@@ -45,6 +45,16 @@ export function restartHistory(run: RunState, pod: PodFacts): void {
   });
 }
 
+/** Takes all restarts of the pod so far as caused by the run. */
+export function acceptRestarts(run: RunState, pod: PodFacts): void {
+  const restarts = restartCount(pod);
+  memory(run).byUid.set(pod.uid, {
+    ...historyOf(run, pod),
+    verifiedRestarts: restarts,
+    expectedRestarts: restarts,
+  });
+}
+
 export function historyOf(run: RunState, pod: PodFacts): PodHistory {
   const known = memory(run).byUid.get(pod.uid);
   const current = { isReady: pod.ready, restarts: restartCount(pod), since: run.ports.clock.now() };

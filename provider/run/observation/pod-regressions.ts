@@ -52,7 +52,7 @@ export async function pollPods(run: RunState, stage: HopStage): Promise<PodObser
   const observation = await observePods(run, observedNodes(run, stage));
   const unusual = observation.faults.filter((fault) => !isUsualStart(run, fault));
   for (const faults of byTemplate(unusual).values()) reportFaults(run, faults);
-  if (observation.hosts.size > 0) reportRecoveries(run, observation);
+  if (observation.observed.size > 0) reportRecoveries(run, observation);
   return observation;
 }
 
@@ -74,16 +74,19 @@ function reportFaults(run: RunState, faults: TemplateFaults): void {
   reportRegression(run, isNews ? seen : (known ?? seen), historyOf(run, pod).since);
 }
 
-function reportRecoveries(run: RunState, { pods, faults, hosts }: PodObservation): void {
+function reportRecoveries(run: RunState, { pods, faults, hosts, observed }: PodObservation): void {
   const skipped = new Set([...byTemplate(faults).keys(), ...awaitingRepair(run)]);
   const ended = podRegressions(run).filter(({ subject }) => !skipped.has(subject));
   if (ended.length === 0) return;
-  const steady = pods.filter((pod) => hosts.has(pod.node) && workingMs(run, pod) >= minSteadyMs);
+  const steady = pods.filter((pod) => observed.has(pod.node) && workingMs(run, pod) >= minSteadyMs);
   const working = groupBy(steady, templateKey);
   for (const regression of ended) {
     // The pods of a node in flight have not been observed.
     if (regression.nodes.some((node) => run.progress.nodes.inFlight.has(node))) continue;
-    if (working.has(regression.subject)) reportWorking(run, regression);
+    // A pod under an old kubelet does not show that it works under a new one.
+    const needsHost = regression.nodes.some((node) => hosts.has(node));
+    if (working.get(regression.subject)?.some(({ node }) => !needsHost || hosts.has(node)))
+      reportWorking(run, regression);
     else if (!isConfirmed(regression)) reportRegression(run, withoutEvidence(regression));
   }
 }
@@ -131,6 +134,7 @@ export function toReports(run: RunState, findings: readonly PodFinding[]): reado
   return findings.map((finding) => ({
     ...finding.regression,
     exposed: finding.exposed,
+    workload: workloadName(finding.pod),
     toError: (state) => {
       const values = errorValues(run, finding, findings);
       return state === "confirmed"
@@ -145,8 +149,10 @@ export function toReports(run: RunState, findings: readonly PodFinding[]): reado
 }
 
 function errorValues(run: RunState, { regression, pod }: PodFinding, all: readonly PodFinding[]) {
-  const [node = ""] = regression.nodes;
-  const host = run.progress.hop?.nodes.find((each) => each.node === node);
+  const { hop } = run.progress;
+  const [node = pod.node] = regression.nodes;
+  const host = hop?.nodes.find((each) => each.node === regression.nodes[0]);
+  const ofCluster = hop?.kubernetes && `Kubernetes ${hop.kubernetes.to}`;
   const workload = workloadOf(pod);
   const others = new Set(all.map((each) => workloadName(each.pod)));
   others.delete(workloadName(pod));
@@ -156,7 +162,7 @@ function errorValues(run: RunState, { regression, pod }: PodFinding, all: readon
     node,
     workload: workloadName(pod),
     namespace: pod.namespace,
-    change: host ? describeChange(run, host) : "the change",
+    change: host ? describeChange(run, host) : (ofCluster ?? "the change"),
     symptom: regression.symptom,
     ...(others.size > 0 && { others: [...others].join(", ") }),
     ...(canRestart && { restart: shellQuote(`${workload.kind.toLowerCase()}/${workload.name}`) }),

@@ -67,7 +67,7 @@ export async function watchKubelet(run: RunState, node: string): Promise<void> {
   }
   // A node that was removed meanwhile has not shown that the kubelet works.
   if (await isDeleted(run.ports.kubernetes, node)) return;
-  updatePatch(run, node, { isWatched: true });
+  updatePatch(run, node, { kind: "kubelet", isWatched: true });
   const proven = getOrCreate(provenTemplates(run), version, () => new Set<string>());
   const remaining = new Set((await readPods(run, node)).map(({ uid }) => uid));
   for (const pod of pods) if (remaining.has(pod.uid)) proven.add(templateKey(pod));

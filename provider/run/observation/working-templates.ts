@@ -3,13 +3,19 @@ import { groupBy } from "../../model/text";
 import { timeOfDay } from "../../ports";
 import { failureReason, isCrashLooping } from "../../workloads/failing-pods";
 import { isServing, lastStartedAt, needsEviction, type PodFacts } from "../../workloads/pod";
-import { controllerOf, templateKey } from "../../workloads/workload";
+import { controllerOf, templateKey, workloadOf } from "../../workloads/workload";
 import { findRegression } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
 import { newCachedReads } from "../workloads/cached-reads";
 import { recordStartTime } from "../workloads/start-times";
 import { runsChange, unchangedNodes } from "./changed-nodes";
 import { minSteadyMs } from "./pod-symptoms";
+import {
+  begunRollouts,
+  clusterWideChange,
+  isSameWorkload,
+} from "../../model/changes/kubernetes-change";
+import { hasChangedKubernetes } from "../begun-hop";
 
 /** By `templateKey`. */
 const memory = perRun(() => ({
@@ -19,6 +25,8 @@ const memory = perRun(() => ({
   unhealthy: new Set<string>(),
   /** Whether a template that already fails when a hop is resumed has worked before that hop. */
   presumed: new Map<string, boolean>(),
+  /** Those that had pods before the run first changed Kubernetes. */
+  initial: new Set<string>(),
 }));
 
 /** Call with all active pods, and the names of the changed nodes. Throws PortError. */
@@ -28,14 +36,16 @@ export async function trackTemplates(
   hosts: ReadonlySet<string>,
 ): Promise<void> {
   const { progress } = run;
-  const { readyCounts, unhealthy, presumed } = memory(run);
+  const { readyCounts, unhealthy, presumed, initial } = memory(run);
   const now = timeOfDay(run.ports.clock);
   // These are not observed while they are contained, or while a repair is about to replace their version.
   const recorded = progress.begun.length === 0 ? progress.hop?.nodes : undefined;
   const earlier = recorded?.filter((each) => runsChange(run, each)) ?? [];
   const changed = new Set([...hosts, ...earlier.map(({ node }) => node)]);
+  if (isControlPlaneUnverified(run)) for (const { name } of run.snapshot.nodes) changed.add(name);
   const notWorking: string[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
+    if (!hasChangedKubernetes(run)) initial.add(template);
     if (!readyCounts.has(template) && siblings.some((pod) => worksSteadily(pod, now))) {
       readyCounts.set(template, siblings.filter(isServing).length);
       for (const pod of siblings) recordStartTime(run, pod);
@@ -55,6 +65,22 @@ export async function trackTemplates(
   progress.failingTemplates = notWorking;
 }
 
+function isControlPlaneUnverified({ progress: { hop } }: RunState): boolean {
+  return (
+    hop?.kind === "kubernetes" &&
+    !hop.isControlPlaneVerified &&
+    clusterWideChange(hop) !== undefined
+  );
+}
+
+/** Whether the user has deployed the pod's template during the upgrade. It then says nothing about Kubernetes. */
+export function isUsersRollout(run: RunState, pod: PodFacts): boolean {
+  if (memory(run).initial.has(templateKey(pod))) return false;
+  return !begunRollouts(run.progress.hop?.kubernetes).some((each) =>
+    isSameWorkload(each, workloadOf(pod)),
+  );
+}
+
 /** A pod without a probe is also Ready in the moments between its crashes. */
 function worksSteadily(pod: PodFacts, now: number): boolean {
   const runningMs = now - (lastStartedAt(pod) ?? -Infinity);
@@ -63,12 +89,15 @@ function worksSteadily(pod: PodFacts, now: number): boolean {
 
 /** A killed run may not have seen the failure. It has recorded what was failing already, so any other template of that time worked. */
 async function workedInEarlierRun(run: RunState, pod: PodFacts): Promise<boolean> {
-  const { failingTemplates, nodes = [] } = run.progress.hop ?? {};
+  const { failingTemplates, nodes = [], kubernetes } = run.progress.hop ?? {};
   if (failingTemplates?.includes(templateKey(pod)) || pod.controller === undefined) return false;
   // A counter-test will show whether this is true.
-  if (needsEviction(pod) && unchangedNodes(run).length > 0) return true;
+  if (needsEviction(pod) && unchangedNodes(run).length > 0 && kubernetes === undefined) return true;
   if (failingTemplates === undefined) return false;
-  const recordedAt = Math.max(...nodes.flatMap(({ before }) => before?.at ?? []));
+  const recordedAt = Math.max(
+    kubernetes?.at ?? -Infinity,
+    ...nodes.flatMap(({ before }) => before?.at ?? []),
+  );
   return (await readCreationTime(run, pod)) < recordedAt;
 }
 
@@ -96,6 +125,7 @@ export function wasHealthy(run: RunState, pod: PodFacts): boolean {
   const { readyCounts, unhealthy, presumed } = memory(run);
   const template = templateKey(pod);
   if (hasRegression(run, template)) return true;
+  if (run.progress.hop?.kind === "kubernetes" && isUsersRollout(run, pod)) return false;
   return !unhealthy.has(template) && (readyCounts.has(template) || presumed.get(template) === true);
 }
 

@@ -1,85 +1,88 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { findPart } from "../../model/changes/parts";
-import { fallbackAnnotation } from "../../model/fallback";
-import { callFailedError } from "../../verify/wait-for";
-import { recordClearedChange } from "../begun-hop";
-import { isCleared, isConfirmed, judge, type ObservedRegression } from "../failure/judge";
-import {
-  concludedRegressions,
-  concludeRegression,
-  judgedNodes,
-  reportRegression,
-} from "../failure/regressions";
-import { annotate, recordAttempt } from "../node/fallback";
-import type { NodeTurn } from "../node/node-turn";
-import { persistsAfterRollback } from "../node/observe-failure";
+import type { Evidence } from "../../model/regression";
+import { unlessPortError } from "../../ports";
+import { stallReason } from "../../workloads/failing-pods";
+import { isActive, type PodFacts } from "../../workloads/pod";
+import { requireHealthChecks } from "../checks";
+import { isConfirmed, needsRollbackTest, type ObservedRegression } from "../failure/judge";
+import { concludedRegressions, concludeRegression, reportRegression } from "../failure/regressions";
+import { failsHealthCheck } from "../node/observe-health-checks";
+import { moveFailingPods } from "../observation/move-pods";
 import { retestRegression } from "../observation/observe-changes";
+import { wasHealthy } from "../observation/working-templates";
 import type { RunState } from "../run-state";
+import { problemOf } from "./outcomes";
+
+/** Time for a probe, or for a scrape and the evaluation of an alert. What recovers later may have another cause. */
+export const promptRecoveryMs = 120_000;
+const intervalMs = 10_000;
 
 /** What the signals have seen after a rollback that was a counter-test. */
 export interface Retest {
   /** The error of a regression that is now confirmed. */
   readonly confirmed?: UpgradeError | undefined;
-  /** The error of one that is not, so that the rollback is not known to have helped. */
+  /** The error of one that was not seen to end. */
   readonly unconfirmed?: UpgradeError | undefined;
 }
 
-/** The open regressions for which the rollback of one of these nodes is the counter-test. */
-function testedRegressions(run: RunState, nodes: readonly string[]): readonly ObservedRegression[] {
-  return concludedRegressions(run).filter((regression) => {
-    const { state, reverted } = judge(regression);
-    return state === "open" && reverted.some((node) => nodes.includes(node));
-  });
+/** The open regressions for which a rollback is the counter-test. */
+export function testedRegressions(run: RunState, signal?: string): readonly ObservedRegression[] {
+  return concludedRegressions(run)
+    .filter(needsRollbackTest)
+    .filter((each) => signal === undefined || each.signal === signal);
+}
+
+export function concludeTests(
+  run: RunState,
+  regressions: readonly ObservedRegression[],
+  withoutChange: Evidence["withoutChange"],
+): void {
+  for (const each of regressions)
+    concludeRegression(run, { ...each, evidence: { ...each.evidence, withoutChange } });
 }
 
 /** Call once the nodes are back in service. */
-export async function retestSignals(run: RunState, nodes: readonly string[]): Promise<Retest> {
+export async function retestSignals(
+  run: RunState,
+  regressions: readonly ObservedRegression[],
+): Promise<Retest> {
   let result: Retest = {};
-  for (const regression of testedRegressions(run, nodes)) {
+  for (const regression of regressions) {
     const report = await retestRegression(run, regression);
     if (report === undefined) continue;
     reportRegression(run, report);
     concludeRegression(run, report);
     if (isConfirmed(report)) result = { ...result, confirmed: report.toError("confirmed") };
-    else result = { ...result, unconfirmed: report.toError("open") };
+    else if (report.evidence.withoutChange !== "recovers-late")
+      result = { ...result, unconfirmed: report.toError("open") };
   }
   return result;
 }
 
-/**
- * Call after a rollback that did not help. Returns whether everything that it was to test has been cleared, so that the
- * version need not be held back. That happens once per hop, or jobs could upgrade and roll back a node every hour.
- */
-export async function isChangeCleared(run: RunState, turns: readonly NodeTurn[]): Promise<boolean> {
-  for (const turn of turns)
-    for (const regression of testedRegressions(run, [turn.node.name])) {
-      if (!(await persistsAfterRollback(regression, turn))) continue;
-      const evidence = { ...regression.evidence, withoutChange: "keeps-failing" } as const;
-      concludeRegression(run, { ...regression, evidence });
-    }
-  // A configuration is held by its digest until it is staged again or accepted.
-  const isOnlySystem = turns.every(({ parts }) => parts.length === 1 && findPart(parts, "system"));
-  if (!isOnlySystem || run.progress.hop?.wasCleared) return false;
-  return concludedRegressions(run).some(isCleared) && judgedNodes(run, "reverted").length === 0;
+/** Waits for the user's health checks, and concludes their regressions. Returns the error if one keeps failing. */
+export async function retestHealthChecks(run: RunState): Promise<UpgradeError | undefined> {
+  const { clock } = run.ports;
+  const regressions = testedRegressions(run, "health-check");
+  const until = clock.now() + promptRecoveryMs;
+  let isFailing = regressions.length > 0 && (await failsHealthCheck(run));
+  while (isFailing && clock.now() < until && !run.stopping.signal.aborted) {
+    await clock.sleep(intervalMs);
+    isFailing = await failsHealthCheck(run);
+  }
+  const problem = await problemOf(requireHealthChecks(run, "after the rollback"));
+  // The check that fails now may be only a guard.
+  if (problem !== undefined && (await failsHealthCheck(run)))
+    concludeTests(run, regressions, "keeps-failing");
+  else concludeTests(run, regressions, isFailing ? "recovers-late" : "works");
+  return problem;
 }
 
-/** Ends the holds that these rollbacks have begun. The nodes stay unverified, so the next run waits for their recovery. */
-export async function releaseHolds(turns: readonly NodeTurn[]): Promise<void> {
-  for (const turn of turns) await releaseHold(turn);
-}
-
-async function releaseHold(turn: NodeTurn): Promise<void> {
-  const { run } = turn;
-  const node = turn.node.name;
-  await recordAttempt(turn, undefined);
-  const reason = await annotate(run.ports, node, { [fallbackAnnotation]: null });
-  if (reason !== undefined) throw callFailedError(reason);
-  run.progress.fallbacks.delete(node);
-  run.progress.cleared.add(node);
-  run.record.note({
-    kind: "rejection-withdrawn",
-    node,
-    image: findPart(turn.parts, "system")?.image ?? "",
-  });
-  recordClearedChange(run, node);
+/** After a revert, the kubelet would keep them in their backoff for up to five minutes. */
+export async function restartCrashedPods(run: RunState): Promise<void> {
+  const pods = (await unlessPortError(run.ports.kubernetes.listPods({}))) ?? [];
+  const isReplaced = (pod: PodFacts): boolean => pod.controller !== undefined && !pod.isMirror;
+  const crashed = pods
+    .filter((pod) => isActive(pod) && isReplaced(pod) && wasHealthy(run, pod))
+    .filter((pod) => stallReason(pod) === "CrashLoopBackOff");
+  if (crashed.length > 0) await moveFailingPods(run, crashed);
 }

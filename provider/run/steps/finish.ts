@@ -22,6 +22,7 @@ import {
   forgetChangedNodes,
   continuedHop,
   recordVerifiedControlPlane,
+  recordSuspectRollouts,
 } from "../begun-hop";
 import { requireHealthChecks, waitForChecks } from "../checks";
 import { clearBaselines } from "../workloads/stored-baselines";
@@ -29,7 +30,9 @@ import { requireRecovery } from "../workloads/workload-baseline";
 import { pendingHop, pendingKubelets } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { throwIfStopped } from "../stopping";
-import { endObservation } from "../observation/observe-changes";
+import { endObservation, requirePodsHealthy } from "../observation/observe-changes";
+import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rollouts";
+import { begunRollouts } from "../../model/changes/kubernetes-change";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
@@ -56,6 +59,7 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
     }
   }
   await endObservation(run);
+  await requireSuspectRollouts(run);
   await requireHealthChecks(run, "after the last change");
 }
 
@@ -74,16 +78,17 @@ export const verifyControlPlane: Step = {
   title: "Verify the workloads on the new control plane",
   repeats: "once",
   changesCluster: false,
-  isDue: (run) =>
-    pendingKubelets(run).length > 0 &&
-    !isRepairing(run) &&
-    !continuedHop(run)?.isControlPlaneVerified,
+  isDue: (run) => pendingKubelets(run).length > 0 && !continuedHop(run)?.isControlPlaneVerified,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.recoveryMs,
   action: () => Promise.resolve(),
   // The health checks are a condition of the first kubelet's turn.
   verify: async (run) => {
-    await requireRecovery(run, [...run.progress.workloadBaselines.keys()]);
+    // What a repair does not bring back at once is required at its end.
+    if (!isRepairing(run)) {
+      await requirePodsHealthy(run, { stage: "under-way" });
+      await requireRecovery(run, [...run.progress.workloadBaselines.keys()]);
+    }
     recordVerifiedControlPlane(run);
   },
 };
@@ -106,6 +111,7 @@ export const verifyKubernetes: Step = {
     const isReached = !leavesKubelets && pending.every(({ to }) => to !== hop?.to);
     if (isReached) progress.kubernetesVersion = hop?.to;
     await endObservation(run);
+    await requireRollouts(run, begunRollouts(progress.hop?.kubernetes));
     await waitForChecks(run, {
       what: "Kubernetes to be healthy again",
       checks: [
@@ -128,8 +134,9 @@ export const verifyKubernetes: Step = {
       await requireRecovery(run, nodes);
       await clearBaselines(run, nodes);
     }
-    // A failure of the next hop must not revert the kubelets.
+    // From now on, the kubelets can go back only together with the control plane.
     if (isReached) forgetChangedNodes(run, progress.hop?.nodes.map(({ node }) => node) ?? []);
+    if (!isRepairing(run)) recordSuspectRollouts(run, []);
     progress.hasUnverifiedKubernetes = false;
   },
 };

@@ -5,7 +5,7 @@ import type { NodePatch } from "../../model/changes/parts";
 import { type ChangedNode, findMachine } from "../../model/unresolved";
 import { groupReader } from "../../plan/requested";
 import { withRetry } from "../../verify/wait-for";
-import { continuedHop, recordSoak } from "../begun-hop";
+import { continuedHop, recordSoak, isRepairing } from "../begun-hop";
 import { throwIfDeleted } from "../drain/cordon";
 import { chooseCanary } from "../kubernetes/choose-canary";
 import { upgradeNodeAlone } from "../node/upgrade-node";
@@ -16,6 +16,8 @@ import { requireBackup, type RunState, type Step } from "../run-state";
 import { detectingRemoval } from "../workers/removed-worker";
 import { dueSoak, soak } from "../workers/soak";
 import { upgradeAllWorkers } from "./upgrade-nodes";
+import { apiServerVersionsOf } from "../../model/snapshot";
+import { minorDistance } from "../../model/version";
 
 /** One node first, then the workers by their settings, and then the control-plane nodes one at a time. */
 export const upgradeKubelets: Step = {
@@ -49,6 +51,21 @@ async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
   // The estimate adds drains, pauses and soaks by itself.
   const { soakMs, nodePauseMs } = run.request;
   if (!isDrained && soakMs === 0 && nodePauseMs === undefined) addToHopTiming(run, started);
+}
+
+/** Call before the control plane changes. A rollout cannot finish on a node whose kubelet does not work. */
+export async function repairFailedKubelets(run: RunState): Promise<void> {
+  if (!isRepairing(run)) return;
+  const failed =
+    run.unresolved.hop?.nodes.filter(({ patched, hasFailed }) => patched && hasFailed) ?? [];
+  const unready = run.snapshot.nodes.filter(({ kubernetesReady }) => !kubernetesReady);
+  const names = [...failed.map(({ node }) => node), ...unready.map(({ name }) => name)];
+  // No kubelet may have a newer minor than an API server.
+  const isSupported = ({ to }: NodePatch): boolean =>
+    apiServerVersionsOf(run.snapshot).every((version) => minorDistance(version, to) <= 0);
+  for (const change of pendingKubelets(run))
+    if (names.includes(change.node) && isSupported(change))
+      await upgradeAlone(run, change, run.request.timeouts.nodeMs);
 }
 
 /** The run that this one resumes may have ended before its last kubelet was observed for long enough. */

@@ -43,7 +43,17 @@ type ImageOf = (part: Part) => string;
 /** `talosctl upgrade-k8s`, in its order (pkg/cluster/kubernetes/talos_managed.go, v1.11 to v1.14). */
 export async function upgradeKubernetes(
   command: RunningCommand,
-  { node, to, from, endpoint, images, clientVersion, prune, skipsKubelets = false }: KubernetesTask,
+  {
+    node,
+    to,
+    from,
+    endpoint,
+    images,
+    clientVersion,
+    prune,
+    skipsKubelets = false,
+    isDryRun,
+  }: KubernetesTask,
 ): Promise<void> {
   const { sim, stdout } = command;
   nodeAt(sim, node);
@@ -62,6 +72,8 @@ export async function upgradeKubernetes(
     `discovered controlplane nodes ["${controlPlane.map(({ address }) => address).join('" "')}"]`,
   );
   for (const target of inOrder) requireTalos(command, { node: target, to });
+  // The rest of a dry run changes nothing.
+  if (isDryRun === true) return;
   await prePull(command, { controlPlane, kubelets, imageOf });
   for (const component of controlPlaneComponents) {
     stdout(`updating "${component}" to version "${to}"`);

@@ -299,8 +299,8 @@ describe("a bad control plane", () => {
     stack.onApplied("kube-apiserver", minor, 1, () =>
       injectDefect(stack.sim, { kind: "pods-crash", app: "shop" }),
     );
-    for (let job = 0; job < 2; job += 1)
-      await assertEnds(stack, { ...guarded, kubernetesVersion: minor }, "LAST_REPLICA_NOT_BACK");
+    for (const code of ["CHANGED_NODE_UNHEALTHY", "LAST_REPLICA_NOT_BACK"])
+      await assertEnds(stack, { ...guarded, kubernetesVersion: minor }, code);
     assert.deepEqual(stack.kubelets(), [old]);
     assert.deepEqual(stack.applied("kube-apiserver", old), []);
   });

@@ -8,7 +8,7 @@ import { redactValues } from "../../../../provider/preflight/read-rejected";
 import { explainFailure } from "../../../../provider/adapters/talosctl/exec";
 import { redact } from "../../../../provider/errors/redact";
 import { parseClientVersion } from "../../../../provider/adapters/talosctl/talosctl";
-import { kubernetesProgressReporter } from "../../../../provider/run/steps/upgrade-kubernetes";
+import { kubernetesProgressReporter } from "../../../../provider/run/manifests/upgrade-k8s";
 import { buildEtcdDatabase } from "../../../support/bbolt-builder";
 import type { CommandResult, Reporter } from "../../../../provider/ports";
 import { type Parser, readsBytes, readsText } from "../parser";

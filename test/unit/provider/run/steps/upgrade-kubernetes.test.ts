@@ -1,11 +1,8 @@
 import assert from "node:assert/strict";
-import type { Message } from "../../../../../provider/errors/message";
-import { render } from "../../../../../provider/errors/render";
 import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
 import { PortError, type Talosctl } from "../../../../../provider/ports";
 import type { RunState } from "../../../../../provider/run/run-state";
 import {
-  kubernetesProgressReporter,
   upgradeKubernetes,
   waitForKubernetes,
 } from "../../../../../provider/run/steps/upgrade-kubernetes";
@@ -17,15 +14,16 @@ import { rowsOf } from "../../../../support/rows-of";
 import { mutations } from "../../../../simulation/assertions";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { backup, perform } from "./perform";
-import { eventLines } from "../../../../../provider/model/progress-event";
+import { injectDefect } from "../../../../../simulator/cluster/defects/inject-defect";
 
 type Upgrade = Talosctl["upgradeKubernetes"];
 
-/** Runs the step with a modified talosctl. Returns its error, its output and how often talosctl ran. */
+/** Runs the step with a modified talosctl. Returns its error, its output and how often talosctl applied the manifests. */
 async function performWith(
   simulation: Simulation,
   change: (upgrade: Upgrade, run: RunState) => Upgrade = (upgrade) => upgrade,
   before: (run: RunState) => void = () => undefined,
+  check?: Upgrade,
 ) {
   const engine = simulation.start();
   const run = await engine.begin();
@@ -35,6 +33,7 @@ async function performWith(
   const changed = change((...given) => talosctl.upgradeKubernetes(...given), run);
   let tries = 0;
   const upgrade: Upgrade = (...given) => {
+    if (given[0].isDryRun) return (check ?? talosctl.upgradeKubernetes.bind(talosctl))(...given);
     tries += 1;
     return changed(...given);
   };
@@ -110,7 +109,7 @@ describe("step upgrade-kubernetes", () => {
     });
     const images = { kubelet: "harbor.lan/k8s/kubelet" };
     const versions = { from: "1.34.1", to: "1.35.1" };
-    assert.deepEqual(commands, [
+    assert.deepEqual(commands.slice(0, 1), [
       { node: "10.5.0.2", ...versions, prune: false, images, skipsKubelets: true },
     ]);
   });
@@ -141,18 +140,16 @@ describe("step upgrade-kubernetes", () => {
 
   // How each attempt ends: with success, with a failure after the upgrade, or with a failure at an output line.
   const tries = rowsOf(`
-    success                                                         | 0 |
-    failure, success                                                | 0 |
-    failure, failure                                                | 1 |
-    updating manifests, success                                     | 0 |
-    updating manifests, updating manifests                          | 0 | kube-proxy
-    updating "kube-controller-manager", updating kube-proxy, success| 0 |
-    discovered                                                      | 0 | kube-apiserver
-    updating "kube-scheduler", discovered                           | 0 | kube-scheduler
+    success                                                    | 0 |
+    failure, success                                           | 0 |
+    failure, failure, failure                                  | 1 |
+    updating manifests, success                                | 0 |
+    discovered, updating kube-proxy, success                   | 0 |
+    updating manifests, updating manifests, updating manifests | 0 | kube-proxy
   `);
   for (const [ends = "", warnings = "", missing = ""] of tries) {
     const outcome = missing === "" ? "reaches the version" : `gives up without ${missing}`;
-    it(`reruns talosctl while it makes progress, and ${outcome}: ${ends}`, async () => {
+    it(`reruns talosctl, and ${outcome}: ${ends}`, async () => {
       const script = ends.split(", ");
       let count = 0;
       const result = await performWith(simulate(), (upgrade) => async (command, options) => {
@@ -181,20 +178,20 @@ describe("step upgrade-kubernetes", () => {
     [
       "reports talosctl's error and what is missing, but never a manifest",
       () => Promise.resolve(failed),
-      /unsupported upgrade path 1\.34->1\.35[^]*runs 1\.34\.1, not 1\.35\.1[^]*Code: KUBERNETES_NOT_UPGRADED$/,
+      /unsupported upgrade path 1\.34->1\.35[^]*kube-proxy[^]*Code: KUBERNETES_NOT_UPGRADED$/,
     ],
     [
       "does not trust exit code 0",
       () => Promise.resolve({ ...failed, exitCode: 0, stderr: "" }),
-      /talosctl reported no failure[^]*Code: KUBERNETES_NOT_UPGRADED$/,
+      /code 0[^]*Code: KUBERNETES_NOT_UPGRADED$/,
     ],
     [
-      "reports the stop and what is missing if talosctl was interrupted",
+      "reports the stop if talosctl was interrupted",
       ({ stopping }) => {
         stopping.requestStop(stop);
         return Promise.resolve(interrupted);
       },
-      /Kubernetes to 1\.35\.1.*interrupted; still missing[^]*Code: RUN_STOPPED$/,
+      /Kubernetes to 1\.35\.1.*interrupted[^]*Code: RUN_STOPPED$/,
     ],
     [
       "reports why talosctl could not be started",
@@ -240,18 +237,23 @@ describe("step upgrade-kubernetes", () => {
       return result;
     });
     assert.deepEqual(exits, [[0, false]]);
-    assert.ok(simulation.clock.now() > 400_000, String(simulation.clock.now()));
+    assert.ok(simulation.clock.now() > 300_000, String(simulation.clock.now()));
   });
 
-  it("reports what is missing while talosctl makes no progress", async () => {
-    const { lines } = await performWith(simulate(), (_upgrade, run) => async () => {
-      await run.ports.clock.sleep(600_000);
-      return failed;
-    });
-    const [line] = lines.filter(({ text }) =>
-      text.startsWith("Kubernetes: no progress for 5 min: "),
+  it("changes nothing if talosctl's checks fail", async () => {
+    const simulation = simulate();
+    const { error } = await performWith(simulation, undefined, undefined, () =>
+      Promise.resolve(failed),
     );
-    assert.match(line?.text ?? "", /kube-apiserver on demo-control-plane-1 runs 1\.34\.1/);
+    assert.match(error, /unsupported upgrade path[^]*KUBERNETES_NOT_UPGRADED$/);
+    assert.ok(simulation.sim.log.every(({ action }) => action !== "apply-configuration"));
+  });
+
+  it("runs talosctl again if it has exited with 0 and left the old kube-proxy", async () => {
+    const simulation = simulate();
+    injectDefect(simulation.sim, { kind: "stale-proxy-manifest" });
+    const { error, tries } = await performWith(simulation);
+    assert.deepEqual({ error, tries }, { error: "", tries: 2 });
   });
 
   it("terminates a talosctl that hangs after the upgrade is complete", async () => {
@@ -298,47 +300,5 @@ describe("waitForKubernetes", () => {
     const wanted = { version: "1.35.1", deadlineMs: 100_000 } as const;
     assert.equal(await settle(waitForKubernetes({ ...run, observe }, wanted)), undefined);
     assert.ok(clock.now() - began >= 5 * everyMs);
-  });
-});
-
-describe("kubernetesProgressReporter", () => {
-  it("reports progress lines, but never manifest diffs, which may contain Secrets", () => {
-    const statuses: string[] = [];
-    const details: string[] = [];
-    const status = (line: Message): void => void statuses.push(render(line));
-    const detail = (line: string): void => void details.push(line);
-    const onLine = kubernetesProgressReporter({
-      emit: eventLines(status),
-      info: status,
-      warn: status,
-      detail,
-    });
-    // The output of pkg/cluster/kubernetes/upgrade.go and talos_managed.go (v1.9 to v1.14).
-    [
-      "automatically detected the lowest Kubernetes version 1.34.1",
-      'updating "kube-apiserver" to version "1.35.1"',
-      ' > "10.5.0.2": pre-pulling registry.k8s.io/kube-apiserver:v1.35.1',
-      ' > "10.5.0.2": starting update',
-      ' > "10.5.0.2": machine configuration patched',
-      ' < "10.5.0.2": successfully updated',
-      "updating manifests",
-      "--- a/v1.Secret/kube-system/bootstrap-token-abc",
-      "+  token-secret: c2VjcmV0",
-      "   data:",
-      "waiting for all manifests to be applied",
-    ].forEach(onLine);
-    assert.deepEqual(statuses, [
-      "Kubernetes: upgrading kube-apiserver",
-      "Kubernetes: upgraded kube-apiserver on 1 node",
-      "Kubernetes: upgrading manifests",
-    ]);
-    assert.deepEqual(details, [
-      "Kubernetes: automatically detected the lowest Kubernetes version 1.34.1",
-      'Kubernetes: updating "kube-apiserver" to version "1.35.1"',
-      'Kubernetes: > "10.5.0.2": pre-pulling registry.k8s.io/kube-apiserver:v1.35.1',
-      'Kubernetes: < "10.5.0.2": successfully updated',
-      "Kubernetes: updating manifests",
-      "Kubernetes: waiting for all manifests to be applied",
-    ]);
   });
 });

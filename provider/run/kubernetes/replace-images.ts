@@ -1,0 +1,54 @@
+import { describeFields, type KubernetesImages, lockAnnotation, type Node } from "../../model/node";
+import { type CommandOptions, unlessPortError } from "../../ports";
+import { callFailedError } from "../../verify/wait-for";
+import { setImages } from "./patch-images";
+import { namesImage } from "../node/pull-image";
+import type { RunState } from "../run-state";
+import { describeOutcome } from "../talosctl-command";
+
+const commandMs = 300_000;
+
+/**
+ * Sets images in the machine configuration, and keeps a staged one. That takes only the Talos API.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST.
+ */
+export async function replaceImages(
+  run: RunState,
+  node: Node,
+  images: KubernetesImages,
+): Promise<void> {
+  const { talos, talosctl, kubernetes, reporter } = run.ports;
+  const listed = await unlessPortError(kubernetes.nodes(node.name));
+  if (listed?.some(({ annotations }) => lockAnnotation in annotations))
+    throw callFailedError(`${node.name} is locked`);
+  // Without the Kubernetes API, no other run can acquire the Lease either.
+  const options = { deadlineMs: commandMs, withoutLease: listed === undefined };
+  if (images.kubelet !== undefined) await requireKubeletImage(run, node, images.kubelet, options);
+  const stagedText = node.staged && (await talos.persistentConfiguration(node.address));
+  const outcome = await setImages(run, node, images, options);
+  if (outcome !== undefined)
+    throw callFailedError(`${node.name} did not accept its images: ${outcome}`);
+  if (node.staged === undefined || stagedText === undefined) return;
+  // The patch has discarded what someone staged in the meantime.
+  const { exitCode } = await talosctl.stageConfiguration(node.address, stagedText, options);
+  const change = `its staged change of ${describeFields(node.staged)}`;
+  reporter.warn(
+    exitCode === 0
+      ? `${node.name}: ${change} is kept. Check its Kubernetes images before the node reboots.`
+      : `${node.name}: the rollback has discarded ${change}. Stage it again.`,
+  );
+}
+
+/** Talos deletes an unused image after an hour, and stops the running kubelet before it pulls another. */
+async function requireKubeletImage(
+  { ports }: RunState,
+  { name, address }: Node,
+  image: string,
+  options: CommandOptions,
+): Promise<void> {
+  if (namesImage((await unlessPortError(ports.talos.systemImages(address))) ?? [], image)) return;
+  const result = await ports.talosctl.pullImage(address, image, options);
+  if (result.exitCode !== 0)
+    throw callFailedError(`${name} could not pull ${image}: ${describeOutcome(result)}`);
+}

@@ -1,0 +1,238 @@
+import { UpgradeError } from "../../errors/upgrade-error";
+import {
+  begunRollouts,
+  isKubeProxy,
+  kubeProxyWorkload,
+} from "../../model/changes/kubernetes-change";
+import { configuredVersion, imageAt } from "../../model/changes/kubernetes-images";
+import { customRepositories, imageFlags } from "../../model/images";
+import type { UpgradeKubernetes } from "../../model/plan";
+import type { Version } from "../../model/version";
+import { type CommandResult, unlessPortError } from "../../ports";
+import { withRetry } from "../../verify/wait-for";
+import { updateKubernetesChange } from "../begun-hop";
+import { guardEtcd } from "../etcd/quorum";
+import { keepingEdits } from "../kubernetes/keep-edits";
+import { readConfigured } from "../kubernetes/patch-images";
+import { replaceImages } from "../kubernetes/replace-images";
+import { requireControlPlaneNode, type RunState } from "../run-state";
+import { throwIfStopped, stopError } from "../stopping";
+import { describeOutcome, type StartedCommand, waitForExit } from "../talosctl-command";
+import { recordDataPath } from "./data-path";
+import { findUndone, holdFailedTemplates } from "./held-templates";
+import {
+  noteRollouts,
+  readObject,
+  readShippedWorkloads,
+  recordedRollouts,
+  recordRevisions,
+} from "./record-rollouts";
+import { setKubeProxyImage } from "./restore-add-ons";
+import { revisionOf, templateOf } from "./templates";
+import { startUpgradeK8s } from "./upgrade-k8s";
+import {
+  concludeRollout,
+  lastingFailureFinder,
+  observeRollouts,
+  requireRollouts,
+  type RolloutFailure,
+} from "./verify-rollouts";
+import { patchRejection } from "../../state/held-kubernetes";
+import { allowCommand } from "../../errors/commands";
+import { allowEntries } from "../../model/allow";
+import { refusalError } from "../../plan/refusal";
+import { fallbackRefusals } from "../../plan/fallbacks";
+
+const maxAttempts = 3;
+const retryDelayMs = 5_000;
+const pollIntervalMs = 15_000;
+/** talosctl waits up to five minutes for a rollout. One that takes much longer hangs. */
+const attemptMs = 900_000;
+const exitMs = 30_000;
+
+/**
+ * Applies Talos' manifests, and verifies what they roll out.
+ *
+ * @throws UpgradeError KUBERNETES_NOT_UPGRADED, ROLLOUT_FAILED, RUN_STOPPED, and those of `keepingEdits`.
+ */
+export async function applyManifests(
+  run: RunState,
+  change: UpgradeKubernetes,
+  deadlineMs: number,
+): Promise<void> {
+  await requireProxyNotUndone(run, change.to);
+  const workloads = await readShippedWorkloads(run);
+  const isHeld = await holdFailedTemplates(run, workloads);
+  await recordRevisions(run, workloads);
+  if (begunRollouts(run.progress.hop?.kubernetes).length === 0) await recordDataPath(run);
+  if (isHeld) await setOnlyKubeProxy(run, change.to);
+  else
+    await keepingEdits(run, change, (prune) =>
+      runUntilApplied(run, { ...change, prune }, deadlineMs),
+    );
+  await withRetry(run.ports, {
+    what: "the workloads of Talos' manifests to be read",
+    request: () => noteRollouts(run),
+  });
+  const rollouts = begunRollouts(run.progress.hop?.kubernetes);
+  updateKubernetesChange(run, { rollouts });
+  await requireRollouts(run, rollouts);
+}
+
+/** A scheduled job must not install again what an operator has rolled back. */
+async function requireProxyNotUndone(run: RunState, version: Version): Promise<void> {
+  const suspects = recordedRollouts(run).filter(
+    (each) => isKubeProxy(each) && each.isSuspect && hasVersion(each.after?.images ?? [], version),
+  );
+  const change = run.progress.hop?.kubernetes;
+  if (change === undefined || run.request.retryFallback.includes(version)) return;
+  if ((await findUndone(run, suspects)) === undefined) return;
+  const rejection = patchRejection(requireControlPlaneNode(run).name, {
+    ...change,
+    kind: "control-plane",
+  });
+  run.record.note({ kind: "rejected", rejection });
+  const line = allowCommand(allowEntries(run.request), `retry-fallback:${version}`);
+  throw refusalError(fallbackRefusals([rejection], { nodes: run.snapshot.nodes, line }));
+}
+
+async function setOnlyKubeProxy(run: RunState, version: Version): Promise<void> {
+  await configureKubeProxy(run, version);
+  if (run.snapshot.kubeProxy.length > 0)
+    await setKubeProxyImage(run, imageAt(requireControlPlaneNode(run), "kube-proxy", version));
+}
+
+/** Sets kube-proxy's image in the machine configurations. Throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST. */
+export async function configureKubeProxy(
+  run: RunState,
+  version: Version,
+  { onlyFrom }: { readonly onlyFrom?: Version | undefined } = {},
+): Promise<void> {
+  for (const known of run.snapshot.nodes.filter(({ role }) => role === "controlplane")) {
+    const node = await readConfigured(run, known);
+    const configured = configuredVersion(node, "kube-proxy");
+    if (configured !== version && (onlyFrom === undefined || configured === onlyFrom))
+      await replaceImages(run, node, { "kube-proxy": imageAt(node, "kube-proxy", version) });
+  }
+}
+
+/**
+ * Neither exit code is conclusive. talosctl fails if a rollout outlasts its wait, and succeeds with the old kube-proxy if
+ * Talos has not rendered the new manifest yet. Another attempt skips what is done, and waits for no earlier rollout
+ * (v1.13.0 pkg/cluster/kubernetes/talos_managed.go).
+ */
+async function runUntilApplied(
+  run: RunState,
+  change: UpgradeKubernetes,
+  deadlineMs: number,
+): Promise<void> {
+  const { clock, reporter } = run.ports;
+  const { from, to } = change;
+  const until = clock.now() + deadlineMs;
+  for (let attempt = 1; ; attempt += 1) {
+    const started = clock.now();
+    const result = await runTalosctl(run, change, Math.min(attemptMs, until - clock.now()));
+    if (result?.exitCode !== 0 && run.stopping.signal.aborted)
+      throwIfStopped(
+        run,
+        `during the upgrade of Kubernetes to ${to}, when talosctl was interrupted`,
+      );
+    const hasProxy = await hasKubeProxyImage(run, to);
+    if (hasProxy && result?.exitCode === 0) return;
+    const outcome = result === undefined ? "talosctl did not exit" : describeOutcome(result);
+    const hasHung = clock.now() - started >= attemptMs;
+    if (attempt === maxAttempts || (hasHung && hasProxy) || clock.now() + retryDelayMs >= until) {
+      const values = { from, to, outcome, missing: "the new image in the DaemonSet kube-proxy" };
+      if (!hasProxy) throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values });
+      // A manifest that is rejected, such as a changed Job, blocks those after it (siderolabs/talos#11603).
+      warnOfManifests(run, to, `${outcome}. Fix the cause, then run`);
+      return;
+    }
+    reporter.info(`The manifests may not be applied yet; running talosctl again: ${outcome}`);
+    await clock.sleep(retryDelayMs);
+    await guardEtcd(run);
+  }
+}
+
+/** Undefined if talosctl does not exit. Throws UpgradeError ROLLOUT_FAILED. */
+async function runTalosctl(
+  run: RunState,
+  change: UpgradeKubernetes,
+  deadlineMs: number,
+): Promise<CommandResult | undefined> {
+  const controller = new AbortController();
+  const command = startUpgradeK8s(run, change, { deadlineMs, signal: controller.signal });
+  try {
+    const failure = await watchRollouts(run, command, deadlineMs + exitMs);
+    if (failure !== undefined) throw concludeRollout(run, failure);
+  } finally {
+    controller.abort();
+    await waitForExit(run.ports.clock, command, exitMs);
+  }
+  const error = command.failure();
+  if (error !== undefined) throw error;
+  return command.result();
+}
+
+/** Returns when talosctl exits or the time is up, or with a failure that it would keep waiting for. */
+async function watchRollouts(
+  run: RunState,
+  command: StartedCommand,
+  deadlineMs: number,
+): Promise<RolloutFailure | undefined> {
+  const { clock } = run.ports;
+  const until = clock.now() + deadlineMs;
+  const findLasting = lastingFailureFinder(run);
+  // What has failed before may be about to be replaced.
+  const earlier = new Set(recordedRollouts(run).map(({ after }) => after?.digest));
+  const observe = async (): Promise<readonly RolloutFailure[]> => {
+    await noteRollouts(run);
+    const begun = begunRollouts(run.progress.hop?.kubernetes);
+    return observeRollouts(
+      run,
+      begun.filter(({ after }) => !earlier.has(after?.digest)),
+    );
+  };
+  for (;;) {
+    await waitForExit(clock, command, pollIntervalMs);
+    if (command.hasEnded() || clock.now() >= until) return undefined;
+    const failure = findLasting((await unlessPortError(observe())) ?? []);
+    if (failure !== undefined) return failure;
+  }
+}
+
+async function hasKubeProxyImage(run: RunState, version: Version): Promise<boolean> {
+  if (run.snapshot.kubeProxy.length === 0) return true;
+  const live = await withRetry(run.ports, {
+    what: "the DaemonSet kube-proxy to be read",
+    deadlineMs: run.request.timeouts.verifyMs,
+    interruption: () =>
+      run.stopping.signal.aborted
+        ? stopError(run, `during the upgrade of Kubernetes to ${version}`)
+        : undefined,
+    request: () => readObject(run, kubeProxyWorkload),
+  });
+  return live === undefined || hasVersion(revisionOf(templateOf(live)).images, version);
+}
+
+function hasVersion(images: readonly string[], version: Version): boolean {
+  return images.some((image) => image.replace(/@.*/, "").endsWith(`:v${version}`));
+}
+
+export function warnOfManifests(run: RunState, to: Version, advice: string): void {
+  const { address } = requireControlPlaneNode(run);
+  // Without --from, talosctl starts from the oldest kube-proxy pod (v1.13.0 pkg/cluster/kubernetes/detect.go).
+  const from = run.snapshot.unmanagedKubeProxy === undefined ? [] : ["--from", to];
+  const again = [
+    ...from,
+    "--to",
+    to,
+    ...imageFlags(customRepositories(run.snapshot.nodes)),
+    "--upgrade-kubelet=false",
+    "-n",
+    address,
+  ];
+  run.ports.reporter.warn(
+    `Kubernetes runs ${to}, but some of its manifests, such as CoreDNS, may be old or missing: ${advice} (before talosctl 1.13 without the last flag): talosctl upgrade-k8s ${again.join(" ")} --manifests-no-prune`,
+  );
+}

@@ -1,0 +1,86 @@
+import { allowCommand } from "../../errors/commands";
+import { msg } from "../../errors/message";
+import { acceptingNames, allowEntries, isAccepted } from "../../model/allow";
+import { isKubeProxy, isSameWorkload } from "../../model/changes/kubernetes-change";
+import type { Rejection } from "../../model/fallback";
+import { listed } from "../../model/text";
+import type { WorkloadRollout } from "../../model/unresolved";
+import { templateRejection } from "../../state/held-kubernetes";
+import { withRetry } from "../../verify/wait-for";
+import { describeWorkload } from "../../workloads/workload";
+import { isRepairing } from "../begun-hop";
+import { perRun, requireControlPlaneNode, type RunState } from "../run-state";
+import { readObject, recordedRollouts, type ShippedWorkload } from "./record-rollouts";
+import { isRestorable, restoreAddOn } from "./restore-add-ons";
+import { revisionOf, templateOf } from "./templates";
+
+/** The holds that this run has added, which its later hops must respect too. */
+const added = perRun((): Rejection[] => []);
+
+/**
+ * Whether the manifests would install a pod template that has failed. Such a template comes with Talos or the machine
+ * configuration, so every Kubernetes version would bring it again, the previous one too. A repair restores it here.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST.
+ */
+export async function holdFailedTemplates(
+  run: RunState,
+  workloads: readonly ShippedWorkload[],
+): Promise<boolean> {
+  // If one of several suspects has changed, that may be the fix.
+  const areShipped = (templates: readonly ShippedWorkload[]): boolean =>
+    templates.length > 0 &&
+    templates.every((held) =>
+      workloads.some((each) => isSameWorkload(each, held) && each.shipped === held.shipped),
+    );
+  const suspects = recordedRollouts(run).filter((each) => each.isSuspect && !isKubeProxy(each));
+  if (areShipped(suspects)) await holdSuspects(run, suspects);
+
+  for (const rejection of [...added(run), ...(run.unresolved.heldTemplates ?? [])]) {
+    if (isAccepted(rejection, run.request.retryFallback)) continue;
+    if (areShipped(rejection.templates ?? [])) {
+      warnOfHold(run, rejection);
+      return true;
+    }
+    run.record.note({ kind: "rejection-withdrawn", node: rejection.node, image: rejection.image });
+  }
+  return false;
+}
+
+async function holdSuspects(run: RunState, suspects: readonly WorkloadRollout[]): Promise<void> {
+  const failed = run.unresolved.hop?.kubernetes;
+  const restorable = isRepairing(run) ? suspects.filter(isRestorable) : [];
+  if (failed === undefined) return;
+  if (restorable.length === 0 && (await findUndone(run, suspects)) === undefined) return;
+  const rejection = templateRejection(requireControlPlaneNode(run).name, failed, suspects);
+  run.record.note({ kind: "rejected", rejection });
+  added(run).push(rejection);
+  for (const rollout of restorable) await restoreAddOn(run, rollout);
+}
+
+/** One of these that has its previous template again. Throws UpgradeError CLUSTER_CALL_FAILED. */
+export async function findUndone(
+  run: RunState,
+  rollouts: readonly WorkloadRollout[],
+): Promise<WorkloadRollout | undefined> {
+  for (const rollout of rollouts) {
+    const request = () => readObject(run, rollout);
+    const live = await withRetry(run.ports, {
+      what: `${describeWorkload(rollout)} to be read`,
+      request,
+    });
+    if ((live && revisionOf(templateOf(live)).digest) === rollout.before?.digest) return rollout;
+  }
+  return undefined;
+}
+
+function warnOfHold({ ports, request }: RunState, rejection: Rejection): void {
+  const names = listed((rejection.templates ?? []).map(describeWorkload));
+  const accept = allowCommand(
+    allowEntries(request),
+    `retry-fallback:${acceptingNames(rejection)[0]}`,
+  );
+  ports.reporter.warn(
+    msg`Talos' manifests are not applied, except for the image of kube-proxy, because an upgrade has failed with their version of ${names}. To apply them in the next Kubernetes upgrade anyway, run: ${accept}`,
+  );
+}

@@ -1,0 +1,116 @@
+import { isSameWorkload, talosAddOns } from "../../model/changes/kubernetes-change";
+import type { Fields } from "../../model/fields";
+import { replicaCounts } from "../../model/kubernetes-objects";
+import { disables } from "../../model/node";
+import { rolloutKinds, type WorkloadRollout } from "../../model/unresolved";
+import { unlessPortError } from "../../ports";
+import { withRetry } from "../../verify/wait-for";
+import type { WorkloadRef } from "../../workloads/workload";
+import { updateKubernetesChange } from "../begun-hop";
+import { perRun, type RunState } from "../run-state";
+import { mountedConfigMaps, revisionOf, templateOf } from "./templates";
+
+export type ShippedWorkload = Pick<WorkloadRollout, "kind" | "namespace" | "name" | "shipped">;
+
+/** One of Talos' add-ons as this run has read it before the manifests. */
+export interface SavedAddOn {
+  readonly template: Fields;
+  readonly configMaps: readonly Fields[];
+}
+
+/** By the digest of the template. After a kill, only the revisions that Kubernetes keeps are left. */
+const saved = perRun(() => new Map<string, SavedAddOn>());
+
+export function findSavedAddOn(run: RunState, digest: string): SavedAddOn | undefined {
+  return saved(run).get(digest);
+}
+
+export function recordedRollouts({ progress }: RunState): readonly WorkloadRollout[] {
+  return progress.hop?.kubernetes?.rollouts ?? [];
+}
+
+/** The workloads in the manifests that Talos serves now. Throws UpgradeError CLUSTER_CALL_FAILED. */
+export async function readShippedWorkloads(run: RunState): Promise<readonly ShippedWorkload[]> {
+  const { ports, manifestAccess } = run;
+  if (manifestAccess === undefined) return talosAddOns;
+  const request = () => manifestAccess.talos.manifests();
+  const manifests = await withRetry(ports, { what: "Talos' manifests", request });
+  return manifests.flatMap(({ apiVersion, kind: anyKind, namespace, name, object }) => {
+    const kind = rolloutKinds.find((each) => each === anyKind);
+    if (apiVersion !== "apps/v1" || kind === undefined) return [];
+    const shipped = revisionOf(templateOf(object)).digest;
+    return { kind, namespace: namespace || "default", name, shipped };
+  });
+}
+
+/** Undefined if the object does not exist, or may not be read. Throws PortError. */
+export async function readObject(
+  { ports }: RunState,
+  { apiVersion = "apps/v1", kind, namespace, name }: WorkloadRef,
+): Promise<Fields | undefined> {
+  const objects = ports.kubernetes.objects({ apiVersion, kind, namespace, name });
+  return (await unlessPortError(objects, "not-permitted"))?.[0];
+}
+
+/**
+ * Call before the manifests are applied. A workload that an earlier attempt has changed keeps its first record.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED.
+ */
+export async function recordRevisions(
+  run: RunState,
+  workloads: readonly ShippedWorkload[],
+): Promise<void> {
+  const request = async (): Promise<readonly WorkloadRollout[]> => {
+    await noteRollouts(run);
+    return Promise.all(workloads.map((workload) => readRollout(run, workload)));
+  };
+  const what = "the workloads of Talos' manifests to be read";
+  updateKubernetesChange(run, { rollouts: await withRetry(run.ports, { what, request }) });
+}
+
+async function readRollout(run: RunState, workload: ShippedWorkload): Promise<WorkloadRollout> {
+  const earlier = recordedRollouts(run).find((each) => isSameWorkload(each, workload));
+  if (earlier?.after !== undefined) return { ...earlier, ...workload };
+  const live = await readObject(run, workload);
+  const isOfTalos = isTalosAddOn(run, workload);
+  if (live === undefined) return { ...workload, isOfTalos, unavailable: 0 };
+  const template = templateOf(live);
+  const before = revisionOf(template);
+  if (isOfTalos) {
+    const configMaps = await readConfigMaps(run, template);
+    saved(run).set(before.digest, { template, configMaps });
+  }
+  const { desired, ready } = replicaCounts(workload.kind, live);
+  return { ...workload, isOfTalos, before, unavailable: Math.max(0, desired - ready) };
+}
+
+/** A user who has disabled one of Talos' add-ons may ship another under its name. */
+function isTalosAddOn({ snapshot }: RunState, workload: ShippedWorkload): boolean {
+  const { name } = talosAddOns.find((each) => isSameWorkload(each, workload)) ?? {};
+  if (name === undefined) return false;
+  return name === "kube-flannel" || !snapshot.nodes.some((node) => disables(node, name));
+}
+
+export function configMapReference(name: string): WorkloadRef {
+  return { apiVersion: "v1", kind: "ConfigMap", namespace: "kube-system", name };
+}
+
+/** Those that a template of one of Talos' add-ons mounts, and that exist. Throws PortError. */
+export async function readConfigMaps(run: RunState, template: Fields): Promise<readonly Fields[]> {
+  const reads = mountedConfigMaps(template).map((name) =>
+    readObject(run, configMapReference(name)),
+  );
+  return (await Promise.all(reads)).filter((each) => each !== undefined);
+}
+
+/** Records which workloads have a new template by now. Throws PortError. */
+export async function noteRollouts(run: RunState): Promise<void> {
+  const rollouts = recordedRollouts(run).map(async (rollout) => {
+    const live = await readObject(run, rollout);
+    const after = live && revisionOf(templateOf(live));
+    if (after === undefined || after.digest === rollout.before?.digest) return rollout;
+    return { ...rollout, after };
+  });
+  updateKubernetesChange(run, { rollouts: await Promise.all(rollouts) });
+}

@@ -1,0 +1,97 @@
+import type { Message } from "../../errors/message";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { type Regression, withoutEvidence } from "../../model/regression";
+import { listed } from "../../model/text";
+import { isCleared } from "../failure/judge";
+import { recordedRegressions, reportRegression } from "../failure/regressions";
+import { toUpgradeError } from "../run-result";
+import type { RunState } from "../run-state";
+import { problemOf, summarize } from "./outcomes";
+
+/** What is known of one version after its rollback. */
+export interface HoldFacts {
+  /** Those that the rollback was for, as they were seen afterwards. */
+  readonly regressions: readonly Regression[];
+  /** What still runs the version, such as `the control plane`. */
+  readonly remaining: readonly string[];
+  /** False if it has had another try already, or jobs could install it and roll it back every hour. */
+  readonly mayRetry: boolean;
+}
+
+/**
+ * - `held`: later runs refuse the version.
+ * - `retried`: the recovery may have been a coincidence, so the version gets another try.
+ * - `suspected`: the failure persists, and so does a part of the change. It stops later runs for as long as it lasts.
+ * - `cleared`: the failure persists without any of the change.
+ */
+export type Verdict = "held" | "retried" | "suspected" | "cleared";
+
+export function decideHold({ regressions, remaining, mayRetry }: HoldFacts): Verdict {
+  const isInconclusive = (each: Regression): boolean =>
+    isCleared(each) || each.evidence.withoutChange === "recovers-late";
+  if (!mayRetry || regressions.length === 0 || !regressions.every(isInconclusive)) return "held";
+  if (regressions.every(({ evidence }) => evidence.withoutChange !== "keeps-failing"))
+    return "retried";
+  return remaining.length > 0 ? "suspected" : "cleared";
+}
+
+/** The rollback of one hop. */
+export interface UndoneChange extends HoldFacts {
+  /** Such as `w-1 to Talos 1.13.0`. */
+  readonly undone: readonly string[];
+  readonly withdrawHold: () => Promise<void>;
+}
+
+export interface RollbackResult {
+  /** The error that has caused the rollback. */
+  readonly failure: Message;
+  /** In the order in which they were undone. */
+  readonly changes: readonly UndoneChange[];
+  /** What still fails. */
+  readonly problem: UpgradeError | undefined;
+  /** The failed workloads that work elsewhere, and were not tried on a node that has gone back. */
+  readonly untested?: readonly string[];
+}
+
+/** Withdraws the holds that the evidence does not support. Returns the error with which the run ends. */
+export async function endRollback(run: RunState, result: RollbackResult): Promise<UpgradeError> {
+  const { failure, changes, problem, untested = [] } = result;
+  const verdicts: Verdict[] = [];
+  for (const change of changes) verdicts.push(await applyVerdict(change));
+  const values = {
+    failure,
+    undone: changes.flatMap(({ undone }) => undone).join(", and "),
+    ...(!verdicts.includes("held") && { released: "yes" }),
+  };
+  if (problem === undefined) {
+    // From now on the rejected change holds the hop back, and that has its own way to be accepted.
+    for (const each of recordedRegressions(run)) reportRegression(run, withoutEvidence(each));
+    return new UpgradeError("ROLLED_BACK", {
+      values: { ...values, ...(untested.length > 0 && { untested: listed(untested) }) },
+    });
+  }
+  const remaining = changes.flatMap((change) => change.remaining);
+  return new UpgradeError("ROLLBACK_DID_NOT_HELP", {
+    values: {
+      ...values,
+      reason: summarize(problem),
+      ...(remaining.length > 0 && { remaining: listed(remaining) }),
+    },
+    cause: problem,
+  });
+}
+
+async function applyVerdict(change: UndoneChange): Promise<Verdict> {
+  const verdict = decideHold(change);
+  if (verdict === "held") return verdict;
+  return (await problemOf(change.withdrawHold())) === undefined ? verdict : "held";
+}
+
+export function unfinishedError(
+  nodes: readonly string[],
+  failure: Message,
+  cause: unknown,
+): UpgradeError {
+  const values = { nodes: nodes.join(", "), failure, reason: summarize(toUpgradeError(cause)) };
+  return new UpgradeError("ROLLBACK_UNFINISHED", { values, cause });
+}

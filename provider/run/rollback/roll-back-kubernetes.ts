@@ -1,0 +1,318 @@
+import type { UpgradeError } from "../../errors/upgrade-error";
+import {
+  begunRollouts,
+  describeRollout,
+  isKubeProxy,
+  isSameWorkload,
+} from "../../model/changes/kubernetes-change";
+import { describePrevious } from "../../model/changes/part-traits";
+import { type Rejection, patchKinds } from "../../model/fallback";
+import { isSameRegression } from "../../model/regression";
+import { groupBy, listed } from "../../model/text";
+import type { KubernetesChange, ChangedNode } from "../../model/unresolved";
+import { parseVersion } from "../../model/version";
+import { patchRejection, templateRejection } from "../../state/held-kubernetes";
+import {
+  forgetChangedNodes,
+  recordRollback,
+  updateControlPlane,
+  updateKubernetesChange,
+  recordUnverifiedControlPlane,
+} from "../begun-hop";
+import { checksFailedError } from "../checks";
+import { restoreCordon } from "../drain/cordon";
+import { reattachPods } from "../drain/surge";
+import type { ObservedRegression } from "../failure/judge";
+import { concludedRegressions, concludeRegression, reportRegression } from "../failure/regressions";
+import { configureKubeProxy } from "../manifests/apply-manifests";
+import { describeRestored, restoreAddOn } from "../manifests/restore-add-ons";
+import { awaitRollouts, describeFailure } from "../manifests/verify-rollouts";
+import { setTaints } from "../observation/move-pods";
+import type { RunState } from "../run-state";
+import { clearBaselines } from "../workloads/stored-baselines";
+import { requireRecovery } from "../workloads/workload-baseline";
+import type { UndoneChange } from "./end-rollback";
+import { type Round, suspectRollouts } from "./kubernetes-suspects";
+import { problemOf } from "./outcomes";
+import { type PatchedNode, revertPatch } from "./revert-patch";
+import {
+  concludeTests,
+  promptRecoveryMs,
+  restartCrashedPods,
+  retestHealthChecks,
+  retestSignals,
+  testedRegressions,
+} from "./rollback-test";
+import { isDeepStrictEqual } from "node:util";
+
+export interface KubernetesRollback {
+  readonly change: KubernetesChange;
+  readonly rounds: readonly Round[];
+  /** The code of the error that has caused it. */
+  readonly code: string;
+  /** What it is meant to end. */
+  readonly regressions: readonly ObservedRegression[];
+  /** Throws if something else that must work afterwards does not. */
+  readonly verify?: () => Promise<void>;
+}
+
+/** What the tests after a round have shown. */
+interface RoundResult {
+  /** The regression that they have confirmed. */
+  readonly confirmed?: UpgradeError | undefined;
+  /** What still fails. */
+  readonly problem: UpgradeError | undefined;
+}
+
+export type KubernetesResult = UndoneChange & RoundResult;
+
+/**
+ * Undoes one round after another, until the regressions have ended.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST.
+ */
+export async function rollBackKubernetes(
+  run: RunState,
+  rollback: KubernetesRollback,
+): Promise<KubernetesResult> {
+  const { change, rounds } = rollback;
+  const latest = (): readonly ObservedRegression[] =>
+    concludedRegressions(run).filter((each) =>
+      rollback.regressions.some((other) => isSameRegression(each, other)),
+    );
+  const done: Round[] = [];
+  let result: RoundResult = { problem: undefined };
+  for (const round of rounds) {
+    // An earlier round has cleared only its own part.
+    for (const each of rollback.regressions) reopen(run, each);
+    recordRound(run, rollback, round);
+    const reverted = await revertRound(run, round);
+    done.push(reverted.round);
+    if (reverted.problem !== undefined) {
+      result = reverted;
+      concludeTests(run, testedRegressions(run), "keeps-failing");
+      break;
+    }
+    result = await testRound(run, rollback);
+    if (latest().every(({ evidence }) => evidence.withoutChange !== "keeps-failing")) break;
+  }
+  closeRecord(run, done);
+  const regressions = latest();
+  const remaining = describeRemaining(run);
+  if (result.problem === undefined)
+    await clearBaselines(run, [...run.progress.workloadBaselines.keys()]);
+  // The next run must see them work, and not take them for broken before.
+  else if (remaining.length > 0)
+    for (const each of rollback.regressions) reopen(run, { ...each, nodes: [] });
+  const withdrawHold = (): Promise<void> => {
+    withdrawRejections(run, change);
+    updateKubernetesChange(run, { wasRetried: true });
+    return Promise.resolve();
+  };
+  return {
+    ...result,
+    regressions,
+    remaining,
+    undone: done.flatMap(describeRound),
+    mayRetry: !change.wasRetried,
+    withdrawHold,
+  };
+}
+
+function reopen(run: RunState, regression: ObservedRegression): void {
+  concludeRegression(run, regression);
+  if (regression.signal === "pods") reportRegression(run, regression);
+}
+
+/** After a kill, the next run must finish the round, and must not install the version again. */
+function recordRound(run: RunState, rollback: KubernetesRollback, round: Round): void {
+  const { change, code } = rollback;
+  const record = { code, bootId: "none", version: change.to, hasPassed: true, isRequested: false };
+  const isOfCluster = round.addOns.length + round.controlPlane.length > 0;
+  run.record.note({ kind: "step-started", step: "roll-back" });
+  if (run.progress.hop?.kind === "kubernetes")
+    for (const { node } of round.kubelets) recordRollback(run, node.name, record);
+  if (isOfCluster) updateControlPlane(run, (each) => ({ ...each, rollback: record }));
+  withdrawRejections(run, change);
+  run.record.note({ kind: "rejected", rejection: rejectionFor(run, rollback, round) });
+}
+
+function withdrawRejections(run: RunState, change: KubernetesChange): void {
+  for (const kind of patchKinds) {
+    const { node, image } = patchRejection("", { ...change, kind });
+    run.record.note({ kind: "rejection-withdrawn", node, image });
+  }
+}
+
+function rejectionFor(
+  run: RunState,
+  { change, regressions }: KubernetesRollback,
+  round: Round,
+): Rejection {
+  const [first] = [...round.controlPlane, ...round.kubelets];
+  const node = first?.node.name ?? run.snapshot.nodes[0]?.name ?? "";
+  const suspects = suspectRollouts(change, regressions).filter(
+    (each) => !isKubeProxy(each) && round.addOns.some((addOn) => isSameWorkload(addOn, each)),
+  );
+  if (suspects.length === 0)
+    return patchRejection(node, first?.part ?? { ...change, kind: "control-plane" });
+  return {
+    ...templateRejection(node, change, suspects),
+    request: { talosVersion: run.request.talosVersion },
+  };
+}
+
+/** Returns what it has undone. It stops at a node that does not run its previous images either. */
+async function revertRound(
+  run: RunState,
+  round: Round,
+): Promise<RoundResult & { readonly round: Round }> {
+  const done: { -readonly [Key in keyof Round]: Round[Key] } = {
+    kubelets: [],
+    addOns: [],
+    controlPlane: [],
+  };
+  const revertAll = async (
+    key: "kubelets" | "controlPlane",
+    patches: readonly PatchedNode[],
+  ): Promise<UpgradeError | undefined> => {
+    for (const each of patches) {
+      done[key] = [...done[key], each];
+      const problem = await revertPatch(run, each);
+      if (problem !== undefined) return problem;
+    }
+    return undefined;
+  };
+  // Everything else needs a control plane that works.
+  const isControlPlaneFirst =
+    run.progress.hop?.kubernetes?.controlPlane.some(({ hasFailed }) => hasFailed) === true;
+  let problem = isControlPlaneFirst
+    ? await revertAll("controlPlane", round.controlPlane)
+    : undefined;
+  if (problem !== undefined) return { round: done, problem };
+  await restoreAddOns(run, round);
+  done.addOns = round.addOns;
+  problem = await revertAll("kubelets", round.kubelets);
+  if (problem !== undefined || isControlPlaneFirst || round.controlPlane.length === 0)
+    return { round: done, problem };
+  // Without kube-proxy, pods would keep sending requests to an API server that restarts.
+  await awaitRollouts(run, round.addOns);
+  return { round: done, problem: await revertAll("controlPlane", round.controlPlane) };
+}
+
+async function restoreAddOns(run: RunState, { addOns, controlPlane }: Round): Promise<void> {
+  for (const addOn of addOns) await restoreAddOn(run, addOn);
+  // talosctl sets the image even where kube-proxy is disabled.
+  const [, tag = ""] = addOns.find(isKubeProxy)?.before.images[0]?.split(/[:@]/) ?? [];
+  const { to } = run.progress.hop?.kubernetes ?? {};
+  const previous = parseVersion(tag) ?? controlPlane[0]?.part.from;
+  if (previous === undefined) return;
+  run.progress.restoredVersions.add(previous);
+  await configureKubeProxy(run, previous, { onlyFrom: to });
+}
+
+async function testRound(
+  run: RunState,
+  { change, verify }: KubernetesRollback,
+): Promise<RoundResult> {
+  const { clock } = run.ports;
+  // Their reverts have waited for them.
+  for (const signal of patchKinds) concludeTests(run, testedRegressions(run, signal), "works");
+  if (run.progress.hop?.kind === "kubernetes") await releaseNodes(run);
+  await restartCrashedPods(run);
+  const failure = await awaitRollouts(run, begunRollouts(change));
+  if (failure !== undefined) {
+    concludeTests(run, testedRegressions(run), "keeps-failing");
+    return {
+      problem: checksFailedError(
+        { what: "the workloads of the manifests to work" },
+        describeFailure(failure),
+        "",
+      ),
+    };
+  }
+  for (const each of testedRegressions(run, "rollout"))
+    concludeTests(run, [each], each.mayBeTransient ? "recovers-late" : "works");
+
+  const { confirmed, unconfirmed } = await retestSignals(run, testedRegressions(run));
+  const started = clock.now();
+  const problem =
+    unconfirmed ??
+    (await problemOf(
+      requireRecovery(run, [...run.progress.workloadBaselines.keys()]).then(verify),
+    ));
+  if (problem !== undefined) {
+    concludeTests(run, testedRegressions(run), "keeps-failing");
+    return { confirmed, problem };
+  }
+  const isPrompt = clock.now() - started <= promptRecoveryMs;
+  concludeTests(run, testedRegressions(run, "workloads"), isPrompt ? "works" : "recovers-late");
+  return { confirmed, problem: await retestHealthChecks(run) };
+}
+
+/** Also those that a killed run has cordoned, since the plan is refused from now on. */
+async function releaseNodes(run: RunState): Promise<void> {
+  const { ports, progress, before } = run;
+  await setTaints(run, progress.hop?.nodes.map(({ node }) => node) ?? [], "absent");
+  const left = before.nodes
+    .filter((node) => node.cordonState !== undefined)
+    .map(({ name }) => name);
+  for (const node of new Set([...progress.nodes.outOfService, ...left])) {
+    await reattachPods(ports, node);
+    await restoreCordon(ports, node);
+    progress.nodes.returnToService(node);
+  }
+}
+
+/** Ends the rollback in the record, which then has only what is left of the change. */
+function closeRecord(run: RunState, done: readonly Round[]): void {
+  const { hop } = run.progress;
+  if (hop?.kind === "kubernetes") {
+    for (const { node, rollback } of hop.nodes)
+      if (rollback !== undefined) recordRollback(run, node, undefined);
+    forgetChangedNodes(
+      run,
+      done.flatMap(({ kubelets }) => namesOf(kubelets)),
+    );
+  }
+  const reverted = done.flatMap(({ controlPlane }) => controlPlane);
+  const restored = done.flatMap(({ addOns }) => addOns);
+  const { controlPlane = [], rollouts = [] } = hop?.kubernetes ?? {};
+  const isLeft = ({ node, patched }: ChangedNode): boolean =>
+    !reverted.some(
+      (each) =>
+        each.node.name === node && isDeepStrictEqual(each.part.previousTags, patched?.previousTags),
+    );
+  updateKubernetesChange(run, {
+    controlPlane: controlPlane
+      .filter(isLeft)
+      .map(({ rollback: _rollback, hasFailed: _failed, ...each }) => each),
+    rollouts: rollouts.filter((each) => !restored.some((other) => isSameWorkload(each, other))),
+  });
+  if (reverted.length + restored.length > 0) recordUnverifiedControlPlane(run);
+}
+
+function describeRemaining({ progress: { hop } }: RunState): readonly string[] {
+  const { to = "", controlPlane = [] } = hop?.kubernetes ?? {};
+  const kubelets = hop?.nodes.filter(({ patched }) => patched).map(({ node }) => node) ?? [];
+  return [
+    ...(controlPlane.length > 0 ? [`the control plane of Kubernetes ${to}`] : []),
+    ...(kubelets.length > 0 ? [`kubelet ${to} on ${listed(kubelets)}`] : []),
+    ...begunRollouts(hop?.kubernetes).map(describeRollout),
+  ];
+}
+
+function namesOf(patched: readonly PatchedNode[]): readonly string[] {
+  return patched.map(({ node }) => node.name);
+}
+
+/** Such as `w-1, w-2 to kubelet 1.34.1`. */
+function describeRound({ kubelets, addOns, controlPlane }: Round): readonly string[] {
+  const groups = [
+    ...groupBy([...kubelets, ...controlPlane], ({ part }) => describePrevious([part])),
+  ];
+  return [
+    ...addOns.map(describeRestored),
+    ...groups.map(([target, nodes]) => `${listed(namesOf(nodes))} to ${target}`),
+  ];
+}

@@ -1,0 +1,71 @@
+import type { UpgradeError } from "../../errors/upgrade-error";
+import { withRetry } from "../../verify/wait-for";
+import { isActive, isServing, type PodFacts } from "../../workloads/pod";
+import { isStateful, templateKey, workloadName, workloadOf } from "../../workloads/workload";
+import { checksFailedError } from "../checks";
+import { isConfirmed, type ObservedRegression } from "../failure/judge";
+import { canMove, type TestResult, tryOnRestoredNode } from "../observation/counter-test";
+import { readPlacement } from "../observation/move-pods";
+import { minSteadyMs } from "../observation/pod-symptoms";
+import type { RunState } from "../run-state";
+
+export interface RestoredNodeTest {
+  /** The workloads that could not be tried without an outage. */
+  readonly untested: readonly string[];
+  /** Present if one still fails there. */
+  readonly problem?: UpgradeError;
+}
+
+/**
+ * Tries the workloads that have left these nodes on one of them again. What broke them may have been the reboot.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST.
+ */
+export async function tryRestoredNodes(
+  run: RunState,
+  regressions: readonly ObservedRegression[],
+  restored: readonly string[],
+): Promise<RestoredNodeTest> {
+  const untested: string[] = [];
+  for (const regression of regressions.filter(
+    (each) => each.signal === "pods" && isConfirmed(each),
+  )) {
+    const pods = await listTemplate(run, regression.subject);
+    const [pod] = pods;
+    if (pod === undefined || pods.some((each) => restored.includes(each.node) && each.ready))
+      continue;
+    const result = canLoseOne(pod, pods) ? await tryPod(run, pod, regression, restored) : undefined;
+    if (result?.outcome === "keeps-failing") {
+      const what = `${workloadName(pod)} to work after the rollback`;
+      return { untested, problem: checksFailedError({ what }, result.detail, "") };
+    }
+    if (result?.outcome !== "works") untested.push(workloadName(pod));
+  }
+  return { untested };
+}
+
+export async function listTemplate(
+  { ports }: RunState,
+  template: string,
+): Promise<readonly PodFacts[]> {
+  const request = () => ports.kubernetes.listPods({});
+  const pods = await withRetry(ports, { what: "the pods to be listed", request });
+  return pods.filter((pod) => isActive(pod) && templateKey(pod) === template);
+}
+
+function canLoseOne(pod: PodFacts, pods: readonly PodFacts[]): boolean {
+  return pods.length > 1 && pods.every(isServing) && !isStateful(workloadOf(pod));
+}
+
+async function tryPod(
+  run: RunState,
+  pod: PodFacts,
+  { steadyMs = minSteadyMs }: ObservedRegression,
+  restored: readonly string[],
+): Promise<TestResult | undefined> {
+  const placement = await readPlacement(run, pod, new Set());
+  const test = { ...placement, fault: { pod, symptom: "unsteady" as const }, steadyMs };
+  if (!canMove(run, test) || !test.targets.some((node) => restored.includes(node)))
+    return undefined;
+  return tryOnRestoredNode(run, test, restored);
+}
