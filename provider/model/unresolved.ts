@@ -114,8 +114,8 @@ export const ipFamilies = ["IPv4", "IPv6"] as const;
 
 export type IpFamily = (typeof ipFamilies)[number];
 
-/** How Services and the pod network worked before the manifests were applied. */
-interface DataPathBaseline {
+/** How Services and the pod network worked before the hop. */
+export interface DataPathBaseline {
   /** The families for which kube-proxy could not sync already. */
   readonly unsynced: readonly IpFamily[];
   /** The workloads whose pods responded to an API server on another node. */

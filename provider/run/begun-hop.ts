@@ -119,7 +119,8 @@ function kubernetesAfter(
   }
   const { from, to } = change;
   // A repair is compared with what worked before the failure.
-  const { rollouts = [], dataPath } = (isRepairing(run) ? earlier : undefined) ?? {};
+  const { rollouts = [], dataPath = run.progress.dataPath } =
+    (isRepairing(run) ? earlier : undefined) ?? {};
   const at = Math.round(timeOfDay(run.ports.clock));
   const current =
     earlier?.to === to ? earlier : { from, to, at, controlPlane: [], rollouts, dataPath };

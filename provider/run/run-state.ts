@@ -12,7 +12,7 @@ import type {
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
-import type { BegunHop, NodeBaseline, Unresolved } from "../model/unresolved";
+import type { BegunHop, NodeBaseline, Unresolved, DataPathBaseline } from "../model/unresolved";
 import type { Version } from "../model/version";
 import type { Focus } from "../observe/settled-workers";
 import type { KubernetesWatch, Ports } from "../ports";
@@ -148,6 +148,8 @@ interface Progress {
   readonly nodeBaselines: Map<string, NodeBaseline>;
   /** The `templateKey` of the pods that did not work without the change, until the hop records them. */
   failingTemplates?: readonly string[];
+  /** How the data path worked before a Kubernetes hop, until the hop records it. */
+  dataPath?: DataPathBaseline;
   readonly nodes: NodeStatuses;
   /** The latest result that passed twice in a row; undefined after a failed poll or a change. */
   confirmed?: Confirmation | undefined;

@@ -45,6 +45,7 @@ import { strandedPods } from "./drain/stranded-pods";
 import { kubernetesAdvice } from "./kubernetes/advice";
 import { refusedRollbacks } from "./rollback/outcomes";
 import { suspectKubernetes } from "./observation/suspect-kubernetes";
+import { requireEarlierDataPath } from "./steps/finish";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -137,6 +138,7 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   const name = describeMove({ ...hop, from: hop.to });
   throwIfStopped(run, `before the ${hop.kind === "reboot" ? name : `hop to ${name}`}`);
   if (completed === 0) await endEarlierObservation(run);
+  if (completed === 0 && hop.kind !== "kubernetes") await requireEarlierDataPath(run);
   run.hop = hop;
   run.progress.patched.clear();
   reportHop(run, hop, completed);

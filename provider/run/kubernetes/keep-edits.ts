@@ -14,6 +14,7 @@ import {
   describeEdits,
   describeUnsafe,
   findEdits,
+  type EditedObject,
 } from "../../preflight/manifest-edits";
 import { readStale } from "../../preflight/read-manifests";
 import { withRetry } from "../../verify/wait-for";
@@ -36,7 +37,7 @@ const pollMs = 2_000;
  * Runs `upgrade-k8s` through `apply`, and restores the edits that it resets. They are saved first, for the run after a
  * kill. `apply` gets whether it may prune.
  *
- * @throws UpgradeError MANIFEST_EDITS_AT_RISK, CLUSTER_CALL_FAILED, or what `announceManifests` and `apply` throw.
+ * @throws UpgradeError MANIFEST_EDITS_AT_RISK, CLUSTER_CALL_FAILED, or what `apply` throws.
  */
 export async function keepingEdits<Result>(
   run: RunState,
@@ -48,11 +49,7 @@ export async function keepingEdits<Result>(
   const manifests = await readManifests(run);
   const isServerSide = appliesServerSide(run.snapshot.nodes);
   const mayPrune = prune && isServerSide && !(await hasAdoptedObjects(run, manifests));
-  const pairs = await readPairs(run, manifests);
-  const edited = decideEdits(pairs, run.request, { isServerSide });
-  for (const object of edited)
-    if (object.kind === "unsafe") throw atRiskError(run, object.manifest, describeUnsafe(object));
-  await announceManifests(run, pairs);
+  const edited = keepableEdits(run, await readPairs(run, manifests));
   if (edited.length === 0) return apply(mayPrune);
 
   const saved = edited.map(({ manifest, edits }) => ({ ...manifest, edits }));
@@ -99,11 +96,24 @@ export async function restoreEdits(run: RunState): Promise<void> {
   await withRetry(run.ports, { what, request: () => clearSavedEdits(run) });
 }
 
-/** Call before the control plane changes. Throws UpgradeError MANIFEST_EDITS_AT_RISK, CLUSTER_CALL_FAILED. */
-export async function requireKeepableEdits(run: RunState): Promise<void> {
+/**
+ * Call before the control plane changes, so that a hop whose manifests cannot be applied does not start.
+ *
+ * @throws UpgradeError MANIFEST_EDITS_AT_RISK, CLUSTER_CALL_FAILED, or what `announceManifests` throws.
+ */
+export async function checkManifests(run: RunState): Promise<void> {
   if (!isLive(run)) return;
-  for (const object of await readEdits(run, await readManifests(run)))
+  const pairs = await readPairs(run, await readManifests(run));
+  keepableEdits(run, pairs);
+  await announceManifests(run, pairs);
+}
+
+function keepableEdits(run: RunState, pairs: readonly ManifestPair[]): readonly EditedObject[] {
+  const isServerSide = appliesServerSide(run.snapshot.nodes);
+  const edited = decideEdits(pairs, run.request, { isServerSide });
+  for (const object of edited)
     if (object.kind === "unsafe") throw atRiskError(run, object.manifest, describeUnsafe(object));
+  return edited;
 }
 
 function isLive(run: RunState): run is LiveRun {

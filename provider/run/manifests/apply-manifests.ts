@@ -10,15 +10,14 @@ import type { UpgradeKubernetes } from "../../model/plan";
 import type { Version } from "../../model/version";
 import { type CommandResult, unlessPortError } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
-import { updateKubernetesChange } from "../begun-hop";
+import { updateKubernetesChange, isRepairing } from "../begun-hop";
 import { guardEtcd } from "../etcd/quorum";
-import { keepingEdits } from "../kubernetes/keep-edits";
+import { keepingEdits, checkManifests } from "../kubernetes/keep-edits";
 import { readConfigured } from "../kubernetes/patch-images";
 import { replaceImages } from "../kubernetes/replace-images";
 import { requireControlPlaneNode, type RunState } from "../run-state";
 import { throwIfStopped, stopError } from "../stopping";
 import { describeOutcome, type StartedCommand, waitForExit } from "../talosctl-command";
-import { recordDataPath } from "./data-path";
 import { findUndone, holdFailedTemplates } from "./held-templates";
 import {
   noteRollouts,
@@ -27,7 +26,7 @@ import {
   recordedRollouts,
   recordRevisions,
 } from "./record-rollouts";
-import { setKubeProxyImage } from "./restore-add-ons";
+import { setKubeProxyImage, isRestorable, restoreAddOn } from "./restore-add-ons";
 import { revisionOf, templateOf } from "./templates";
 import { startUpgradeK8s } from "./upgrade-k8s";
 import {
@@ -42,6 +41,7 @@ import { allowCommand } from "../../errors/commands";
 import { allowEntries } from "../../model/allow";
 import { refusalError } from "../../plan/refusal";
 import { fallbackRefusals } from "../../plan/fallbacks";
+import type { WorkloadRollout } from "../../model/unresolved";
 
 const maxAttempts = 3;
 const retryDelayMs = 5_000;
@@ -50,6 +50,32 @@ const pollIntervalMs = 15_000;
 const attemptMs = 900_000;
 const exitMs = 30_000;
 
+/** `isHeld`: they would install a template that has failed, so only kube-proxy's image changes. */
+interface PreparedManifests {
+  readonly change: UpgradeKubernetes;
+  readonly isHeld: boolean;
+}
+
+/**
+ * Call before the control plane changes. A repair restores the add-ons that have failed here.
+ *
+ * @throws UpgradeError PLAN_REFUSED, and those of `checkManifests`.
+ */
+export async function prepareManifests(
+  run: RunState,
+  change: UpgradeKubernetes,
+): Promise<PreparedManifests> {
+  const proxy = recordedRollouts(run)
+    .filter(isRestorable)
+    .find((each) => isKubeProxy(each) && each.isSuspect);
+  if (proxy !== undefined && hasVersion(proxy.after?.images ?? [], change.to))
+    await requireNotUndone(run, proxy, change);
+  else if (proxy !== undefined && isRepairing(run)) await restoreAddOn(run, proxy);
+  const isHeld = await holdFailedTemplates(run, await readShippedWorkloads(run));
+  if (!isHeld) await checkManifests(run);
+  return { change, isHeld };
+}
+
 /**
  * Applies Talos' manifests, and verifies what they roll out.
  *
@@ -57,14 +83,10 @@ const exitMs = 30_000;
  */
 export async function applyManifests(
   run: RunState,
-  change: UpgradeKubernetes,
+  { change, isHeld }: PreparedManifests,
   deadlineMs: number,
 ): Promise<void> {
-  await requireProxyNotUndone(run, change.to);
-  const workloads = await readShippedWorkloads(run);
-  const isHeld = await holdFailedTemplates(run, workloads);
-  await recordRevisions(run, workloads);
-  if (begunRollouts(run.progress.hop?.kubernetes).length === 0) await recordDataPath(run);
+  await recordRevisions(run, await readShippedWorkloads(run));
   if (isHeld) await setOnlyKubeProxy(run, change.to);
   else
     await keepingEdits(run, change, (prune) =>
@@ -80,13 +102,14 @@ export async function applyManifests(
 }
 
 /** A scheduled job must not install again what an operator has rolled back. */
-async function requireProxyNotUndone(run: RunState, version: Version): Promise<void> {
-  const suspects = recordedRollouts(run).filter(
-    (each) => isKubeProxy(each) && each.isSuspect && hasVersion(each.after?.images ?? [], version),
-  );
-  const change = run.progress.hop?.kubernetes;
-  if (change === undefined || run.request.retryFallback.includes(version)) return;
-  if ((await findUndone(run, suspects)) === undefined) return;
+async function requireNotUndone(
+  run: RunState,
+  proxy: WorkloadRollout,
+  change: UpgradeKubernetes,
+): Promise<void> {
+  const version = change.to;
+  if (run.request.retryFallback.includes(version)) return;
+  if ((await findUndone(run, [proxy])) === undefined) return;
   const rejection = patchRejection(requireControlPlaneNode(run).name, {
     ...change,
     kind: "control-plane",

@@ -1,23 +1,31 @@
 import { isKubeProxy } from "../../model/changes/kubernetes-change";
 import { groupBy } from "../../model/text";
 import { type Probe, summarizeProbes } from "../../verify/pod-network";
-import { withRetry } from "../../verify/wait-for";
+import { withRetry, waitFor } from "../../verify/wait-for";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
-import { updateKubernetesChange } from "../begun-hop";
+import { hasChangedKubernetes, isRepairing } from "../begun-hop";
 import { probeAcrossNodes } from "../observation/network-paths";
 import { describeProbe, isLossAllowed } from "../observation/node-losses";
 import type { RunState } from "../run-state";
 import { readUnsyncedFamilies } from "./proxy-sync";
 import { newestPods } from "./rollout-status";
+import type { DataPathBaseline } from "../../model/unresolved";
+import type { UpgradeError } from "../../errors/upgrade-error";
+import { unlessPortError } from "../../ports";
+import { acceptLossEntry, allowEntries } from "../../model/allow";
+import { msg } from "../../errors/message";
+import { allowCommand } from "../../errors/commands";
+import { checksFailedError } from "../checks";
+import { concludeRegression } from "../failure/regressions";
 
 /**
- * Records how kube-proxy and the pod network work before the manifests are applied.
+ * Measures how kube-proxy and the pod network work before a Kubernetes hop.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED.
  */
-export function recordDataPath(run: RunState): Promise<void> {
-  const request = async (): Promise<void> => {
+export function measureDataPath(run: RunState): Promise<DataPathBaseline> {
+  const request = async (): Promise<DataPathBaseline> => {
     const pods = await run.ports.kubernetes.listPods({}, "watch");
     const [unsynced, probes] = await Promise.all([
       readUnsyncedFamilies(
@@ -30,7 +38,7 @@ export function recordDataPath(run: RunState): Promise<void> {
     const workloads = [...new Set(reached.map(({ pod }) => workloadName(pod)))];
     const ofReached = probes.filter(({ pod }) => workloads.includes(workloadName(pod)));
     const isolatedNodes = failuresByNode(ofReached).map(({ pod }) => pod.node);
-    updateKubernetesChange(run, { dataPath: { unsynced, workloads, isolatedNodes } });
+    return { unsynced, workloads, isolatedNodes };
   };
   return withRetry(run.ports, { what: "the pod network to be measured", request });
 }
@@ -53,15 +61,65 @@ export async function findSyncFailure(
   return family && `its pods are ready, but cannot sync the ${family} rules of Services`;
 }
 
-/** A clause, if the workloads that could be reached from other nodes no longer can. Throws PortError. */
-export async function findNetworkFailure(run: RunState): Promise<string | undefined> {
+/** A clause, if the workloads that could be reached from other nodes no longer can, by default on any node. Throws PortError. */
+export async function findNetworkFailure(
+  run: RunState,
+  node?: string,
+): Promise<string | undefined> {
   const { workloads = [], isolatedNodes = [] } = run.progress.hop?.kubernetes?.dataPath ?? {};
   if (workloads.length === 0 || isLossAllowed(run, "pod-network")) return undefined;
   // A rollout replaces the pods and their template, so they are recognized by their workload.
   const probes = await probeAcrossNodes(
     run,
-    (pod) => workloads.includes(workloadName(pod)) && !isolatedNodes.includes(pod.node),
+    (pod) =>
+      workloads.includes(workloadName(pod)) &&
+      !isolatedNodes.includes(pod.node) &&
+      pod.node === (node ?? pod.node),
   );
   const [failed] = failuresByNode(probes);
   return failed && describeProbe(failed);
+}
+
+/** Time for a network agent that has lost its API server or its kubelet to restart. */
+const recoveryMs = 90_000;
+
+/** Waits until the pod network works as before the hop. Returns the error if it does not. What cannot be read passes. */
+export async function awaitPodNetwork(
+  run: RunState,
+  node?: string,
+): Promise<UpgradeError | undefined> {
+  const what = "the pod network to work as before";
+  const result = await waitFor(run.ports, {
+    what,
+    deadlineMs: recoveryMs,
+    intervalMs: 5_000,
+    poll: async () => {
+      const reason = await unlessPortError(findNetworkFailure(run, node));
+      return reason === undefined
+        ? { kind: "passed", value: undefined }
+        : { kind: "waiting", reason };
+    },
+  });
+  if (result.kind === "passed") return undefined;
+  const entry = acceptLossEntry("pod-network", run.progress.hop?.to ?? "");
+  const remedy = msg`If a new network policy is the cause, run: ${allowCommand(allowEntries(run.request), entry)}`;
+  return checksFailedError({ what }, result.lastReason, remedy);
+}
+
+/** In a Kubernetes hop, requires the pod network of all nodes, or of one with a new kubelet. Throws UpgradeError CHECKS_FAILED. */
+export async function requirePodNetwork(run: RunState, node?: string): Promise<void> {
+  if (run.progress.hop?.kind !== "kubernetes" || isRepairing(run)) return;
+  const error = await awaitPodNetwork(run, node);
+  if (error === undefined) return;
+  // What an earlier run has changed may have worked for days.
+  if (hasChangedKubernetes(run))
+    concludeRegression(run, {
+      signal: "data-path",
+      subject: node ?? "cluster",
+      nodes: node === undefined ? [] : [node],
+      symptom: "pods cannot be reached from other nodes",
+      impact: node === undefined ? "cluster" : "workload",
+      evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
+    });
+  throw error;
 }

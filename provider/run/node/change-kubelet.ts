@@ -10,6 +10,7 @@ import { isRepairing } from "../begun-hop";
 import type { NodeTurn } from "./node-turn";
 import { requireImage } from "./pull-image";
 import { awaitStaticPods } from "../kubernetes/await-components";
+import { requirePodNetwork } from "../manifests/data-path";
 
 /**
  * Gives the node its new kubelet, and waits until that runs.
@@ -43,6 +44,7 @@ export async function verifyRemainingPods({ run, change }: NodeTurn): Promise<vo
   if (isOlder(change.from, change.to)) await watchKubelet(run, change.node);
   // What a repair does not bring back at once is required at its end.
   if (isRepairing(run)) return;
+  await requirePodNetwork(run, change.node);
   // Every device plugin has to register again.
   const isSteady = (): Promise<boolean> => Promise.resolve(true);
   await requireRecovery(run, [change.node], "NODE_HAS_LESS", { isNodeOnly: true, isSteady });

@@ -10,8 +10,8 @@ import { isPullFailing } from "../../workloads/failing-pods";
 import type { PodFacts } from "../../workloads/pod";
 import { hasChangedKubernetes } from "../begun-hop";
 import { hasKind, isOfHealth } from "../failure/error-kinds";
-import type { ObservedRegression } from "../failure/judge";
-import { concludeRegression } from "../failure/regressions";
+import { type ObservedRegression, isRollbackDue } from "../failure/judge";
+import { concludeRegression, concludedRegressions } from "../failure/regressions";
 import { patchEffects } from "../kubernetes/patch-effects";
 import { concludeRollout, observeRollouts } from "../manifests/verify-rollouts";
 import { runsChange } from "../observation/changed-nodes";
@@ -62,7 +62,7 @@ export async function observeKubernetesParts(run: RunState, error: UpgradeError)
     .filter((each) => each.patched?.kind === "kubelet")
     .map(({ node }) => node);
   // A broken kubelet also fails the add-ons of its node.
-  if (kubelets.length === 0)
+  if (kubelets.length === 0 && !concludedRegressions(run).some(isRollbackDue))
     for (const failure of (await unlessPortError(observeRollouts(run, rollouts))) ?? [])
       if (failure.kind === "failing") concludeRollout(run, failure);
 

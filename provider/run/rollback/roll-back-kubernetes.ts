@@ -44,6 +44,7 @@ import {
   testedRegressions,
 } from "./rollback-test";
 import { isDeepStrictEqual } from "node:util";
+import { awaitPodNetwork } from "../manifests/data-path";
 
 export interface KubernetesRollback {
   readonly change: KubernetesChange;
@@ -220,17 +221,12 @@ async function testRound(
   for (const signal of patchKinds) concludeTests(run, testedRegressions(run, signal), "works");
   if (run.progress.hop?.kind === "kubernetes") await releaseNodes(run);
   await restartCrashedPods(run);
-  const failure = await awaitRollouts(run, begunRollouts(change));
-  if (failure !== undefined) {
+  const ofDataPath = await testDataPath(run, change);
+  if (ofDataPath !== undefined) {
     concludeTests(run, testedRegressions(run), "keeps-failing");
-    return {
-      problem: checksFailedError(
-        { what: "the workloads of the manifests to work" },
-        describeFailure(failure),
-        "",
-      ),
-    };
+    return { problem: ofDataPath };
   }
+  concludeTests(run, testedRegressions(run, "data-path"), "works");
   for (const each of testedRegressions(run, "rollout"))
     concludeTests(run, [each], each.mayBeTransient ? "recovers-late" : "works");
 
@@ -248,6 +244,17 @@ async function testRound(
   const isPrompt = clock.now() - started <= promptRecoveryMs;
   concludeTests(run, testedRegressions(run, "workloads"), isPrompt ? "works" : "recovers-late");
   return { confirmed, problem: await retestHealthChecks(run) };
+}
+
+async function testDataPath(
+  run: RunState,
+  change: KubernetesChange,
+): Promise<UpgradeError | undefined> {
+  const failure = await awaitRollouts(run, begunRollouts(change));
+  const what = "the workloads of the manifests to work";
+  if (failure !== undefined) return checksFailedError({ what }, describeFailure(failure), "");
+  const [node] = testedRegressions(run, "data-path").flatMap(({ nodes }) => nodes);
+  return awaitPodNetwork(run, node);
 }
 
 /** Also those that a killed run has cordoned, since the plan is refused from now on. */

@@ -23,6 +23,7 @@ import {
   continuedHop,
   recordVerifiedControlPlane,
   recordSuspectRollouts,
+  hasChangedKubernetes,
 } from "../begun-hop";
 import { requireHealthChecks, waitForChecks } from "../checks";
 import { clearBaselines } from "../workloads/stored-baselines";
@@ -33,6 +34,7 @@ import { throwIfStopped } from "../stopping";
 import { endObservation, requirePodsHealthy } from "../observation/observe-changes";
 import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rollouts";
 import { begunRollouts } from "../../model/changes/kubernetes-change";
+import { requirePodNetwork } from "../manifests/data-path";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
@@ -59,8 +61,14 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
     }
   }
   await endObservation(run);
-  await requireSuspectRollouts(run);
+  await requireEarlierDataPath(run);
   await requireHealthChecks(run, "after the last change");
+}
+
+/** An earlier run may have failed on it after its last change of Kubernetes. */
+export async function requireEarlierDataPath(run: RunState): Promise<void> {
+  if (!hasChangedKubernetes(run)) await requirePodNetwork(run);
+  if (!isRepairing(run)) await requireSuspectRollouts(run);
 }
 
 function requireNothingPending(run: RunState): void {
@@ -111,6 +119,7 @@ export const verifyKubernetes: Step = {
     const isReached = !leavesKubelets && pending.every(({ to }) => to !== hop?.to);
     if (isReached) progress.kubernetesVersion = hop?.to;
     await endObservation(run);
+    await requirePodNetwork(run);
     await requireRollouts(run, begunRollouts(progress.hop?.kubernetes));
     await waitForChecks(run, {
       what: "Kubernetes to be healthy again",

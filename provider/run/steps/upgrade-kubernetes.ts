@@ -25,7 +25,6 @@ import {
   requireNothing,
 } from "../run-state";
 import { throwIfStopped } from "../stopping";
-import { requireKeepableEdits } from "../kubernetes/keep-edits";
 import { pullAll } from "./images";
 import { patchControlPlane } from "../kubernetes/patch-control-plane";
 import { recordEarlierProblems } from "./check-drains";
@@ -37,7 +36,7 @@ import {
   acceptStaticPods,
 } from "../observation/observe-changes";
 import { runsChange } from "../observation/changed-nodes";
-import { applyManifests, warnOfManifests } from "../manifests/apply-manifests";
+import { applyManifests, warnOfManifests, prepareManifests } from "../manifests/apply-manifests";
 import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
 import { awaitNodeConditions } from "../conditions/node-conditions";
 import type { Node } from "../../model/node";
@@ -46,6 +45,7 @@ import type { PodFacts } from "../../workloads/pod";
 import { lastRunMsOf, minSteadyMs } from "../observation/pod-symptoms";
 import { usualStartMs } from "../observation/pod-faults";
 import { workingMs } from "../observation/pod-history";
+import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
 
 // talosctl waits for kube-proxy and the network plugin, which are replaced one node at a time.
 const minTimeoutMs = 3_600_000;
@@ -72,10 +72,12 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   await guardEtcd(run);
   await recordWorkloads(run);
   run.progress.kubernetesVersion = undefined;
-  if (hasOnlyKubeletsLeft(run, change.to)) return;
+  if (hasOnlyKubeletsLeft(run, change.to)) return requirePodNetwork(run);
+  run.progress.dataPath = await measureDataPath(run);
   forgetOverwrittenNodes(run);
   // A missing image must stop the hop before its control plane changes.
   await pullAll(run, pendingKubelets(run), run.request.timeouts.nodeMs);
+  const manifests = await prepareManifests(run, change);
   await repairFailedKubelets(run);
   const started = run.ports.clock.now();
   // A partial upgrade is not used for duration estimates.
@@ -83,7 +85,6 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   const isFullUpgrade = components.every(({ version }) => version !== change.to);
   if (components.some(({ version }) => minorDistance(version, change.to) > 0))
     await requireUpgradeChecks(run, change);
-  await requireKeepableEdits(run);
   await patchControlPlane(run, change.to, {
     before: (node) => checkBeforeChange(run, node),
     after: ({ name }) => acceptStaticPods(run, name),
@@ -91,7 +92,7 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   await checkBeforeChange(run, requireControlPlaneNode(run));
   throwIfStopped(run, `before the manifests of Kubernetes ${change.to} were applied`);
   recordChange(run, change);
-  await applyManifests(run, change, deadlineMs);
+  await applyManifests(run, manifests, deadlineMs);
   if (isFullUpgrade)
     run.progress.timings.push({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });
 }
@@ -99,6 +100,7 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
 /** Operators exit whenever they lose their API server. Whether they then keep running is verified after the last one. */
 async function checkBeforeChange(run: RunState, node: Node): Promise<void> {
   await requirePodsHealthy(run, { stage: "under-way", includes: (pod) => isDownNow(run, pod) });
+  await requirePodNetwork(run);
   await awaitNodeConditions(run, node, "in-place");
   await renewBackup(run);
   recordCheckedControlPlane(run);
@@ -166,7 +168,7 @@ export const applyLeftManifests: Step = {
       await backUpEtcd.action(run, run.request.timeouts.backupMs);
     run.record.note({ kind: "step-started", step: applyLeftManifests.name });
     const change = { kind: "upgrade-kubernetes", from: to, to, prune: false } as const;
-    await applyManifests(run, change, deadlineMs);
+    await applyManifests(run, await prepareManifests(run, change), deadlineMs);
     throwIfStopped(run, "while it applied the manifests");
   },
   // Only talosctl knows the result, and its failure has been reported.
