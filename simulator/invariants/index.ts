@@ -35,11 +35,13 @@ import {
   workersDownLimit,
 } from "./workloads";
 import { replacementFirst } from "./replacements";
+import { atMostOneApiServerDown } from "./api-servers";
 
 /** Every invariant that the checker evaluates. */
 export const invariants: readonly Invariant[] = [
   noChangeBeforeBackup,
   atMostOneControlPlaneNodeDown,
+  atMostOneApiServerDown,
   neverBelowQuorum,
   etcdHealthyBeforeDisruption,
   noUpgradeWhileAnotherIsUnhealthy,

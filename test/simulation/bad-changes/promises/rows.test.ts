@@ -1,0 +1,150 @@
+import assert from "node:assert/strict";
+import { sample } from "../../../support/sample";
+import { minuteMs } from "../applications";
+import type { Job } from "./open-row";
+import { drawRow, type Row, writeRow } from "./row";
+import { runRow } from "./run-row";
+import { isBroken } from "./verdicts";
+
+/** What the first job must do beyond the promises. */
+type Expectation = (job: Job) => void;
+
+const rollsBack: Expectation = ({ code, text }) => assert.equal(code, "ROLLED_BACK", text);
+const fails: Expectation = ({ hasSucceeded }) => assert.ok(!hasSucceeded);
+const revertsNothing: Expectation = ({ installed, changed }) =>
+  assert.equal(changed.length, installed.length);
+
+function installs(component: string, nodes: number): Expectation {
+  return ({ installed }) =>
+    assert.equal(installed.filter(({ name }) => name === component).length, nodes);
+}
+
+function endsWithin(minutes: number): Expectation {
+  return ({ tookMs }) =>
+    assert.ok(tookMs < minutes * minuteMs, `It took ${tookMs / minuteMs} min.`);
+}
+
+const beforeKubelets = installs("kubelet", 0);
+const manual = { rollbackOnFailure: false };
+const failingCheck = { symptom: "fails a health check", healthChecks: true } as const;
+
+const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> = {
+  "a kube-proxy that never starts is undone by a reverted commit": [
+    { culprit: "kube-proxy", ...manual, next: "reverted commit" },
+    fails,
+    beforeKubelets,
+  ],
+  "a kube-proxy that never starts is replaced by a fixed release": [
+    { culprit: "kube-proxy", ...manual, next: "fixed release" },
+    fails,
+  ],
+  "a kube-proxy that fails a health check is rolled back": [
+    { culprit: "kube-proxy", ...failingCheck },
+    rollsBack,
+  ],
+  "a kube-proxy that cannot sync is rolled back before the first drain": [
+    { culprit: "kube-proxy", symptom: "breaks the network", otherStep: "patch" },
+    rollsBack,
+    beforeKubelets,
+    installs("Talos", 0),
+  ],
+  "a Flannel that never starts is rolled back": [{ culprit: "CNI" }, rollsBack, beforeKubelets],
+  "a Flannel that crashes after seconds is rolled back, also in a minor": [
+    { culprit: "CNI", symptom: "crashes later", step: "minor" },
+    rollsBack,
+    beforeKubelets,
+  ],
+  "a Flannel that forwards nothing is rolled back": [
+    { culprit: "CNI", symptom: "breaks the network" },
+    rollsBack,
+    beforeKubelets,
+  ],
+  "a crashing controller manager is undone by the printed remedy": [
+    {
+      culprit: "kube-controller-manager",
+      symptom: "crashes later",
+      seconds: 30,
+      ...manual,
+      next: "printed remedy",
+    },
+    fails,
+  ],
+  "a scheduler that never starts is undone by a reverted commit": [
+    { culprit: "kube-scheduler", shape: "1+2", ...manual, next: "reverted commit" },
+    fails,
+  ],
+  "an API server that fails a health check reaches one node": [
+    { culprit: "kube-apiserver", ...failingCheck, ...manual },
+    fails,
+    installs("kube-apiserver", 1),
+  ],
+  "an old kubelet does not clear the API servers under which an operator crashes": [
+    {
+      culprit: "kube-apiserver",
+      symptom: "crashes a workload",
+      seconds: 30,
+      step: "minor",
+      shape: "3+3",
+      workload: "one replica",
+      settings: "template",
+    },
+    fails,
+  ],
+  "a control plane under which an application crashes late is rolled back": [
+    { culprit: "kube-apiserver", symptom: "crashes a workload", seconds: 60, settings: "template" },
+    rollsBack,
+  ],
+  "a kubelet under which a DaemonSet crashes is reverted without waiting for a timeout": [
+    { culprit: "kubelet", symptom: "crashes a workload", shape: "1+0", workload: "DaemonSet" },
+    rollsBack,
+    endsWithin(10),
+  ],
+  "a kubelet that fails a health check is rolled back": [
+    { culprit: "kubelet", ...failingCheck },
+    rollsBack,
+    installs("kubelet", 1),
+  ],
+  "the user's own broken rollout reverts nothing": [
+    { culprit: "coincidence with Kubernetes", onsetSeconds: 150, outageMinutes: 15, shape: "3+3" },
+    revertsNothing,
+  ],
+  "an outage that outlasts the revert does not hold the patch": [
+    {
+      culprit: "coincidence with Kubernetes",
+      symptom: "fails a workload's probe",
+      onsetSeconds: 150,
+      shape: "3+3",
+      workload: "one replica",
+    },
+  ],
+  "a commit that raised both versions is reverted after Talos has failed": [
+    { symptom: "breaks the network", otherStep: "patch", ...manual, next: "reverted commit" },
+    fails,
+  ],
+  "the first node of a Talos minor goes back": [
+    { symptom: "breaks the network", step: "minor", next: "printed remedy" },
+    rollsBack,
+  ],
+};
+
+describe("the table of promises", () => {
+  for (const [title, [given, ...expectations]] of Object.entries(rows))
+    it(title, async () => {
+      const { jobs, verdicts } = await runRow(writeRow(given));
+      // No exception applies to a written row.
+      assert.deepEqual(
+        verdicts.filter(({ breach }) => breach !== undefined),
+        [],
+      );
+      for (const expect of expectations) expect(jobs[0] ?? assert.fail());
+    });
+
+  for (const seed of sample(
+    8,
+    Array.from({ length: 100 }, (_, index) => index + 1),
+  ))
+    it(`npm run simulate -- --promise-seed ${seed}`, async () => {
+      const { verdicts } = await runRow(drawRow(seed));
+      assert.deepEqual(verdicts.filter(isBroken), []);
+    });
+});
