@@ -90,7 +90,7 @@ async function runPlan(
   // Only a stack has backup settings.
   const { preview, view } = await readView(
     request,
-    { checksBackup: stack !== undefined, storedUid },
+    { checksBackup: stack !== undefined, storedUid, history: source?.clusters?.[0]?.history },
     dependencies,
   );
   const exitCode = exitCodes[verdictOf(view)];

@@ -2,12 +2,20 @@ import { checkJobBackup } from "../../provider/backup/directory/persistent-direc
 import type { Dependencies } from "../../provider/lifecycle/dependencies";
 import { type Preview, previewUpgrade } from "../../provider/lifecycle/engine/preview";
 import { gateError } from "../../provider/lifecycle/engine/read-gate";
-import { gateClosed } from "../../provider/model/gate";
+import { gateClosed, type VersionHistory } from "../../provider/model/gate";
 import type { Finding } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
 import { type PlanView, viewOf } from "./view";
 import { unusedAllowFindings } from "../../provider/plan/unused-allow";
 import { refuseOtherCluster } from "./stored-cluster";
+import { failedVersionFindings } from "../../provider/plan/failed-versions";
+
+interface StackFacts {
+  readonly checksBackup: boolean;
+  readonly storedUid?: string | undefined;
+  /** That of the cluster with `storedUid`. */
+  readonly history?: VersionHistory | undefined;
+}
 
 /**
  * A preview in which everything that is certain to fail `pulumi up` is a blocker. `pulumi preview` only warns of some
@@ -15,10 +23,7 @@ import { refuseOtherCluster } from "./stored-cluster";
  */
 export async function readView(
   request: Request,
-  {
-    checksBackup,
-    storedUid,
-  }: { readonly checksBackup: boolean; readonly storedUid?: string | undefined },
+  { checksBackup, storedUid, history }: StackFacts,
   dependencies: Dependencies,
 ): Promise<{ readonly preview: Preview; readonly view: PlanView }> {
   const preview = await previewUpgrade(request, dependencies);
@@ -28,7 +33,9 @@ export async function readView(
   const liveUid = preview.snapshot.clusterUid;
   const planned = refuseOtherCluster(preview.planned, { storedUid, liveUid, allow: request.allow });
   const unused = unusedAllowFindings({ ...preview, planned, request, storedUid });
-  const findings = [...backup, ...withGateBlocker(preview, request), ...unused];
+  const ownHistory = storedUid === liveUid ? history : undefined;
+  const failed = failedVersionFindings(planned, preview.state.unresolved, ownHistory);
+  const findings = [...backup, ...withGateBlocker(preview, request), ...failed, ...unused];
   return { preview, view: viewOf({ ...preview, planned, findings }, request) };
 }
 

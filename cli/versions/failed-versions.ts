@@ -18,9 +18,9 @@ export function findFailedVersions({
   state,
   history,
 }: FailureSources): readonly ComponentVersion[] {
-  const held = state.rejected.flatMap(({ image }): ComponentVersion[] => {
+  const held = state.rejected.flatMap(({ image, part }): ComponentVersion[] => {
     const { version } = installerContents(image);
-    return version === undefined ? [] : [{ component: "talos", version }];
+    return version === undefined ? [] : [{ component: part ? "kubernetes" : "talos", version }];
   });
   // A version that every node runs now has been installed since, or was not the cause.
   const earlier = [...held, ...(history?.rejected ?? [])].filter(({ component, version }) =>

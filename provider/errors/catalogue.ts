@@ -7,9 +7,10 @@ import { observeErrors } from "./catalogue/observe-errors";
 import { talosctlErrors } from "./catalogue/talosctl-errors";
 import { rebootErrors, rollErrors } from "./catalogue/node-errors";
 import { runErrors } from "./catalogue/run-errors";
-import type { Message } from "./message";
-import type { EntryValues, ErrorEntry } from "./error-entry";
+import { joinMessages, type Message, msg } from "./message";
+import type { EntryValues, ErrorEntry, ErrorValues } from "./error-entry";
 import { rollbackErrors } from "./catalogue/rollback-errors";
+import { withAllowCommand } from "./commands";
 
 /** Every error of this package, by code. Codes never change. */
 export const catalogue = {
@@ -38,11 +39,25 @@ export type CodeWithValues<Code extends ErrorCode = ErrorCode> = {
   [Each in Code]: { readonly code: Each; readonly values: ValuesOf<Each> };
 }[Code];
 
-/** The three parts of an error's message. Not redacted. */
+/** The three parts of an error's message. The advice starts with the way back, and ends with accepting the damage. Not redacted. */
 export function explain(
   code: ErrorCode,
   values: object,
 ): { readonly title: string; readonly why: Message; readonly next: Message } {
-  const { title, why, next } = catalogue[code] as ErrorEntry<object>;
-  return { title, why: why(values), next: next(values) };
+  const { title, why, next, accept } = catalogue[code] as ErrorEntry<object>;
+  const { wayBack = "", moreAdvice = "", allowed } = values as ErrorValues;
+  // After `withAllowed`, advice that names a hazard ends with the command that allows it.
+  const own =
+    typeof allowed === "string"
+      ? withAllowCommand(next(values), allowed.match(/\S+/g) ?? [])
+      : next(values);
+  const advice = [msg`${wayBack}`, own, msg`${moreAdvice}`, accept?.(values) ?? ""];
+  return {
+    title,
+    why: why(values),
+    next: joinMessages(
+      advice.filter((each) => each !== ""),
+      "\n",
+    ),
+  };
 }

@@ -14,6 +14,8 @@ export interface ErrorEntry<Values = ErrorValues> {
   readonly why: (values: Values) => Message;
   /** What the user should do next. */
   readonly next: (values: Values) => Message;
+  /** How to continue despite the damage. It follows all other advice. */
+  readonly accept?: (values: Values) => Message;
 }
 
 export type OptionalText = string & { readonly isOptional?: true };
@@ -40,4 +42,5 @@ type ValuesReadBy<Text> = Text extends (values: infer Read) => Message
 
 /** The values that the message of an entry takes. */
 export type EntryValues<Entry extends ErrorEntry<never>> = ValuesReadBy<Entry["why"]> &
-  ValuesReadBy<Entry["next"]>;
+  ValuesReadBy<Entry["next"]> &
+  (Entry extends { accept: infer Text } ? ValuesReadBy<Text> : unknown);

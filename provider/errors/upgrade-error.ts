@@ -1,5 +1,5 @@
 import { type ErrorCode, explain, type ValuesOf } from "./catalogue";
-import { type NodeAddress, withAddresses, withAllowCommand, withToolCommands } from "./commands";
+import { type NodeAddress, withAddresses, withToolCommands } from "./commands";
 import {
   hasCommands,
   joinMessages,
@@ -70,7 +70,12 @@ export class UpgradeError extends Error {
     return copy(this, { values: { allowed: allow.join(" ") } });
   }
 
-  /** A copy whose advice ends with this text, if there is any. */
+  /** A copy whose advice starts with the way back, if there is one. @internal */
+  withWayBack(wayBack: Message | undefined): UpgradeError {
+    return copy(this, { values: wayBack ? { wayBack } : {} });
+  }
+
+  /** A copy whose advice continues with this text, if there is any. */
   withAdvice(moreAdvice: Message | undefined): UpgradeError {
     return copy(this, { values: moreAdvice ? { moreAdvice } : {} });
   }
@@ -135,13 +140,9 @@ export function describeError(
   return joinMessages(lines, "\n");
 }
 
-/** What to do next. After `withAllowed`, advice that names a hazard ends with the command that allows it. */
+/** What to do next. */
 export function adviceOf(code: ErrorCode, values: ErrorValues): Message {
-  const { next } = explain(code, values);
-  const { allowed, moreAdvice } = values;
-  const advice =
-    typeof allowed === "string" ? withAllowCommand(next, allowed.match(/\S+/g) ?? []) : next;
-  return withToolCommands(moreAdvice === undefined ? advice : msg`${advice}\n${moreAdvice}`);
+  return withToolCommands(explain(code, values).next);
 }
 
 /** The message without "Changed so far", for warnings: the changes are known only when the run ends. */

@@ -53,7 +53,7 @@ export function findKeptKubernetes(
   const { kubernetesVersion: target } = request;
   if (wayBack === undefined || target === undefined) return undefined;
   const running = highestVersion(kubernetesVersionsOf(snapshot)) ?? target;
-  if (minorDistance(target, running) <= 0 || mayAbandonMinor(snapshot, target)) return undefined;
+  if (canReturnTo(snapshot, target)) return undefined;
   const path = pathRequest(snapshot, request);
   const revertsTalos = wayBack.upgrades.some(
     ({ kind, from }) => kind === "talos" && from === request.talosVersion,
@@ -73,6 +73,14 @@ export function keptKubernetesFindings({ keptKubernetes }: Plan): readonly Findi
       remedy: msg`Later runs are refused until the stack requests it: ${configSetCommand("kubernetesVersion", keptKubernetes)}`,
     },
   ];
+}
+
+/** Whether Kubernetes can go back to this version after a failed update. */
+export function canReturnTo(snapshot: ClusterSnapshot, version: Version): boolean {
+  const hasLeftMinor = kubernetesVersionsOf(snapshot).some(
+    (each) => minorDistance(version, each) > 0,
+  );
+  return !hasLeftMinor || mayAbandonMinor(snapshot, version);
 }
 
 /**

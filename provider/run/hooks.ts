@@ -57,7 +57,9 @@ const maxTextLength = 2_000;
 export function factsOfEnd(run: RunState, error: UpgradeError | undefined): HookFacts {
   const facts = { moment: "afterRun", ...factsOfRun(run) } as const;
   if (error === undefined) return { ...facts, outcome: "done" };
-  const { title, why, next } = explain(error.code, error.values);
+  // The text is truncated, and a part of a chain of commands can do harm.
+  const { wayBack: _wayBack, moreAdvice: _more, allowed: _allowed, ...values } = error.values;
+  const { title, why, next } = explain(error.code, values);
   const [reason, advice] = [msg`${title} ${why}`, next].map((text) =>
     redact(collapseFullStops(render(text, run.stack))).slice(0, maxTextLength),
   );

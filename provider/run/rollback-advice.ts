@@ -15,19 +15,18 @@ import { joinMessages, type Message, msg, uniqueMessages } from "../errors/messa
 import { shellQuote } from "../errors/shell-quote";
 import { desiredSystem } from "../model/desired-system";
 import { extensionsWithout } from "../model/images";
-import type { Plan } from "../model/plan";
+import { hasLifecycleApi, type Plan } from "../model/plan";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop, ChangedNode } from "../model/unresolved";
-import { etcdMinorWith } from "../releases/etcd-versions";
-import { builtInMatrix } from "../releases/matrix";
+import { isHealthyNode } from "../model/damage";
+import { needsLegacyPath } from "../plan/requested";
 import { isEncrypted } from "../backup/file-names";
 import { listed } from "../model/text";
 import type { Placeholder } from "../errors/message-parts";
 import { allowEntries, downgradeEntry } from "../model/allow";
 import type { Node } from "../model/node";
-import type { Version } from "../model/version";
-import { kubernetesPatchAdvice, previousTalosVersion, wayBackCommands } from "./way-back-advice";
+import { isHeldByEtcd, wayBackAdvice } from "./way-back-advice";
 import { kindOfCode } from "./failure/error-kinds";
 
 interface Failure {
@@ -44,6 +43,8 @@ interface Run {
   readonly hop: BegunHop | undefined;
   /** The cluster before the run, for the labels of nodes that cannot be read now. */
   readonly before?: ClusterSnapshot;
+  /** The cluster could not be read after the failure. */
+  readonly isUnreachable?: boolean;
 }
 
 /** What a node ran before the hop, and the settings that return it to that system. */
@@ -52,7 +53,7 @@ interface Rollback {
   readonly settings: readonly Setting[];
 }
 
-/** How to return nodes that came back badly to their previous systems, while the rest of the cluster stays as it is. */
+/** One way back from a failed change: the previous versions, or where they cannot work, overrides for the failed nodes. */
 export function rollbackAdvice(run: Run, error: Failure): Message | undefined {
   const { code } = error;
   if (code === "ROLLED_BACK" || code === "ROLLBACK_DID_NOT_HELP") return adviceAfterRollback(run);
@@ -75,7 +76,7 @@ export function rollbackAdvice(run: Run, error: Failure): Message | undefined {
 
 /** What a rollback has left alone: the nodes that passed earlier, and what is staged on the others. */
 function adviceAfterRollback(run: Run): Message | undefined {
-  if (run.hop?.kind === "kubernetes") return kubernetesPatchAdvice(run, "ROLLED_BACK");
+  if (run.hop?.kind === "kubernetes") return wayBackAdvice(run, "ROLLED_BACK");
   const current = { ...run, live: run.snapshot.nodes };
   const { nodes = [] } = run.hop ?? {};
   // A node whose rollback has cleared the change does not count as failed.
@@ -111,17 +112,13 @@ interface ObservedRun extends Run {
   readonly live: readonly Node[];
 }
 
-function isHealthy({ stage, machineReady, kubernetesReady }: Node): boolean {
-  return stage === "running" && machineReady && kubernetesReady;
-}
-
 function runsPreviousConfiguration(
   { node, configuration }: ChangedNode,
   { live }: ObservedRun,
 ): boolean {
   if (configuration === undefined) return false;
   return live
-    .filter(isHealthy)
+    .filter(isHealthyNode)
     .some((each) => each.name === node && each.configurationDigest === configuration);
 }
 
@@ -173,44 +170,37 @@ function systemAdvice(
   run: ObservedRun,
   code: string,
 ): Message | undefined {
-  if (run.hop?.kind === "kubernetes") return kubernetesPatchAdvice(run, code);
+  if (run.hop?.kind === "kubernetes") return wayBackAdvice(run, code);
   if (run.hop?.kind !== "talos") return undefined;
   const rollbacks = withoutConflicts(failed.flatMap((name) => rollbackOf(name, run) ?? []));
-  if (rollbacks.length === 0) return undefined;
+  const isOfWorkload = kindOfCode(code) === "workloads" || kindOfCode(code) === "regression";
+  if (rollbacks.length === 0) return isOfWorkload ? wayBackAdvice(run, code) : undefined;
   const names = rollbacks.map(({ node }) => node.node);
-  const changed = run.hop.nodes.map(({ node }) => node);
   const isBack =
     code === "NODE_FELL_BACK" ||
     rollbacks.every((each) => hasFallenBack(each, run) || runsPreviousVersion(each.node, run));
-  const first = isBack ? "" : unreadyAdvice(names, run);
-  const previous = reversibleVersion(run);
-  // A health check does not show which of the changed nodes is the cause.
-  const concernsAll =
-    code === "HEALTH_CHECK_CLOSED" || changed.every((name) => names.includes(name));
-  if (previous !== undefined && concernsAll) {
-    const upgraded = run.hop.nodes.filter((node) => !runsPreviousVersion(node, run));
-    const affected = listed(upgraded.map(({ node }) => node));
-    const aim = isBack ? "To abandon the upgrade" : `To roll ${affected} back`;
-    const commands = chain([...wayBackCommands(previous, run, code), pulumiUp]);
-    return msg`${first}${aim}, request the previous version. Run: ${commands}`;
-  }
+  const first = isBack ? "" : manualAdvice(names, run);
+  const edit = wayBackAdvice(run, code);
+  if (edit !== undefined) return msg`${first}${edit}`;
   const nodes = names.join(", ");
   const aim = isBack ? `To keep ${nodes} on its previous system` : `To roll ${nodes} back`;
-  const whole = previous && `To undo the whole hop, set talosVersion to ${previous}. `;
-  return msg`${first}${whole ?? ""}${aim}, add an override. ${overrideAdvice(rollbacks, run)}`;
+  return msg`${first}${aim}, add an override. ${overrideAdvice(rollbacks, run)}`;
 }
 
-function reversibleVersion(run: Run): Version | undefined {
-  const { hop } = run;
-  const isFinal = hop?.nodes.some((node) => crossesEtcd(node, hop, run));
-  return isFinal === true ? undefined : previousTalosVersion(run);
+/** talosctl reboots the node without a drain, so it is offered only for one that no run can change. */
+function manualAdvice(names: readonly string[], run: Run): Message {
+  const [node, other] = names.filter((name) => !isRepairable(name, run));
+  if (node === undefined) return "";
+  const only = other === undefined ? node : undefined;
+  return msg`pulumi up cannot repair ${only ?? "these nodes"} now. Only if ${only ? "it" : "a node"} runs the new system and stays unhealthy, first run talosctl rollback ${nodeFlag(only ?? "<node>")}. `;
 }
 
-/** talosctl reboots the node without a drain, so it is not offered for one that is known to be healthy. */
-function unreadyAdvice(names: readonly string[], { live }: ObservedRun): Message {
-  if (names.every((name) => live.some((node) => node.name === name && isHealthy(node)))) return "";
-  const only = names.length === 1 ? names[0] : undefined;
-  return msg`pulumi up changes only a healthy cluster. Only if ${only ?? "a node"} runs the new system and is not Ready, first run talosctl rollback ${nodeFlag(only ?? "<node>")}. `;
+/** On the legacy path, Talos itself refuses an upgrade unless every etcd member is healthy. */
+function isRepairable(name: string, { snapshot, isUnreachable }: Run): boolean {
+  const node = snapshot.nodes.find((each) => each.name === name);
+  if (node === undefined || isUnreachable === true) return false;
+  if (node.role === "worker" || snapshot.etcd.some((view) => view.node === name)) return true;
+  return hasLifecycleApi(node.talosVersion) && !needsLegacyPath(node);
 }
 
 function overrideAdvice(rollbacks: readonly Rollback[], run: ObservedRun): Message {
@@ -263,7 +253,8 @@ function hasFallenBack({ node }: Rollback, { snapshot }: Run): boolean {
 function rollbackOf(name: string, run: Run): Rollback | undefined {
   const { hop } = run;
   const node = hop?.nodes.find((each) => each.node === name);
-  if (hop === undefined || node === undefined || crossesEtcd(node, hop, run)) return undefined;
+  if (hop === undefined || node === undefined) return undefined;
+  if (node.isControlPlane && isHeldByEtcd({ ...node, to: hop.to }, run)) return undefined;
   const settings = previousSettings(node, hop, run);
   return settings.length === 0 ? undefined : { node, settings };
 }
@@ -290,17 +281,6 @@ function hazardsOf({ node, settings }: Rollback, run: ObservedRun): string[] {
   }
   if (changes("schematicId") && lost.length > 0) entries.push("generic-image");
   return entries;
-}
-
-/** The planner refuses such a downgrade. */
-function crossesEtcd(
-  { node: name, isControlPlane, from }: ChangedNode,
-  { to }: BegunHop,
-  { snapshot, before = snapshot }: Run,
-): boolean {
-  const node = [...snapshot.nodes, ...before.nodes].find((each) => each.name === name);
-  const etcdOf = (version: string) => etcdMinorWith(node, version, builtInMatrix);
-  return isControlPlane && etcdOf(from) !== etcdOf(to);
 }
 
 interface Setting {

@@ -1,14 +1,20 @@
 import { messageOf } from "../errors/message-of";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { Fallback } from "../model/fallback";
-import { isSameMachine, type Node } from "../model/node";
+import {
+  type ConfiguredComponent,
+  controlPlaneNames,
+  isSameMachine,
+  type Node,
+} from "../model/node";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
-import { listed, groupBy } from "../model/text";
+import { counted, groupBy } from "../model/text";
 import type { BegunHop } from "../model/unresolved";
 import { PortError } from "../ports";
 import { FileError, unusableFile } from "../ports/file-error";
 import type { Timing } from "./run-state";
+import { configuredVersion } from "../model/changes/kubernetes-images";
 
 /** The state after a run, however it ended. */
 export interface RunFacts {
@@ -100,23 +106,20 @@ function cordonChanges(earlier: Node, now: Node): readonly string[] {
 }
 
 /** A version change on a node. */
-interface Move {
+interface Move extends Part {
   readonly node: string;
-  /** `Talos 1.12.0 → 1.13.0`. */
-  readonly text: string;
 }
 
 function movesOf({ earlier, node }: Pair, proxy: Part | undefined): readonly Move[] {
-  const moved = (what: string, from: string, to: string): Move[] =>
-    from === to ? [] : [{ node: node.name, text: `${what} ${from} → ${to}` }];
-  return [
-    ...moved("Talos", earlier.talosVersion, node.talosVersion),
-    ...moved("schematic", earlier.schematic?.id ?? "none", node.schematic?.id ?? "none"),
-    ...kubernetesParts(earlier, node, proxy).flatMap(({ name, from, to }) => moved(name, from, to)),
+  const parts: readonly Part[] = [
+    { name: "Talos", from: earlier.talosVersion, to: node.talosVersion },
+    { name: "schematic", from: earlier.schematic?.id ?? "none", to: node.schematic?.id ?? "none" },
+    ...kubernetesParts(earlier, node, proxy),
   ];
+  return parts.filter(({ from, to }) => from !== to).map((part) => ({ ...part, node: node.name }));
 }
 
-/** A Kubernetes component on one node, with its versions before and after. */
+/** A component on one node, with its versions before and after. */
 interface Part {
   readonly name: string;
   readonly from: string;
@@ -140,24 +143,45 @@ function kubeProxyChanges(
 
 /** Merged into one part named Kubernetes if all of the node's components made the same version change. */
 function kubernetesParts(earlier: Node, now: Node, proxy: Part | undefined): readonly Part[] {
-  const components = now.components.flatMap(({ name, version: to }): Part[] => {
-    const from = earlier.components.find((component) => component.name === name)?.version;
-    return from === undefined ? [] : [{ name, from, to }];
-  });
-  if (proxy !== undefined) components.push(proxy);
-  const kubelet = { name: "kubelet", from: earlier.kubeletVersion, to: now.kubeletVersion };
-  const isOne = components.every(({ from, to }) => from === kubelet.from && to === kubelet.to);
-  return isOne ? [{ ...kubelet, name: "Kubernetes" }] : [...components, kubelet];
+  const parts = controlPlaneNames.flatMap((name) => componentPart(name, earlier, now));
+  if (proxy !== undefined) parts.push(proxy);
+  parts.push(...componentPart("kubelet", earlier, now));
+  const isOne = new Set(parts.map(describeVersions)).size === 1;
+  return isOne ? parts.slice(0, 1).map((part) => ({ ...part, name: "Kubernetes" })) : parts;
 }
 
-const maxNames = 10;
+/** A component that does not start reports its old version, or none. Its machine configuration has changed all the same. */
+function componentPart(name: ConfiguredComponent, earlier: Node, now: Node): readonly Part[] {
+  const configured = [earlier, now].map((node) => configuredVersion(node, name));
+  const [ran, runs] = [earlier, now].map(({ kubeletVersion, components }) =>
+    name === "kubelet" ? kubeletVersion : components.find((pod) => pod.name === name)?.version,
+  );
+  const [from = ran, to = runs] = configured[0] === configured[1] ? [ran, runs] : configured;
+  return from === undefined || to === undefined ? [] : [{ name, from, to }];
+}
 
-function describeMoves(moves: readonly Move[], nodes: number): readonly string[] {
-  return [...groupBy(moves, ({ text }) => text)].map(([text, same]) => {
-    const names = same.map(({ node }) => node);
-    if (names.length > 1 && names.length === nodes) return `${text} on all ${nodes} nodes`;
-    return `${text} on ${listed(names, maxNames)}`;
+function describeVersions({ from, to }: Part): string {
+  return `${from} → ${to}`;
+}
+
+/** Components that made the same change on as many nodes share a sentence. */
+function describeMoves(moves: readonly Move[], total: number): readonly string[] {
+  const groups = groupBy(moves, (move) => `${move.name} ${describeVersions(move)}`);
+  const clauses = [...groups.values()].map((same) => {
+    const [first] = same;
+    const all = same.length === total ? "all " : "";
+    const where = same.length === 1 ? first.node : `${all}${same.length} nodes`;
+    return { name: first.name, change: `${describeVersions(first)} on ${where}` };
   });
+  return [...groupBy(clauses, ({ change }) => change)].map(
+    ([change, same]) => `${same.map(({ name }) => name).join(", ")} ${change}`,
+  );
+}
+
+/** One sentence for all drains; none if they have evicted nothing. `counts` is by node name. */
+export function describeEvictions(counts: ReadonlyMap<string, number>): readonly string[] {
+  const pods = [...counts.values()].reduce((sum, count) => sum + count, 0);
+  return pods === 0 ? [] : [`${counted(pods, "pod")} evicted from ${counted(counts.size, "node")}`];
 }
 
 /** The mean duration of each kind of change that the run made, rounded to milliseconds. */

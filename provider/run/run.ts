@@ -10,12 +10,13 @@ import {
 } from "../model/plan";
 import {
   describeChanges,
+  describeEvictions,
   meanDurations,
   type RunFacts,
   type RunResult,
   toUpgradeError,
 } from "./run-result";
-import { withUnevictedPods } from "./drain/pods";
+import { evictionCounts, withUnevictedPods } from "./drain/pods";
 import { withoutOwnProtection } from "./drain/autoscalers";
 import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
 import { factsOfEnd, runHooks, runCommandHooks } from "./hooks";
@@ -46,6 +47,8 @@ import { kubernetesAdvice } from "./kubernetes/advice";
 import { refusedRollbacks } from "./rollback/outcomes";
 import { suspectKubernetes } from "./observation/suspect-kubernetes";
 import { requireEarlierDataPath } from "./steps/finish";
+import type { Node } from "../model/node";
+import { configurationReader } from "../observe/configuration-reader";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -205,7 +208,6 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   await abandonTaints(run);
   await cleanUp(run, "The afterRun hooks did not finish", finishHooks(run, error));
   const isObserved = await observeAfterFailure(run);
-  run.progress.notes.push(...describeUnreportedKubelets(run));
   const facts = factsOf(run, started);
   const nodes = [...facts.before.nodes, ...facts.snapshot.nodes];
   // The last observation may be the first to show the other writer.
@@ -214,6 +216,7 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   const described = cause
     .withAllowed(run.request.allow)
     .withCondition(isObserved ? describeCondition(run.snapshot) : "unknown, it cannot be read")
+    .withWayBack(wayBackAfter(run, cause, { isObserved }))
     .withAdvice(await adviceAfter(run, cause))
     .withChanged(facts.changed, nodes);
   const complete = withEvidence(run, described);
@@ -230,16 +233,24 @@ async function cleanUp({ ports }: RunState, problem: string, work: Promise<void>
   }
 }
 
+/** An edit of the stack where that works, and otherwise commands that change the cluster directly. */
+function wayBackAfter(
+  run: RunState,
+  cause: UpgradeError,
+  { isObserved }: { readonly isObserved: boolean },
+): Message | undefined {
+  const advice = rollbackAdvice(
+    { ...run, plan: run.planned.plan, hop: run.progress.hop, isUnreachable: !isObserved },
+    { code: cause.code, nodes: failedNodes(run) },
+  );
+  return advice ?? (isStop(cause) ? undefined : kubernetesAdvice(run, cause));
+}
+
 async function adviceAfter(run: RunState, cause: UpgradeError): Promise<Message> {
   const advice = [
     refusedRollbacks(run),
     containmentAdvice(run),
-    isStop(cause) ? undefined : kubernetesAdvice(run, cause),
     isStop(cause) ? undefined : await suspectKubernetes(run),
-    rollbackAdvice(
-      { ...run, plan: run.planned.plan, hop: run.progress.hop },
-      { code: cause.code, nodes: failedNodes(run) },
-    ),
   ];
   return joinMessages(
     advice.filter((each) => each !== undefined),
@@ -258,6 +269,7 @@ async function observeAfterFailure(run: RunState): Promise<boolean> {
     run.ports.reporter.warn(
       msg`Cannot read the final state of the cluster: ${withoutChanges(toUpgradeError(error))}`,
     );
+    run.snapshot = { ...run.snapshot, nodes: await readPatchedNodes(run) };
     run.progress.notes.push(...describeUnseen(run));
     return false;
   }
@@ -275,15 +287,19 @@ function describeUnfinished({ progress }: RunState): readonly string[] {
     .map(describeBegun);
 }
 
-/** If a new kubelet does not start, its Node keeps the old version, although the machine configuration has changed. */
-function describeUnreportedKubelets({ progress, snapshot }: RunState): readonly string[] {
-  const { hop } = progress;
-  if (hop === undefined) return [];
-  const reported = new Map(snapshot.nodes.map((node) => [node.name, node.kubeletVersion]));
-  return hop.nodes
-    .filter(({ patched }) => patched?.kind === "kubelet" && patched.isApplied)
-    .filter(({ node }) => progress.patched.get(node) === "apply" && reported.get(node) !== hop.to)
-    .map(({ node }) => `the kubelet image of ${node} was set to ${hop.to}`);
+/** The last observed nodes, with the machine configurations that the run has patched. Talos needs no API server for them. */
+function readPatchedNodes({
+  ports: { talos },
+  snapshot,
+  progress,
+}: RunState): Promise<readonly Node[]> {
+  const patched = new Set(progress.begun.filter(isPatch).map(({ node }) => node));
+  const read = async (node: Node): Promise<Node> => {
+    if (!patched.has(node.name)) return node;
+    const text = await talos.machineConfiguration(node.address);
+    return { ...node, configuration: configurationReader(talos)(text).configuration };
+  };
+  return Promise.all(snapshot.nodes.map((node) => read(node).catch(() => node)));
 }
 
 function describeUnseen({ progress, planned }: RunState): readonly string[] {
@@ -305,7 +321,11 @@ function factsOf(run: RunState, started: number): RunFacts {
     before,
     snapshot,
     pending: run.planned.plan.lines,
-    changed: [...describeChanges(before, snapshot, progress.upgraded), ...progress.notes],
+    changed: [
+      ...describeChanges(before, snapshot, progress.upgraded),
+      ...describeEvictions(evictionCounts(run)),
+      ...progress.notes,
+    ],
     backup: progress.backup,
     talosctl: progress.talosctl,
     started,

@@ -2,67 +2,116 @@ import { allowCommand, chain, configSetCommand, pulumiUp } from "../errors/comma
 import { type Message, msg } from "../errors/message";
 import { allowEntries, downgradeEntry } from "../model/allow";
 import { desiredSystem } from "../model/desired-system";
-import type { Component } from "../model/gate";
+import { type Component, components, type TargetVersions } from "../model/gate";
 import type { Request } from "../model/request";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import type { BegunHop } from "../model/unresolved";
-import { isOlder, minorOf, type Version } from "../model/version";
+import { isOlder, lowestVersion, minorOf, type Version } from "../model/version";
 import { isRequestedNode } from "../plan/requested";
-import { findWayBack } from "../state/way-back";
+import { findWayBack, upgradesOf } from "../state/way-back";
+import { runningVersions } from "../model/target-versions";
+import { canReturnTo } from "../plan/way-back";
+import { etcdMinorWith, isEtcdReversible, otherEtcdVersions } from "../releases/etcd-versions";
+import { builtInMatrix } from "../releases/matrix";
 
 interface FailedRun {
   readonly request: Request;
   readonly snapshot: ClusterSnapshot;
   readonly hop: BegunHop | undefined;
+  /** The cluster before the run, for nodes that cannot be read now. */
+  readonly before?: ClusterSnapshot;
+  /** The cluster could not be read after the failure, so that failure is not recorded either. */
+  readonly isUnreachable?: boolean;
 }
 
-/** The value of `talosVersion` that undoes the hop and changes no other node. Undefined if there is none. */
-export function previousTalosVersion(run: FailedRun): Version | undefined {
+/**
+ * The edit of the stack that undoes the hop, and a patch of the other component that the same update has installed.
+ * Undefined if no version undoes the hop. `code` is that of the failure.
+ */
+export function wayBackAdvice(run: FailedRun, code: string): Message | undefined {
   const { hop, request } = run;
-  if (hop?.kind !== "talos" || !hop.isUpgrade) return undefined;
-  const previous = hop.nodes[0]?.from;
-  if (hop.nodes.some(({ from, schematic }) => from !== previous || schematic !== undefined))
-    return undefined;
-  const changed = new Set(hop.nodes.map(({ node }) => node));
+  if (hop === undefined || hop.kind === "reboot" || !hop.isUpgrade) return undefined;
+  const previous = previousVersions(run, hop);
+  const own = previous[hop.kind];
+  if (own === undefined || own === request[`${hop.kind}Version`]) return undefined;
+  const other = hop.kind === "talos" ? "kubernetes" : "talos";
+  const commands = [configSetCommand(`${hop.kind}Version`, own)];
+  if (run.isUnreachable !== true && hasFailed(hop, request, code)) {
+    commands.push(...otherCommands(other, previous[other], run));
+  } else {
+    if (hop.kind === "kubernetes") return undefined;
+    commands.push(
+      ...holdCommands(other, run),
+      allowCommand(allowEntries(request), downgradeEntry(hop.to)),
+    );
+  }
+  return msg`To go back, request what ran before: ${chain([...commands, pulumiUp])}`;
+}
+
+/** For each component, the version to which the planner lets it return. */
+function previousVersions(run: FailedRun, hop: BegunHop): TargetVersions {
+  const [talos, kubernetes] = components.map((component) => lastStart(hop, component));
+  return {
+    talos: talos !== undefined && undoesTalos(talos, run, hop) ? talos : undefined,
+    kubernetes:
+      kubernetes !== undefined && canReturnTo(run.snapshot, kubernetes) ? kubernetes : undefined,
+  };
+}
+
+/** The oldest patch that the update has left, of the last minor that worked. Later ones may have failed too. */
+function lastStart(hop: BegunHop, component: Component): Version | undefined {
+  const upgrades = upgradesOf(hop).filter(({ kind }) => kind === component);
+  const starts = upgrades.map(({ from }) => from).filter((from) => from !== hop.replaces);
+  const last = starts.at(-1);
+  return last && lowestVersion(starts.filter((from) => minorOf(from) === minorOf(last)));
+}
+
+/** Whether this value of `talosVersion` restores every changed node, and changes no other. */
+function undoesTalos(previous: Version, run: FailedRun, hop: BegunHop): boolean {
+  const changed = hop.kind === "talos" ? hop.nodes : [];
+  if (changed.some(({ schematic }) => schematic !== undefined)) return false;
   const following = followingNodes(run);
   // An override may select a node that cannot be read, by its labels.
-  const hasOverride = request.overrides?.some(({ talosVersion }) => talosVersion !== undefined);
+  const hasOverride = run.request.overrides?.some(({ talosVersion }) => talosVersion !== undefined);
   const unread = hasOverride === true ? [] : run.snapshot.unreadable;
   const reached = new Set([...following, ...unread].map(({ name }) => name));
-  if (![...changed].every((name) => reached.has(name))) return undefined;
-  const isExact = following.every(
-    ({ name, talosVersion }) =>
-      talosVersion === previous || (talosVersion === hop.to && changed.has(name)),
-  );
-  return isExact ? previous : undefined;
-}
+  if (!changed.every(({ node }) => reached.has(node))) return false;
 
-/** Requests the version that the hop started from. `code` is that of the failure. */
-export function wayBackCommands(
-  previous: Version,
-  run: FailedRun,
-  code: string,
-): readonly Message[] {
-  const { hop, request } = run;
-  const isTalos = hop?.kind === "talos";
-  const commands = [
-    configSetCommand(isTalos ? "talosVersion" : "kubernetesVersion", previous),
-    ...holdCommands(isTalos ? "kubernetes" : "talos", run),
+  const members = following.filter(({ role }) => role === "controlplane");
+  const moves = [
+    ...members.map(({ name, talosVersion }) => ({ node: name, to: talosVersion })),
+    ...changed.filter((each) => each.isControlPlane).map(({ node }) => ({ node, to: hop.to })),
   ];
-  if (hop === undefined || hasFailed(hop, request, code)) return commands;
-  const entry = isTalos ? downgradeEntry(hop.to) : "downgrade";
-  return [...commands, allowCommand(allowEntries(request), entry)];
+  if (moves.some((move) => isHeldByEtcd({ ...move, from: previous }, run))) return false;
+  const known = [previous, ...upgradesOf(hop).map(({ to }) => to)];
+  return following.every(({ talosVersion }) => known.includes(talosVersion));
 }
 
-/** Undefined unless a run has failed on a patch upgrade of Kubernetes that is still requested. */
-export function kubernetesPatchAdvice(run: FailedRun, code: string): Message | undefined {
-  const { hop, request } = run;
-  if (hop?.kind !== "kubernetes" || hop.from === undefined || !hop.isUpgrade) return undefined;
-  if (minorOf(hop.from) !== minorOf(hop.to) || request.kubernetesVersion !== hop.to)
-    return undefined;
-  if (!hasFailed(hop, request, code)) return undefined;
-  const commands = wayBackCommands(hop.from, run, code);
-  return msg`To roll Kubernetes back, request its previous version. Run: ${chain([...commands, pulumiUp])}`;
+/** Whether the planner refuses to undo this upgrade of a control-plane node, because of its etcd member. */
+export function isHeldByEtcd(
+  change: { readonly node: string; readonly from: Version; readonly to: Version },
+  { snapshot, before = snapshot }: FailedRun,
+): boolean {
+  const node = [...snapshot.nodes, ...before.nodes].find(({ name }) => name === change.node);
+  const [from, to] = [change.from, change.to].map((each) =>
+    etcdMinorWith(node, each, builtInMatrix),
+  );
+  if (from === to) return false;
+  if (from === undefined || to === undefined) return true;
+  const others = otherEtcdVersions(snapshot.etcd, change.node);
+  return !isEtcdReversible({ from: `${from}.0`, to: `${to}.0` }, others);
+}
+
+/** A patch stays a suspect after its own verification. A minor that has passed it is too costly to undo on suspicion. */
+function otherCommands(
+  component: Component,
+  previous: Version | undefined,
+  run: FailedRun,
+): readonly Message[] {
+  const running = runningVersions(run.snapshot, component);
+  if (previous === undefined || running.some((version) => minorOf(version) !== minorOf(previous)))
+    return holdCommands(component, run);
+  return [configSetCommand(`${component}Version`, previous)];
 }
 
 /** Whether the record has a failure of the hop, or gets one from this error. A refusal records nothing. */

@@ -19,8 +19,8 @@ export function versionsBeforeUpdate(hop: BegunHop | undefined): TargetVersions 
   return Object.fromEntries(newestFirst.map(({ kind, from }) => [kind, from]));
 }
 
-/** Earlier releases recorded only the last hop. */
-function upgradesOf(hop: BegunHop | undefined): readonly BegunUpgrade[] {
+/** The upgrades of the unfinished update. Earlier releases recorded only the last hop. */
+export function upgradesOf(hop: BegunHop | undefined): readonly BegunUpgrade[] {
   if (hop?.upgrades !== undefined) return hop.upgrades;
   if (hop === undefined || hop.kind === "reboot") return [];
   const { kind, to } = hop;

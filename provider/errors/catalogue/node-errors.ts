@@ -227,12 +227,10 @@ export const rollErrors = {
       others = optional(),
     }) =>
       `${workload} fails on ${node} with ${change}: ${symptom}. However, ${evidence}.${others && ` Also failing: ${others}.`}`,
-    next: ({
-      namespace = "<namespace>",
-      restart = optional(),
-      accept = msg`add the workload to allow`,
-    }) =>
-      msg`Fix the workload, or roll the change back. No run continues the change until then. To see why the pod failed:\n  kubectl get events --namespace ${namespace}\n${restart && `If you have fixed the node instead, let the next run try new pods:\n  kubectl rollout restart --namespace ${namespace} ${restart}\n`}To continue although the workload will be down:\n  ${accept}`,
+    next: ({ namespace = "<namespace>", restart = optional() }) =>
+      `No run continues the change until the workload works on it. ${restart && `If you fix the node, restart ${restart} afterwards. `}To see why the pod failed:\n  kubectl get events --namespace ${namespace}`,
+    accept: ({ accept = msg`add the workload to allow` }) =>
+      msg`To continue although the workload will be down:\n  ${accept}`,
   },
   CHANGE_BREAKS_NODE: {
     title: "The change breaks a node's network, its services or its ability to keep pods.",
@@ -245,15 +243,18 @@ export const rollErrors = {
       evidence = "",
     }) =>
       `${node} worked before its change, on ${component} ${from}. With ${change}, ${symptom}. The change is the likely cause, because ${evidence}.`,
-    next: ({ accept = msg`add the loss to allow`, needsPod = optional() }) =>
-      msg`Repair the node, or roll the change back. No run continues the change until then. ${needsPod && "To show that it is repaired, uncordon it, and start a pod with an HTTP readiness probe there. "}To continue although every node may lose the same:\n  ${accept}`,
+    next: ({ needsPod = optional() }) =>
+      `No run continues the change until the node is repaired.${needsPod && " To show that it is, uncordon it, and start a pod with an HTTP readiness probe there."}`,
+    accept: ({ accept = msg`add the loss to allow` }) =>
+      msg`To continue although every node may lose the same:\n  ${accept}`,
   },
   CHANGED_NODE_DEGRADED: {
     title: "A changed node has lost a part of its network, a service, or its ability to keep pods.",
     why: ({ node = "", change = "", component = "", from = "", symptom = "" }) =>
       `${node} worked before its change, on ${component} ${from}. With ${change}, ${symptom}. It is not known whether the change is the cause.`,
-    next: ({ accept = msg`add the loss to allow` }) =>
-      msg`Repair the node or its network, and run ${pulumiUp} again. If the loss is intended, accept it for all nodes:\n  ${accept}`,
+    next: () => msg`Repair the node or its network, and run ${pulumiUp} again.`,
+    accept: ({ accept = msg`add the loss to allow` }) =>
+      msg`If the loss is intended, accept it for all nodes:\n  ${accept}`,
   },
   CHANGED_NODE_UNHEALTHY: {
     title: "A pod fails on a node that was changed earlier in this upgrade.",

@@ -98,15 +98,21 @@ export const runErrors = {
     why: ({ from = "", to = "", outcome = "", missing = "" }) =>
       `From ${from} to ${to}: ${outcome}. Missing: ${missing}.`,
     // siderolabs/talos#13109
-    next: () =>
-      msg`Fix the cause. A kubelet that hangs after its restart may need a reboot of its node; reboot one node at a time, and only while etcd is healthy: talosctl reboot -n <node>. Then ${again}`,
+    next: ({ wayBack = optionalMessage() }) =>
+      wayBack !== ""
+        ? "To continue instead, fix the cause. A kubelet that hangs after its restart may need a reboot of its node."
+        : msg`Fix the cause. A kubelet that hangs after its restart may need a reboot of its node; reboot one node at a time, and only while etcd is healthy: talosctl reboot -n <node>. Then ${again}`,
   },
   COMPONENT_NOT_READY: {
     title: "A control-plane component did not become ready on its new version.",
     why: ({ component = "", to = "", nodes = "", log = "" }) =>
       `${component} ${to} is not ready on ${nodes}. ${log}`,
-    next: ({ restore = "talosctl patch machineconfig" }) =>
-      msg`If a scheduled job runs this stack, suspend it, or it may install the version again. Restore the previous images, which works without the Kubernetes API: ${restore}\nThen fix the cause in the machine configuration of every control-plane node, and ${again}`,
+    next: ({ restore = "talosctl patch machineconfig", wayBack = optionalMessage() }) => {
+      const cause =
+        "If the cause is in the machine configuration, fix it on every control-plane node.";
+      if (wayBack !== "") return cause;
+      return `Restore the previous images, which works without the Kubernetes API: ${restore}\n${cause}`;
+    },
   },
   MANIFEST_IMAGE_UNUSABLE: {
     title: "A bootstrap manifest has an image that the nodes cannot run.",

@@ -25,10 +25,11 @@ import {
   sameProgramWarning,
   storedConfigurationsAdvice,
 } from "./stored-configurations";
-import { deriveState } from "../../state/read-state";
+import { deriveState, ifSameCluster } from "../../state/read-state";
 import { planUpgrade } from "./plan-upgrade";
 import { reusableAgeMs } from "../../backup/previous-configurations";
-import { type Occasion, showsNotes } from "./log-findings";
+import { logFindings, type Occasion, showsNotes } from "./log-findings";
+import { failedVersionFindings } from "../../plan/failed-versions";
 
 /**
  * Logs the plan's summary, since most terminals truncate the diff. It is a warning if creating the resource would
@@ -156,8 +157,8 @@ export async function logBackup(
 
 /**
  * Logs what `check` cannot know without the state: that an update will be refused because of a node that fell back
- * and has lost its annotation, which `retry-fallback` entries in `allow` have no effect, and that something else has
- * taken Kubernetes back.
+ * and has lost its annotation, which `retry-fallback` entries in `allow` have no effect, which versions have failed
+ * before, and that something else has taken Kubernetes back.
  */
 export async function logFromState(
   preview: Pick<Preview, "snapshot" | "planned" | "state" | "matrix">,
@@ -177,9 +178,12 @@ export async function logFromState(
     request,
   );
   const revert = describeRevert(preview.snapshot, stored, request);
-  if (hidden.length + idle.length === 0 && revert === undefined) return;
+  const history = ifSameCluster(stored, preview.snapshot)?.versionHistory;
+  const failed = failedVersionFindings(preview.planned, state.unresolved, history);
+  if (hidden.length + idle.length + failed.length === 0 && revert === undefined) return;
   const progress = openProgress(request.urn);
   for (const message of hidden) progress.warn(msg`pulumi up will be refused. ${message}`);
+  logFindings(progress, failed);
   for (const line of idle) progress.info(line);
   if (revert !== undefined) progress.warn(revert);
   await progress.end();

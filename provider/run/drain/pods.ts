@@ -5,6 +5,10 @@ import type { Request } from "../../model/request";
 import { isSelected } from "../../model/kubernetes-objects";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { controllerOf, describeWorkload } from "../../workloads/workload";
+import { perRun } from "../run-state";
+
+/** How many pods the run's drains have evicted, by node name. */
+export const evictionCounts = perRun(() => new Map<string, number>());
 
 /** Flags the pods that `drain.leave` selects and those with a `stranded` UID, so that no drain evicts them or waits for them. */
 export function withUnevictedPods(

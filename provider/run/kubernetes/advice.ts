@@ -12,8 +12,9 @@ import { type BegunHop, findMachine } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { judgedNodes } from "../failure/regressions";
 import type { RunState } from "../run-state";
+import { machineConfigCommand } from "../../model/lossy-talosctl";
 
-/** For the error of a Kubernetes hop: the way back, and what keeps the new version. */
+/** The way back from a Kubernetes hop that no edit of the stack can undo, and what keeps the new version. */
 export function kubernetesAdvice(run: RunState, { code }: UpgradeError): Message | undefined {
   const { hop, patched } = run.progress;
   // That error has its own commands, which need no observation of the cluster.
@@ -48,7 +49,7 @@ function revertCommands({ nodes, to }: BegunHop, snapshot: ClusterSnapshot): rea
 function patchCommand(node: Node, images: KubernetesImages): string {
   const patches = imageEntries(images).map(([name, image]) => imagePatch(node, name, image));
   const flags = patches.map((patch) => `--patch ${shellQuote(JSON.stringify(patch))}`);
-  return `talosctl patch machineconfig -n ${node.address} --mode no-reboot ${flags.join(" ")}`;
+  return `${machineConfigCommand("patch", [node.talosVersion])} -n ${node.address} --mode no-reboot ${flags.join(" ")}`;
 }
 
 /** Such as `kube-apiserver` and `kubelet (on w-1)`. Nodes are named unless the component has the version everywhere. */

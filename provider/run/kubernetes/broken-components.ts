@@ -10,6 +10,7 @@ import { waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { isCrashed, readContainers, readErrors } from "./component-containers";
+import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 // The kubelet restarts a container that crashed after 10, 20 and 40 s.
 const crashLoopMs = 120_000;
@@ -148,5 +149,5 @@ function restoreCommand({ node, component: { name, version } }: Changed): string
       ? configured
       : configured.replace(/(?::[\w.-]+)?(?:@.*)?$/, `:v${version}`);
   const patch = JSON.stringify(imagePatch(node, name, image));
-  return `talosctl patch machineconfig -n ${node.address} --patch '${patch}'`;
+  return `${machineConfigCommand("patch", [node.talosVersion])} -n ${node.address} --patch '${patch}'`;
 }

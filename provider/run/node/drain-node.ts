@@ -8,7 +8,7 @@ import { readIdlePods } from "../drain/await-work";
 import { hasPreparingHook } from "../../model/request";
 import { drain, type DrainTask } from "../drain/drain";
 import { requireDrainAllowed } from "../drain/drain-guards";
-import { evictablePods, type ReplacedPods } from "../drain/pods";
+import { evictablePods, evictionCounts, type ReplacedPods } from "../drain/pods";
 import { taintWaitingNodes } from "../drain/taints";
 import { refreshNodeConditions } from "../conditions/node-conditions";
 import { type RunState, isReverting } from "../run-state";
@@ -27,10 +27,7 @@ import type { SurgeTask } from "../drain/await-replacements";
 import { failsWithChange } from "../damage";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
-export function checkDrainAllowed(
-  run: RunState,
-  node: string,
-): Promise<void> {
+export function checkDrainAllowed(run: RunState, node: string): Promise<void> {
   const { ports, request, progress } = run;
   const { drain: settings, allow, brokenPods, addOns } = request;
   const { inFlight } = progress.nodes;
@@ -97,7 +94,8 @@ async function movePods(
     return await withReplacements(run, task, () => drainNode(run, task));
   } finally {
     const { notes } = run.progress;
-    if (evicted.size > 0) notes.push(`pods evicted from ${node}: ${evicted.size}`);
+    const counts = evictionCounts(run);
+    if (evicted.size > 0) counts.set(node, (counts.get(node) ?? 0) + evicted.size);
     if (deleted.size > 0) {
       const names = [...deleted].toSorted().join(", ");
       notes.push(`pods deleted from ${node} despite disruption budgets: ${names}`);

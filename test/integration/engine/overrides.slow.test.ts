@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { succeed } from "./support/engine";
 import { openFixture, runningOn, type Fixture } from "./support/fixture";
-import { overrideCommandsIn } from "../../simulation/runner/config-commands";
+import { rollbackCommandsIn } from "../../simulation/runner/config-commands";
 
 describe("engine: three schematics and one pinned node", () => {
   let fixture: Fixture;
@@ -83,14 +83,14 @@ describe("engine: a worker that comes back without its GPU", () => {
     fixture.configure({ talosVersion, timeouts: { recoverySeconds: 10 } });
     const output = await fixture.fails("up");
     assert.match(output, /Code: NODE_HAS_LESS/);
-    const commands = overrideCommandsIn(output) ?? assert.fail(output);
+    const commands = rollbackCommandsIn(output) ?? assert.fail(output);
     for (const command of commands.split(" && ")) {
       const [, ...argv] = command.split(" ").map((word) => word.replace(/^'(.*)'$/, "$1"));
       succeed(await fixture.engine.run("dev", ...argv));
     }
     await fixture.succeeds("up");
     assert.deepEqual(runningOn(fixture), [
-      "demo-control-plane-1 1.13.9 1.35.1",
+      "demo-control-plane-1 1.13.0 1.35.1",
       "demo-worker-1 1.13.0 1.35.1",
       "demo-worker-2 1.13.0 1.35.1",
     ]);

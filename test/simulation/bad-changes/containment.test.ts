@@ -88,7 +88,7 @@ describe("a node that fails after its reboot", () => {
   for (const [kind, code, cordoned, remedy] of [
     ["boot-fallback", "NODE_FELL_BACK", [], /rebootMode powercycle/],
     ["node-stays-down", "NODE_NOT_BACK", [worker], /rebootMode powercycle/],
-    ["kubelet-not-ready", "CHECKS_FAILED", [worker], /talosctl rollback/],
+    ["kubelet-not-ready", "CHECKS_FAILED", [worker], /talosVersion 1\.13\.0/],
   ] as const)
     it(`ends with ${code} after the fault ${kind}`, async () => {
       const stack = await existingStack({ controlPlanes: 1, workers: 2 });

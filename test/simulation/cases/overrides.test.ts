@@ -6,7 +6,7 @@ import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { projectRoot } from "../../../scripts/project-root";
 import { armFault } from "../../../simulator/cluster/faults";
 import { internalsOf } from "../../../simulator/cluster/internals";
-import { overrideCommandsIn, withConfigCommands } from "../runner/config-commands";
+import { rollbackCommandsIn, withConfigCommands } from "../runner/config-commands";
 import { type CaseCluster, caseCluster } from "./case-cluster";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 
@@ -74,11 +74,11 @@ describe("the commands in the error of a node that came back badly", () => {
     armFault(cluster.sim, { kind, node: w1 });
 
   for (const [code, request, breakNode, versions] of [
-    ["NODE_HAS_LESS", upgrade, loseGpu, "1.13.9 1.13.0 1.13.0"],
+    ["NODE_HAS_LESS", upgrade, loseGpu, "1.13.0 1.13.0 1.13.0"],
     ["NODE_HAS_LESS", canary, loseGpu, "1.13.0 1.13.0 1.13.0"],
-    ["NODE_CAME_BACK_DIFFERENT", upgrade, fault("extensions-lost"), "1.13.9 1.13.0 1.13.0"],
+    ["NODE_CAME_BACK_DIFFERENT", upgrade, fault("extensions-lost"), "1.13.0 1.13.0 1.13.0"],
   ] as const) {
-    it(`roll back only that node after ${code}${request === canary ? " of a canary" : ""}`, async () => {
+    it(`roll back after ${code}${request === canary ? " of a canary" : ""}`, async () => {
       const cluster = smallCluster("1.13.0");
       const repair = breakNode(cluster);
       const failed = await cluster.up(request);
@@ -101,7 +101,7 @@ describe("the commands in the error of a node that came back badly", () => {
     const [reason] = failed.reasons;
     assert.equal(reason?.code, "WORKERS_FAILED");
     const rollback = withConfigCommands(request, reason.text);
-    assert.equal(await settle(cluster, rollback), "1.13.9 1.13.9 1.13.0 1.13.0");
+    assert.equal(await settle(cluster, rollback), "1.13.0 1.13.0 1.13.0 1.13.0");
   });
 
   it("allow the loss of an extension that came with the new schematic", async () => {
@@ -121,7 +121,7 @@ describe("the commands in the error of a node that came back badly", () => {
     assert.equal(running(), before);
   });
 
-  it("keep a node that fell back on its version, with nothing pending", async () => {
+  it("return the other nodes to the version of one that fell back", async () => {
     const cluster = smallCluster("1.13.0");
     fault("boot-fallback")(cluster);
     const failed = await cluster.up(upgrade);
@@ -129,9 +129,9 @@ describe("the commands in the error of a node that came back badly", () => {
     const text = failed.reasons[0]?.text ?? "";
     // That command would boot the broken slot.
     assert.ok(!text.includes("talosctl rollback"));
-    // The error first offers a retry, which is the alternative.
-    const override = overrideCommandsIn(text) ?? "";
-    assert.equal(await cluster.preview(withConfigCommands(upgrade, override)), "");
+    // The error also offers a retry, which is the alternative.
+    const rollback = withConfigCommands(upgrade, rollbackCommandsIn(text) ?? "");
+    assert.equal(await settle(cluster, rollback), "1.13.0 1.13.0 1.13.0");
   });
 });
 

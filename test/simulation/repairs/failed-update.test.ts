@@ -5,6 +5,7 @@ import type { SimulatedNode } from "../../../simulator/cluster/types";
 import { crash } from "../bad-changes/applications";
 import { withConfigCommands } from "../runner/config-commands";
 import { bad, before, fixed, type RepairStack, repairStack } from "./repair-stack";
+import { firstRemedy } from "../bad-changes/promises/remedy";
 
 const { talosVersion, kubernetesVersion } = bad;
 const runsBadTalos = ({ running }: SimulatedNode) => running.talosVersion === talosVersion;
@@ -57,11 +58,12 @@ const faults = {
 describe("after a commit that has raised both versions", () => {
   for (const [title, arrange] of Object.entries(faults))
     describe(title, () => {
-      it("the error leads back, and so does the reverted commit", async () => {
+      it("the reverted commit leads back, and is the first remedy", async () => {
         const stack = await repairStack();
         arrange(stack);
         const error = await stack.fails(bad);
-        if (process.env["SHOW"]) console.log(error);
+        assert.deepEqual(withConfigCommands(bad, firstRemedy(error).join("\n")), before, error);
+        assert.doesNotMatch(error, /overrides|talosctl (?:rollback|patch|reboot)/);
         await stack.ends(before, "done");
         stack.assertHealthyOn(before);
       });
@@ -74,6 +76,34 @@ describe("after a commit that has raised both versions", () => {
         stack.assertHealthyOn(fixed);
       });
     });
+
+  for (const title of [
+    "an application crashes on Talos",
+    "the kubelet breaks an application",
+  ] as const)
+    it(`the error has at most 15 lines, and accepts the damage last, if ${title}`, async () => {
+      const stack = await repairStack();
+      faults[title](stack);
+      const error = await stack.ends(bad, "CHANGE_BREAKS_PODS");
+      const lines = error.split("\n");
+      assert.ok(lines.length <= 15, error);
+      assert.match(lines.at(-2) ?? "", /lose-workload:/);
+    });
+
+  it("the preview warns of the failed version after its rollback, and of no other", async () => {
+    const stack = await repairStack();
+    faults["Talos loses the pod network"](stack);
+    await stack.fails({ talosVersion });
+    await stack.ends(before, "done");
+    const warnings = () => stack.lines.filter((line) => line.includes("version-failed-before"));
+    await stack.plan(fixed);
+    assert.deepEqual(warnings(), []);
+    await stack.plan(bad);
+    assert.deepEqual(
+      warnings().map((line) => line.includes(talosVersion)),
+      [true],
+    );
+  });
 
   it("a repair still requires the nodes that the failed version has not reached", async () => {
     const stack = await repairStack();
@@ -108,12 +138,19 @@ describe("reverting a commit with a Kubernetes minor", () => {
     const kept = { ...before, kubernetesVersion: minor };
     stack.assertHealthyOn(kept);
     assert.deepEqual(withConfigCommands(before, stack.lines.at(-1) ?? ""), kept);
-    assert.deepEqual(withConfigCommands(before, await stack.ends(before, "KUBERNETES_DOWNGRADE")), kept);
+    assert.deepEqual(
+      withConfigCommands(before, await stack.ends(before, "KUBERNETES_DOWNGRADE")),
+      kept,
+    );
   });
 
   it("takes the first API server back", async () => {
     const stack = await repairStack();
-    stack.inject({ kind: "component-crashes", component: "kube-apiserver", kubernetesVersion: minor });
+    stack.inject({
+      kind: "component-crashes",
+      component: "kube-apiserver",
+      kubernetesVersion: minor,
+    });
     await stack.fails({ kubernetesVersion: minor });
     await stack.ends(before, "done");
     stack.assertHealthyOn(before);
@@ -121,10 +158,18 @@ describe("reverting a commit with a Kubernetes minor", () => {
 
   it("is refused once the control plane runs it, without an offer of the failed version", async () => {
     const stack = await repairStack();
-    stack.inject({ kind: "kubelet-breaks-pods", app: "web", kubernetesVersion: minor, pods: "all" });
+    stack.inject({
+      kind: "kubelet-breaks-pods",
+      app: "web",
+      kubernetesVersion: minor,
+      pods: "all",
+    });
     const error = await stack.fails({ kubernetesVersion: minor });
-    if (process.env["SHOW"]) console.log(error);
-    assert.deepEqual(withConfigCommands(before, await stack.ends(before, "KUBERNETES_DOWNGRADE")), before);
+    assert.match(firstRemedy(error).join(), /^talosctl patch .*kubelet:v1\.35\.1/);
+    assert.deepEqual(
+      withConfigCommands(before, await stack.ends(before, "KUBERNETES_DOWNGRADE")),
+      before,
+    );
   });
 });
 
@@ -134,8 +179,8 @@ describe("a Talos minor with a new minor of etcd", () => {
   it("goes back from its first node on request", async () => {
     const stack = await repairStack();
     stack.inject({ kind: "pod-network-down", ...upgrade });
-    await stack.fails(upgrade);
-    await stack.ends(before, "done");
+    const remedy = firstRemedy(await stack.fails(upgrade));
+    await stack.ends(withConfigCommands(upgrade, remedy.join("\n")), "done");
     stack.assertHealthyOn(before);
   });
 
