@@ -42,6 +42,8 @@ export interface UpgradeNode {
   readonly replacedExtensions?: readonly ReplacedExtension[];
   /** Absent unless the node's etcd member moves to another minor. */
   readonly etcd?: EtcdChange;
+  /** Its boot replaces a machine configuration on which a run has failed. */
+  readonly repairsConfiguration?: true;
   /** Its etcd member is down on a version that has failed, so its reboot costs no vote. */
   readonly hasFailedMember?: true;
   /** Why `rollbackOnFailure` will not undo it; absent if it will, and without that setting. */

@@ -30,6 +30,10 @@ export interface BegunHop {
   readonly replaces?: Version | undefined;
   /** The version of the other component that a later hop will replace. */
   readonly precedes?: Version | undefined;
+  /** The nodes whose failed machine configuration it replaces, including those that it has yet to reach. */
+  readonly misconfigured?: readonly string[] | undefined;
+  /** In a Kubernetes hop, the Talos version that was planned to follow. */
+  readonly plannedTalos?: Version | undefined;
   /** The Kubernetes version that the same upgrade installed before this hop. */
   readonly afterKubernetes?: Version | undefined;
   /** The health checks that have been failing since before this hop began to repair the cluster. */

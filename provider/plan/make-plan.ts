@@ -74,6 +74,8 @@ export interface PlanContext {
   readonly installations?: readonly PendingInstallation[];
   /** The nodes that a rollback takes first. */
   readonly suspects?: readonly string[];
+  /** The nodes whose staged configuration replaces one that has failed. */
+  readonly corrected?: readonly string[];
   /** The nodes that an unfinished run changed in its last hop. */
   readonly changed?: readonly ChangedNode[] | undefined;
   readonly wayBack?: WayBack | undefined;
@@ -112,8 +114,13 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
     ...planInput,
     matrix,
     suspects: context.suspects,
+    corrected: context.corrected,
   });
-  const hops = markIrreversible(withBrokenNodesFirst(unmarked, pathFacts), { ...planInput, matrix, held });
+  const hops = markIrreversible(withBrokenNodesFirst(unmarked, pathFacts), {
+    ...planInput,
+    matrix,
+    held,
+  });
   const changes = changesOf(hops, { snapshot: observed, request, context });
   const hazards = sortHazards(hops.flatMap((hop) => hop.hazards));
   const reboots = planUngated({ ...planInput, matrix });

@@ -150,6 +150,7 @@ export interface PlanInput {
   /** The bundled release data by default. */
   readonly matrix?: SupportMatrix;
   readonly suspects?: readonly string[] | undefined;
+  readonly corrected?: readonly string[] | undefined;
 }
 
 /** The hazards of the path's hop plus those of its changes. `nodes` maps names to their state before the hop. */

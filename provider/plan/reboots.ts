@@ -1,6 +1,12 @@
 import { desiredSystem } from "../model/desired-system";
 import type { Node } from "../model/node";
-import type { Finding, Hop, RebootCause, UpgradeNode } from "../model/plan";
+import {
+  type Finding,
+  type Hop,
+  type RebootCause,
+  rebootedNames,
+  type UpgradeNode,
+} from "../model/plan";
 import { currentRebootRequest, isRebootDue } from "../model/reboot-request";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
@@ -12,11 +18,14 @@ import { requestedNodes } from "./requested";
 interface Cluster {
   readonly snapshot: ClusterSnapshot;
   readonly request: Request;
+  /** The nodes whose staged configuration replaces one that has failed. */
+  readonly corrected?: readonly string[] | undefined;
 }
 
 /**
  * Adds the due reboots to the hops of an upgrade. A node's first upgrade serves as its reboot. The other nodes reboot
- * last, so that they delay no repair, unless a Kubernetes hop would discard their staged configuration.
+ * last, so that they delay no repair, unless their reboot is one, or a Kubernetes hop would discard their staged
+ * configuration.
  */
 export function withReboots(hops: readonly Hop[], cluster: Cluster): readonly Hop[] {
   const due = dueReboots(cluster);
@@ -28,27 +37,35 @@ export function withReboots(hops: readonly Hop[], cluster: Cluster): readonly Ho
   };
   const withCauses = (change: Hop["changes"][number]): Hop["changes"][number] => {
     if (!("node" in change)) return change;
-    const { causes } = due.get(change.node) ?? {};
+    const { causes, repairsConfiguration } = due.get(change.node) ?? {};
     due.delete(change.node);
+    if (repairsConfiguration) return { ...change, causes, repairsConfiguration };
     return causes ? { ...change, causes } : change;
   };
+  const upgradedFirst = rebootedNames(hops[0]?.changes ?? []);
+  const repairs = take(
+    (change) => change.repairsConfiguration === true && !upgradedFirst.includes(change.node),
+  );
   const upgrades = hops.flatMap((hop) =>
     hop.kind === "kubernetes"
       ? [...take(({ causes = [] }) => causes.includes("staged")), hop]
       : { ...hop, changes: hop.changes.map(withCauses) },
   );
-  return [...upgrades, ...take(() => true)];
+  return [...repairs, ...upgrades, ...take(() => true)];
 }
 
 /** By node name, in the order of an upgrade. */
-function dueReboots({ snapshot, request }: Cluster): Map<string, UpgradeNode> {
+function dueReboots({ snapshot, request, corrected = [] }: Cluster): Map<string, UpgradeNode> {
   if (request.rebootRequest === undefined && !request.rebootIfStaged) return new Map();
   const current = currentRebootRequest(request, snapshot.nodes);
   const entries = requestedNodes(snapshot, request).flatMap((node) => {
     const causes: RebootCause[] = [];
     if (isRebootDue(current, node)) causes.push("requested");
     if (request.rebootIfStaged && node.staged) causes.push("staged");
-    return causes.length === 0 ? [] : [[node.name, planReboot(node, causes, request)] as const];
+    if (causes.length === 0) return [];
+    let reboot = planReboot(node, causes, request);
+    if (corrected.includes(node.name)) reboot = { ...reboot, repairsConfiguration: true };
+    return [[node.name, reboot] as const];
   });
   return new Map(entries);
 }

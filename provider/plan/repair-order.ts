@@ -14,10 +14,12 @@ interface FailureFacts {
 /** Starts the next hop with the nodes that are broken on a version that it takes back or replaces. */
 export function withBrokenNodesFirst(hops: readonly Hop[], facts: FailureFacts): readonly Hop[] {
   const [next, ...later] = hops;
-  if (next?.kind !== "talos") return hops;
+  if (next === undefined) return hops;
   const { snapshot } = facts;
   const all = next.changes.filter((change) => "node" in change);
-  const repairs = all.filter((change) => leavesFailedVersion(change, facts));
+  const repairs = all.filter(
+    (change) => change.repairsConfiguration ?? leavesFailedVersion(change, facts),
+  );
   const member = repairs.find((change) => hasFailedMember(change, snapshot));
   const unhealthy = snapshot.nodes.filter((node) => !isHealthyNode(node)).map(({ name }) => name);
   const broken = repairs.filter(({ node }) => unhealthy.includes(node));
@@ -26,7 +28,9 @@ export function withBrokenNodesFirst(hops: readonly Hop[], facts: FailureFacts):
   // A hop changes all nodes of one role, and then those of the other.
   const changes = [...new Set([first, ...broken, ...all])]
     .toSorted((left, right) => Number(right.kind === first.kind) - Number(left.kind === first.kind))
-    .map((change): UpgradeNode => (change === member ? { ...change, hasFailedMember: true } : change));
+    .map((change): UpgradeNode =>
+      change === member ? { ...change, hasFailedMember: true } : change,
+    );
   return [{ ...next, changes }, ...later];
 }
 

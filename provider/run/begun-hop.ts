@@ -20,6 +20,7 @@ import {
   isFailureOfHop,
   isRollback,
   mayTolerate,
+  repairFields,
   type RepairFacts,
 } from "../state/repair";
 import { wayBackFields } from "../state/way-back";
@@ -74,6 +75,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     isRepair: repair !== undefined,
     replaces: repair?.replaces ?? same?.replaces,
     precedes: repair?.precedes,
+    ...repairFields(planned.plan.hops),
     ...(kind === "talos" && followedKubernetes(progress.hop, same)),
     tolerated,
     // Any other hop has got past the failure.

@@ -49,6 +49,7 @@ import { suspectKubernetes } from "./observation/suspect-kubernetes";
 import { requireEarlierDataPath } from "./steps/finish";
 import type { Node } from "../model/node";
 import { configurationReader } from "../observe/configuration-reader";
+import { begunRollouts, describeRollout, isKubeProxy } from "../model/changes/kubernetes-change";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -302,6 +303,15 @@ function readPatchedNodes({
   return Promise.all(snapshot.nodes.map((node) => read(node).catch(() => node)));
 }
 
+/** The workloads that this run's manifests have changed. The nodes report kube-proxy themselves. */
+function describeRollouts({ progress, unresolved }: RunState): readonly string[] {
+  const earlier = begunRollouts(unresolved.hop?.kubernetes).map(describeRollout);
+  return begunRollouts(progress.hop?.kubernetes)
+    .filter((rollout) => !isKubeProxy(rollout))
+    .map(describeRollout)
+    .filter((text) => !earlier.includes(text));
+}
+
 function describeUnseen({ progress, planned }: RunState): readonly string[] {
   const pending = new Set(planned.plan.changes.map(changeKey));
   return progress.begun
@@ -323,6 +333,7 @@ function factsOf(run: RunState, started: number): RunFacts {
     pending: run.planned.plan.lines,
     changed: [
       ...describeChanges(before, snapshot, progress.upgraded),
+      ...describeRollouts(run),
       ...describeEvictions(evictionCounts(run)),
       ...progress.notes,
     ],

@@ -31,6 +31,9 @@ interface FailedRun {
 export function wayBackAdvice(run: FailedRun, code: string): Message | undefined {
   const { hop, request } = run;
   if (hop === undefined || hop.kind === "reboot" || !hop.isUpgrade) return undefined;
+  // No version of Kubernetes changes a user's own manifest.
+  const isOfManifest = hop.kubernetes?.rollouts.some((each) => each.isSuspect && !each.isOfTalos);
+  if (hop.kind === "kubernetes" && isOfManifest === true) return undefined;
   const previous = previousVersions(run, hop);
   const own = previous[hop.kind];
   if (own === undefined || own === request[`${hop.kind}Version`]) return undefined;

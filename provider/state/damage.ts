@@ -2,7 +2,7 @@ import { type Damage, isHealthyNode } from "../model/damage";
 import type { Node } from "../model/node";
 import { failedMemberOf, type Hop } from "../model/plan";
 import { isOlder, type Version } from "../model/version";
-import { isRollback, type Repair } from "./repair";
+import { isRollback, reconfiguredNodes, type Repair } from "./repair";
 
 interface DamageFacts {
   /** The pending hops. */
@@ -14,11 +14,12 @@ interface DamageFacts {
 
 /** What still runs a version that the repair takes back or replaces. */
 export function findDamage(repair: Repair, { hops, nodes, before = nodes }: DamageFacts): Damage {
-  const replacedBy = ({ kind }: Hop) => (kind === hops[0]?.kind ? repair.replaces : repair.precedes);
+  const replacedBy = ({ kind }: Hop) =>
+    kind === hops[0]?.kind ? repair.replaces : repair.precedes;
   const leaves = (hop: Hop, version: Version): boolean =>
     version === replacedBy(hop) || (isRollback(hop) && isOlder(hop.to, version));
 
-  const ofTalos = new Set<string>();
+  const ofTalos = new Set(reconfiguredNodes(hops));
   for (const hop of hops.filter(({ kind }) => kind === "talos"))
     for (const change of hop.changes)
       if ("node" in change && leaves(hop, change.from)) ofTalos.add(change.node);
@@ -30,7 +31,8 @@ export function findDamage(repair: Repair, { hops, nodes, before = nodes }: Dama
   // A kubelet that does not start reports no new version, and a network plugin has a version of its own.
   const wasBroken = kubernetes === undefined ? [] : before.filter((node) => !isHealthyNode(node));
   const ofKubernetes = nodes.filter(
-    (node) => hasFailed(node.kubeletVersion) || node.components.some((pod) => hasFailed(pod.version)),
+    (node) =>
+      hasFailed(node.kubeletVersion) || node.components.some((pod) => hasFailed(pod.version)),
   );
 
   const damaged = new Set([...ofTalos, ...namesOf(wasBroken), ...namesOf(ofKubernetes)]);

@@ -126,6 +126,8 @@ export const hopSchema = z.object({
   isRepair: flag,
   replaces: orAbsent(version),
   precedes: orAbsent(version),
+  misconfigured: orAbsent(z.array(word).transform((nodes) => nodes.slice(0, maxNodes))),
+  plannedTalos: orAbsent(version),
   tolerated: checks,
   failure: orAbsent(z.object({ checks: checks.optional() }).nullable()),
   nodes: validItems(changedNode).transform((nodes) => nodes.slice(-maxNodes)),

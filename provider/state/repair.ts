@@ -5,6 +5,8 @@ import type { Hop } from "../model/plan";
 import { targetOf } from "../model/target-versions";
 import type { BegunHop, CheckRef, Unresolved } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
+import { isKubeProxy } from "../model/changes/kubernetes-change";
+import type { Node } from "../model/node";
 
 export interface RepairFacts {
   /** The pending hops. */
@@ -26,12 +28,14 @@ export interface Repair {
 }
 
 /**
- * The next hop is a repair if it rolls a node back, if it replaces the version on which a run failed with a newly
- * requested one, or if it precedes such a replacement. A stop or a kill is no failure.
+ * The next hop is a repair if it rolls a node back, if it replaces the version, the machine configuration or the
+ * add-on on which a run failed with a newly requested one, or if it precedes such a replacement. A stop or a kill is no failure.
  */
 export function findRepair(facts: RepairFacts): Repair | undefined {
   const [next, ...later] = facts.hops;
-  if (next === undefined || next.kind === "reboot") return undefined;
+  if (next === undefined) return undefined;
+  const replacesOther = reconfiguredNodes([next]).length > 0 || replacesAddOn(facts);
+  if (next.kind === "reboot" && !replacesOther) return undefined;
   const continued = ifSameHop(facts.last, next);
   const begun = continued?.isRepair === true ? continued : undefined;
   const replaces = replacedVersion(facts, next);
@@ -40,13 +44,60 @@ export function findRepair(facts: RepairFacts): Repair | undefined {
   const precedes = other && replacedVersion(facts, other);
   if (isRollback(next)) return { kind: "rollback", replaces, precedes, checks: begun?.tolerated };
   const spreadsFault = next.to === suspectVersion(facts, next) && begun === undefined;
-  if (replaces === undefined && (precedes === undefined || spreadsFault)) return undefined;
+  const replacesVersion = replaces !== undefined || (precedes !== undefined && !spreadsFault);
+  if (!replacesVersion && !replacesOther) return undefined;
   return {
     kind: "replacement",
     replaces,
     precedes,
     checks: begun?.tolerated ?? facts.last?.failure?.checks,
   };
+}
+
+/** What the record of the next hop needs for `findRepair`. */
+export function repairFields(
+  hops: readonly Hop[],
+): Pick<BegunHop, "misconfigured" | "plannedTalos"> {
+  const misconfigured = reconfiguredNodes(hops);
+  const plannedTalos = hops[0]?.kind === "kubernetes" ? targetOf({ hops }).talos : undefined;
+  return {
+    ...(misconfigured.length > 0 && { misconfigured }),
+    ...(plannedTalos && { plannedTalos }),
+  };
+}
+
+/** The nodes on which these hops replace a failed machine configuration. */
+export function reconfiguredNodes(hops: readonly Hop[]): readonly string[] {
+  return hops
+    .flatMap(({ changes }) => changes)
+    .flatMap((change) => ("node" in change && change.repairsConfiguration ? change.node : []));
+}
+
+/** The nodes that run a machine configuration which a failed update has activated, and have another one staged. */
+export function findCorrectedNodes(
+  hop: BegunHop | undefined,
+  nodes: readonly Node[],
+): readonly string[] {
+  if (hop?.failure === undefined) return [];
+  const hasActivated = ({ name, configurationDigest }: Node): boolean =>
+    hop.nodes.some(
+      (each) => each.node === name && each.staged && each.configuration !== configurationDigest,
+    );
+  return nodes
+    .filter(({ staged }) => staged !== undefined)
+    .filter((node) => hasActivated(node) || hop.misconfigured?.includes(node.name))
+    .map(({ name }) => name);
+}
+
+/** CoreDNS and Flannel fail in a Kubernetes hop, but their fixed release is one of Talos. */
+function replacesAddOn({ hops, unresolved: { hop } }: RepairFacts): boolean {
+  if (hop?.kind !== "kubernetes" || hop.failure === undefined) return false;
+  const isSuspect = hop.kubernetes?.rollouts.some(
+    (each) => each.isSuspect && each.isOfTalos && !isKubeProxy(each),
+  );
+  if (isSuspect !== true || ifSameHop(hop, hops[0]) === undefined) return false;
+  const { talos } = targetOf({ hops });
+  return talos !== undefined && (talos !== hop.plannedTalos || hop.isRepair);
 }
 
 /**

@@ -1,9 +1,10 @@
 import { highestOf, hasVersions, mergeTargets, runningVersions } from "../model/target-versions";
 import type { TargetVersions, VersionHistory, Pause } from "../model/gate";
 import type { ClusterSnapshot } from "../model/snapshot";
-import type { Unresolved } from "../model/unresolved";
+import type { BegunHop, ChangedNode, Unresolved } from "../model/unresolved";
 import type { LeaseRecord } from "./run-record";
 import type { Plan } from "../model/plan";
+import { failureCodeOf } from "./version-history";
 
 /**
  * Interprets the records of unfinished runs, including those that earlier releases wrote. The stack's own `history`
@@ -19,7 +20,8 @@ export function readUnresolved(
 ): Unresolved {
   const [last] = records;
   const begun = mergeTargets(records.map((record) => begunBy(record, snapshot)));
-  const hop = records.find((record) => record.hop !== undefined)?.hop;
+  const recorded = records.find((record) => record.hop !== undefined)?.hop;
+  const hop = recorded && withUnrecordedFailure(recorded, snapshot, history);
   return {
     isUnverified: last !== undefined || history?.lastRun?.result === "failed",
     startedAt: last && Math.max(...records.map(({ startedAt }) => startedAt)),
@@ -34,6 +36,27 @@ export function readUnresolved(
     areHooksPending: records.some(({ areHooksOpen }) => areHooksOpen),
     pause,
   };
+}
+
+/** A run that has broken the only API server cannot record that on the Lease, but Pulumi's state has its failure. */
+function withUnrecordedFailure(
+  hop: BegunHop,
+  { nodes }: ClusterSnapshot,
+  history: VersionHistory | undefined,
+): BegunHop {
+  const { kubernetes } = hop;
+  if (hop.kind !== "kubernetes" || kubernetes === undefined || hop.failure !== undefined)
+    return hop;
+  if (nodes.filter(({ role }) => role === "controlplane").length > 1) return hop;
+  const code = failureCodeOf(history, { component: "kubernetes", version: hop.to });
+  if (code === undefined) return hop;
+  const controlPlane = kubernetes.controlPlane.map((changed): ChangedNode => {
+    const { patched } = changed;
+    if (patched === undefined || (!patched.isApplied && code !== "COMPONENT_NOT_READY"))
+      return changed;
+    return { ...changed, hasFailed: true, patched: { ...patched, isApplied: true } };
+  });
+  return { ...hop, kubernetes: { ...kubernetes, controlPlane } };
 }
 
 /** The plan's lines. With nothing left to change, the result of an unfinished run must still be verified. */

@@ -28,6 +28,18 @@ import {
 import { withStop } from "./outages";
 import { countsAgainst, lacksRecord, maxEntries, timesIn, withRestarts } from "./read-history";
 
+/** A stored format, which the error code completes. */
+const failureReason = "its upgrade failed with ";
+
+/** The code with which the version's upgrade has failed; undefined if it has not. */
+export function failureCodeOf(
+  history: VersionHistory | undefined,
+  version: ComponentVersion,
+): string | undefined {
+  const { reason = "" } = history?.rejected?.find(isSameVersion(version)) ?? {};
+  return reason.startsWith(failureReason) ? reason.slice(failureReason.length) : undefined;
+}
+
 export interface Observation {
   readonly snapshot: ClusterSnapshot;
   readonly request: Request;
@@ -130,7 +142,7 @@ function withFailure(history: VersionHistory, seen: Observation, started: string
       ...record,
     };
   });
-  return withRejected(ended, code ? begun : [], `its upgrade failed with ${code}`, seen.now);
+  return withRejected(ended, code ? begun : [], `${failureReason}${code}`, seen.now);
 }
 
 function mayRunNewer({ component, version }: ComponentVersion, seen: Observation): boolean {

@@ -135,11 +135,10 @@ export const runErrors = {
   ROLLOUT_FAILED: {
     title: "A workload that Talos' manifests have changed does not work.",
     why: ({ rollouts = "", reason = "" }) => `After the rollout of ${rollouts}: ${reason}.`,
-    next: ({
-      logs = "kubectl logs --namespace kube-system daemonset/kube-proxy",
-      accept = msg`add the workload to allow`,
-    }) =>
-      msg`No run continues the upgrade until it works. To see why it fails:\n  ${logs}\nTo continue although it is down:\n  ${accept}`,
+    next: ({ logs = "kubectl logs --namespace kube-system daemonset/kube-proxy" }) =>
+      `No run continues the upgrade until it works. To see why it fails:\n  ${logs}`,
+    accept: ({ accept = msg`add the workload to allow` }) =>
+      msg`To continue although it is down:\n  ${accept}`,
   },
   SCHEMATIC_NOT_KEPT: {
     title: "An image would remove the extensions of a node.",

@@ -167,7 +167,7 @@ export async function logFromState(
 ): Promise<void> {
   const state = deriveState(preview.state, preview.snapshot, stored);
   const replanned =
-    stored.fallbacks.length === 0
+    stored.fallbacks.length === 0 && state.rejected.length === preview.state.rejected.length
       ? preview.planned
       : await planUpgrade({ ...preview, request, state }, files);
   const known = fallbackRefusals(preview.planned).map((message) => render(message));

@@ -9,7 +9,7 @@ import type { Files } from "../../ports";
 import type { UpgradeState } from "../../state/read-state";
 import { readDurations } from "../connect/durations-file";
 import { readProfileVersions } from "../connect/profile-file";
-import { suspectNodes } from "../../state/repair";
+import { findCorrectedNodes, suspectNodes } from "../../state/repair";
 import { findWayBack } from "../../state/way-back";
 import { withRecoveryFirst } from "../../plan/recovery";
 import { withCurrentDowngrades } from "../../plan/unused-allow";
@@ -41,6 +41,7 @@ export async function planUpgrade(
     installations: state.installations,
     rollouts: state.rollouts,
     suspects: suspectNodes(state.unresolved.hop),
+    corrected: findCorrectedNodes(state.lastHop, snapshot.nodes),
     changed: state.unresolved.hop?.nodes,
     wayBack: findWayBack(state.lastHop, request),
     areHooksPending: state.unresolved.areHooksPending,

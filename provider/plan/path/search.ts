@@ -72,7 +72,9 @@ function bestMove(state: ClusterState, space: SearchSpace, remaining: Remaining)
       return cost !== undefined && compareCosts(cost, best) === 0;
     })
     .toSorted(compareMoves);
-  const repair = cheapest.find((move) => repairsFailure(move, state, space));
+  const repairs = cheapest.filter((move) => repairsFailure(move, state, space));
+  const repair =
+    repairs.find(({ kind }) => kind === space.request.failedUpdate?.kind) ?? repairs[0];
   if (repair !== undefined) return repair;
   const talos = cheapest.find((move) => move.kind === "talos");
   const isTalosFirst =
@@ -80,9 +82,9 @@ function bestMove(state: ClusterState, space: SearchSpace, remaining: Remaining)
   return isTalosFirst ? talos : cheapest[0];
 }
 
-/** Whether the move leaves a version that the failed update has installed, of the component that has failed. */
+/** Whether the move leaves a version that the failed update has installed. */
 function repairsFailure(move: Move, state: ClusterState, { request }: SearchSpace): boolean {
-  if (request.failedUpdate?.kind !== move.kind) return false;
+  if (request.failedUpdate === undefined) return false;
   const left = move.kind === "talos" ? move.moving.map(({ talos }) => talos) : state.kubernetes;
   return request.failedUpdate.upgrades
     .filter(({ kind, to }) => kind === move.kind && to !== move.to.version)

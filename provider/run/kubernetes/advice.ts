@@ -1,5 +1,4 @@
-import { pulumiUp } from "../../errors/commands";
-import { joinMessages, type Message, msg } from "../../errors/message";
+import { joinMessages, type Message } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { imageEntries, patchStateOn, previousImages } from "../../model/changes/kubernetes-images";
@@ -8,11 +7,18 @@ import { controlPlaneNames, type KubernetesImages, type Node } from "../../model
 import { imagePatch } from "../../model/configuration-patch";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { listed } from "../../model/text";
-import { type BegunHop, findMachine } from "../../model/unresolved";
+import {
+  type BegunHop,
+  changedNodes,
+  findMachine,
+  type WorkloadRollout,
+} from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { judgedNodes } from "../failure/regressions";
 import type { RunState } from "../run-state";
 import { machineConfigCommand } from "../../model/lossy-talosctl";
+import { begunRollouts } from "../../model/changes/kubernetes-change";
+import { canReturnTo } from "../../plan/way-back";
 
 /** The way back from a Kubernetes hop that no edit of the stack can undo, and what keeps the new version. */
 export function kubernetesAdvice(run: RunState, { code }: UpgradeError): Message | undefined {
@@ -20,26 +26,41 @@ export function kubernetesAdvice(run: RunState, { code }: UpgradeError): Message
   // That error has its own commands, which need no observation of the cluster.
   if (hop?.kind !== "kubernetes" || !hop.isUpgrade || code === "COMPONENT_NOT_READY")
     return undefined;
-  const isSuspected =
-    judgedNodes(run, "suspected").length > 0 || hop.nodes.some(({ hasFailed }) => hasFailed);
-  const commands = isSuspected ? revertCommands(hop, run.snapshot) : [];
+  const rollouts = begunRollouts(hop.kubernetes).filter(
+    ({ isSuspect, before }) => isSuspect && before,
+  );
+  const commands = [...revertCommands(run, hop), ...rollouts.map(undoCommand)];
   if (commands.length === 0 && ![...patched.values()].includes("revert")) return undefined;
   const lines: Message[] = [];
+  if (commands.length > 0)
+    lines.push(
+      "To go back, run these commands once, one at a time. Later runs then hold the change back:",
+      ...commands,
+    );
+  if (rollouts.some(({ isOfTalos }) => !isOfTalos))
+    lines.push("Also correct the manifest in the machine configuration.");
   const upgraded = componentsOn(hop.to, run.snapshot);
   if (upgraded.length > 0)
     lines.push(`These components run Kubernetes ${hop.to}: ${upgraded.join(", ")}.`);
-  if (commands.length > 0)
-    lines.push(
-      msg`Once a node has its previous images, ${pulumiUp} holds ${hop.to} back. To restore them, one node at a time, run:`,
-      ...commands,
-    );
   return joinMessages(lines, "\n") || undefined;
 }
 
-function revertCommands({ nodes, to }: BegunHop, snapshot: ClusterSnapshot): readonly string[] {
-  return nodes.toReversed().flatMap((changed) => {
+function undoCommand({ kind, namespace, name }: WorkloadRollout): string {
+  const workload = shellQuote(`${kind.toLowerCase()}/${name}`);
+  return `kubectl rollout undo --namespace ${shellQuote(namespace)} ${workload}`;
+}
+
+/** The kubelets, and then the control plane if it may go back. */
+function revertCommands(run: RunState, hop: BegunHop): readonly string[] {
+  const { snapshot } = run;
+  const isSuspected =
+    judgedNodes(run, "suspected").length > 0 ||
+    changedNodes(hop).some(({ hasFailed }) => hasFailed);
+  if (!isSuspected) return [];
+  const reversible = canReturnTo(snapshot, hop.from ?? hop.to) ? changedNodes(hop) : hop.nodes;
+  return reversible.toReversed().flatMap((changed) => {
     const node = findMachine(changed, snapshot.nodes);
-    const part = recordedPatch(changed, to);
+    const part = recordedPatch(changed, hop.to);
     if (node === undefined || part === undefined || patchStateOn(part, node) !== "applied")
       return [];
     return patchCommand(node, previousImages(part, node));

@@ -6,6 +6,8 @@ import { crash } from "../bad-changes/applications";
 import { withConfigCommands } from "../runner/config-commands";
 import { bad, before, fixed, type RepairStack, repairStack } from "./repair-stack";
 import { firstRemedy } from "../bad-changes/promises/remedy";
+import { patchImages } from "../../../simulator/in-process/talosctl/patch";
+import { byHand } from "../bad-changes/operator";
 
 const { talosVersion, kubernetesVersion } = bad;
 const runsBadTalos = ({ running }: SimulatedNode) => running.talosVersion === talosVersion;
@@ -90,15 +92,13 @@ describe("after a commit that has raised both versions", () => {
       assert.match(lines.at(-2) ?? "", /lose-workload:/);
     });
 
-  it("the preview warns of the failed version after its rollback, and of no other", async () => {
+  it("the failed version gets a warning after its rollback, and no other does", async () => {
     const stack = await repairStack();
     faults["Talos loses the pod network"](stack);
     await stack.fails({ talosVersion });
     await stack.ends(before, "done");
     const warnings = () => stack.lines.filter((line) => line.includes("version-failed-before"));
-    await stack.plan(fixed);
-    assert.deepEqual(warnings(), []);
-    await stack.plan(bad);
+    await stack.fails(bad);
     assert.deepEqual(
       warnings().map((line) => line.includes(talosVersion)),
       [true],
@@ -171,6 +171,27 @@ describe("reverting a commit with a Kubernetes minor", () => {
       before,
     );
   });
+});
+
+describe("a version that has broken the only API server", () => {
+  for (const version of [kubernetesVersion, "1.36.1"])
+    it(`is held back once the printed commands have restored it: ${version}`, async () => {
+      const allow = ["control-plane-downtime"];
+      const stack = await repairStack({ controlPlanes: 1 }, { allow });
+      const upgrade = { kubernetesVersion: version };
+      stack.inject({ kind: "component-crashes", component: "kube-apiserver", ...upgrade });
+      const error = await stack.ends(upgrade, "COMPONENT_NOT_READY");
+      assert.match(error, new RegExp(`^Changed so far: kube-apiserver.* ${version}`, "m"));
+      await stack.fails(upgrade);
+      for (const [, patch = ""] of error.matchAll(/--patch '([^']*)'/g))
+        byHand(stack, () => patchImages(stack.sim, stack.node("demo-control-plane-1"), patch));
+
+      const entry = new RegExp(`retry-fallback:${version}`);
+      assert.match(await stack.fails(upgrade), entry);
+      await stack.ends(before, "done");
+      assert.match(await stack.fails(upgrade), entry);
+      stack.assertHealthyOn(before);
+    });
 });
 
 describe("a Talos minor with a new minor of etcd", () => {

@@ -29,7 +29,7 @@ describe("describeChanges", () => {
       })),
     };
     const [talos = "", kubernetes = ""] = describeChanges(many, now).toSorted().toReversed();
-    assert.match(talos, /^Talos 1\.12\.0 → 1\.13\.0 on demo-worker-1, .* and 10 more$/);
+    assert.match(talos, /^Talos 1\.12\.0 → 1\.13\.0 on 20 nodes$/);
     assert.equal(kubernetes, "Kubernetes 1.34.1 → 1.35.1 on all 23 nodes");
   });
 

@@ -134,7 +134,7 @@ describe("runUpgrade", () => {
     const result = await start().run();
     assert.ok(result.kind === "failed" && result.error.code === "NODE_FELL_BACK");
     const [moved = ""] = result.changed;
-    assert.match(moved, /^Talos 1\.12\.0 → 1\.13\.0 on demo-control-plane-1, .*-2, .*-3$/);
+    assert.match(moved, /^Talos 1\.12\.0 → 1\.13\.0 on 3 nodes$/);
     assert.ok(result.error.message.includes(moved));
     const nodes = result.pending.filter((line) => line.includes(", reboot"));
     assert.deepEqual(
