@@ -11,12 +11,15 @@ import {
 import { describeEntry, describeSimulator, describeViolation } from "./control/simulator-state";
 import { type Simulator, startSimulator } from "./start-simulator";
 import { injectDefect } from "./cluster/defects/inject-defect";
+import { injectObjects, networkProbe } from "./cluster/defects/workload-defects";
 
 /** Starts a simulator and runs it until Ctrl-C. */
 async function main(): Promise<void> {
   const { simulator: options, json, defects } = readArguments();
   const directory = options.directory ?? (await mkdtemp(join(tmpdir(), "talos-simulator-")));
-  const simulator = await startSimulator({ ...options, directory, checker: {} });
+  const exposesNodes = !defects.some(({ kind }) => kind === "private-api-servers");
+  const simulator = await startSimulator({ ...options, directory, checker: {}, exposesNodes });
+  injectObjects(simulator.sim, [networkProbe()]);
   injectDefects(simulator, defects);
   const stop = (): void => {
     control.close();

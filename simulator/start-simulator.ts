@@ -24,6 +24,7 @@ import { operations, type Operations } from "./cluster/operations";
 import { requireUp } from "./cluster/procedure";
 import { recordEvent } from "./cluster/record";
 import type { SimulatedCluster } from "./cluster/types";
+import { openNodeProxy } from "./kubernetes-api/node-proxy";
 
 export interface SimulatorOptions {
   /** Defaults to 3 control-plane nodes and 2 workers. */
@@ -38,6 +39,8 @@ export interface SimulatorOptions {
   readonly latencyMs?: number;
   /** Real binaries that replace the simulated etcd and Kubernetes API. None by default. */
   readonly real?: RealPrograms;
+  /** Gives the kubeconfig a proxy that also reaches each node's own API server. Off by default. */
+  readonly exposesNodes?: boolean;
   /** Overrides the etcd snapshot that every control-plane node serves. */
   readonly etcdSnapshot?: () => Uint8Array;
 }
@@ -86,8 +89,13 @@ export async function startSimulator(options: SimulatorOptions): Promise<Simulat
   const sim = createCluster(options.sim ?? {}, clock);
   const authorities = await createAuthorities();
   const context = { sim, authority: authorities.kubernetes, realClock, calendar, admission };
-  const { kubernetesApi, servers } = await openKubernetes(options, context);
-  const kubeconfig = await kubeconfigFor(sim, authorities.kubernetes, kubernetesApi.address);
+  const { kubernetesApi, servers, proxy } = await openKubernetes(options, context);
+  const kubeconfig = await kubeconfigFor(
+    sim,
+    authorities.kubernetes,
+    kubernetesApi.address,
+    proxy?.url,
+  );
   const { namedEndpoint } = sim.options;
   const handedOut =
     namedEndpoint === undefined
@@ -135,6 +143,7 @@ export async function startSimulator(options: SimulatorOptions): Promise<Simulat
     servers,
     stop: () => {
       void servers?.stop();
+      proxy?.close();
       const parts = [talosApi, kubernetesApi, imageFactory, clock, realClock];
       for (const part of parts) void part.close();
     },
@@ -156,7 +165,9 @@ async function openKubernetes(options: SimulatorOptions, context: KubernetesCont
   if (options.real === undefined) {
     const setting = { sim, operations, realClock, calendar };
     const kubernetesApi = await openKubernetesApi(setting, identity, context.admission.admit);
-    return { kubernetesApi, servers: undefined };
+    const { route } = kubernetesApi;
+    const proxy = options.exposesNodes && route ? await openNodeProxy(route, realClock) : undefined;
+    return { kubernetesApi, servers: undefined, proxy };
   }
   const servers = await startRealServers({
     sim,

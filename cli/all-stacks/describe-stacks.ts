@@ -72,7 +72,7 @@ function describeResult({ cluster, lastRun, problem, outage }: StackRow): string
   if (lastRun === null) return "-";
   if (lastRun.result === "unfinished") return "running or killed";
   const code = lastRun.code === undefined ? "" : ` (${lastRun.code})`;
-  return `${lastRun.result} ${lastRun.time.slice(0, 10)}${code}`;
+  return `${lastRun.rolledBack ? "rolled back" : lastRun.result} ${lastRun.time.slice(0, 10)}${code}`;
 }
 
 /** The outage of a stack in `unhealthy` has a note of its own, so the gates that wait for it do not repeat it. */

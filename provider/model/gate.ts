@@ -141,6 +141,8 @@ export interface LastRun {
   time: string;
   /** The error code; absent if the run succeeded or was killed. */
   code?: string;
+  /** It succeeded by returning to an earlier version, or by staying on it after an automatic rollback. */
+  rolledBack?: true;
 }
 
 /** An outage or a pause between jobs is brief if it is this short, so that one missed hourly job restarts no soak. */

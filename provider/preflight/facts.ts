@@ -166,6 +166,7 @@ export interface Facts {
   readonly denied: readonly ApiCall[];
   /** Why `talosctl upgrade-k8s` cannot reach the Kubernetes API. Absent if it can. */
   readonly unreachedByTalosctl?: string | undefined;
+  readonly isRepair?: PreflightInput["isRepair"];
   readonly lacksFallback?: PreflightInput["lacksFallback"];
   readonly rejected: readonly RejectedConfiguration[];
   readonly unread: readonly FailedRead[];
@@ -309,6 +310,8 @@ export interface PreflightInput {
   readonly goAsTalosctl?: (() => Promise<unknown>) | undefined;
   /** The user has given a kubeconfig, and the one from Talos does not work from this machine. */
   readonly lacksFallback?: boolean | undefined;
+  /** The plan rolls back or replaces an update that has failed. */
+  readonly isRepair?: boolean | undefined;
   /** The estimated duration of the plan, if known. */
   readonly estimatedMs?: number;
   /** Omitted if this run is not in a pod. */

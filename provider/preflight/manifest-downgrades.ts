@@ -88,7 +88,10 @@ export function manifestDowngrades(
 
 function downgradeFinding(facts: Facts, changes: readonly ManifestChange[]): Finding {
   const { allow } = facts.request;
-  const isAllowed = allow.includes(hazard);
+  // The failed update may have applied the newer manifest. An older CRD can still drop stored fields.
+  const isReverted = ({ object, isFromTalos }: ManifestChange): boolean =>
+    facts.isRepair === true && isFromTalos && object.kind !== "CustomResourceDefinition";
+  const isAllowed = allow.includes(hazard) || changes.every(isReverted);
   const override = isAllowed ? [] : [msg`To downgrade anyway: ${allowCommand(allow, hazard)}`];
   return {
     code: "manifest-downgrade",

@@ -217,7 +217,12 @@ function lastRunIn(fields: Fields): LastRun | null {
   const time = timeIn(fields["time"]);
   const code = /^\w{1,64}$/.exec(textIn(fields["code"]) ?? "")?.[0];
   if (result === undefined || time === undefined) return null;
-  return { result, time, ...(code && { code }) };
+  return {
+    result,
+    time,
+    ...(code && { code }),
+    ...(fields["rolledBack"] === true && { rolledBack: true }),
+  };
 }
 
 function versionIn(value: unknown): Version[] {

@@ -73,9 +73,21 @@ export function historyAfterObservation(
   const { unresolved, isDone, now } = observation;
   let history = withUnrecorded(stored, observation, now);
   if (isDone && history.lastRun !== null && history.lastRun.result !== "succeeded")
-    history = { ...history, lastRun: { result: "succeeded", time: now } };
+    history = {
+      ...history,
+      lastRun: {
+        result: "succeeded",
+        time: now,
+        ...(hasRolledBack(history) && { rolledBack: true }),
+      },
+    };
   const isVerified = !unresolved.hasBegun && history.lastRun?.result !== "failed";
   return withVersions(history, observation, { at: now, isVerified });
+}
+
+/** Whether the last run ended with an automatic rollback. */
+export function hasRolledBack(history: VersionHistory | undefined): boolean {
+  return history?.lastRun?.code === "ROLLED_BACK";
 }
 
 export function historyAfterRun(

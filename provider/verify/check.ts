@@ -20,6 +20,8 @@ export type CheckResult =
       readonly reason: string;
       /** It cannot pass yet, and must run again. */
       readonly isPostponed?: true;
+      /** This run or this cluster has nothing for it to check. */
+      readonly isInapplicable?: true;
     };
 
 /** The expected state of the cluster at this point of the run. */
@@ -70,6 +72,10 @@ export function failedBy(problems: readonly string[]): CheckResult {
 
 export function skipped(reason: string): CheckResult {
   return { kind: "skipped", reason };
+}
+
+export function inapplicable(reason: string): CheckResult {
+  return { kind: "skipped", reason, isInapplicable: true };
 }
 
 /** The nodes to check: all except those that are being upgraded right now. */

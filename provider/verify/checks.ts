@@ -10,6 +10,7 @@ import {
   type Expectation,
   failedBy,
   nodesRequiredHealthy,
+  inapplicable,
   nodesToCheck,
   passed,
   skipped,
@@ -44,7 +45,7 @@ export const kubeletsReported: Check = {
   title: "The kubelet of every upgraded node has reported since it booted",
   run: (subject) => {
     const left = subject.expected.previousBootIds;
-    if (left.size === 0) return skipped("this run has rebooted no node");
+    if (left.size === 0) return inapplicable("this run has rebooted no node");
     return failedBy(
       nodesToCheck(subject)
         .filter(({ name, kubeletBootId }) => {
@@ -61,7 +62,7 @@ export const kubeletVersions: Check = {
   title: "Every kubelet runs the expected Kubernetes version",
   run: (subject) => {
     const wanted = subject.expected.kubernetesVersion;
-    if (wanted === undefined) return skipped("no Kubernetes version to check yet");
+    if (wanted === undefined) return inapplicable("no Kubernetes version to check yet");
     return failedBy(
       nodesToCheck(subject)
         .filter(({ kubeletVersion }) => kubeletVersion !== wanted)
@@ -110,11 +111,9 @@ export const kubeProxy: Check = {
   run: ({ snapshot, expected }) => {
     if (snapshot.kubeProxy.length === 0) {
       const isUnmanaged = snapshot.unmanagedKubeProxy !== undefined;
-      return skipped(
-        isUnmanaged
-          ? "Talos does not manage the cluster's kube-proxy"
-          : "the cluster runs no kube-proxy",
-      );
+      return isUnmanaged
+        ? skipped("Talos does not manage the cluster's kube-proxy")
+        : inapplicable("the cluster runs no kube-proxy");
     }
     return failedBy(
       snapshot.kubeProxy
@@ -131,10 +130,10 @@ export const coredns: Check = {
   title: "All desired replicas of CoreDNS are ready",
   run: async ({ kubernetes, snapshot, expected }) => {
     if (snapshot.nodes.some((node) => disables(node, "coredns"))) {
-      return skipped("the machine configuration disables CoreDNS");
+      return inapplicable("the machine configuration disables CoreDNS");
     }
     const workload = await kubernetes.workload("Deployment", "kube-system", "coredns");
-    if (workload === undefined) return skipped("the cluster has no coredns Deployment");
+    if (workload === undefined) return inapplicable("the cluster has no coredns Deployment");
     const { desired, ready } = workload;
     if (ready < desired && (expected.outOfService?.size ?? 0) > 0)
       return { kind: "skipped", reason: "a replica may need a cordoned node", isPostponed: true };
@@ -205,7 +204,7 @@ export const talosVersions: Check = {
   title: "Every node that should be upgraded by now runs its Talos version",
   run: (subject) => {
     const wanted = subject.expected.talosVersions;
-    if (wanted.size === 0) return skipped("this run has installed no Talos version");
+    if (wanted.size === 0) return inapplicable("this run has installed no Talos version");
     return failedBy(
       nodesToCheck(subject).flatMap(({ name, talosVersion }) => {
         const version = wanted.get(name) ?? talosVersion;

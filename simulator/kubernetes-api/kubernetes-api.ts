@@ -19,6 +19,8 @@ import { recordEvents } from "./verbs/read-objects";
 export interface KubernetesApi {
   /** `https://127.0.0.1:<port>`, constant while the simulator runs. */
   readonly address: string;
+  /** Returns what takes over a connection to this host and port; undefined if no ready API server has them. */
+  readonly route?: (host: string) => ((socket: Socket) => void) | undefined;
   /** Expires watches that start from an earlier resource version. */
   forgetChanges(): void;
   close(): void;
@@ -59,6 +61,15 @@ export async function openKubernetesApi(
   sim.listeners.add(follow);
   return {
     address: `https://127.0.0.1:${gate.port}`,
+    route: (host) => {
+      if (host === `127.0.0.1:${gate.port}`) return (socket) => server.emit("connection", socket);
+      const node = liveApiServers(sim).find(({ address }) => host === `${address}:6443`);
+      if (node === undefined) return undefined;
+      return (socket) => {
+        track(connections, socket, node);
+        newServer({ ...handlerSetting, server: node }, identity, admit).emit("connection", socket);
+      };
+    },
     forgetChanges: () => {
       history.forget();
     },
@@ -130,6 +141,10 @@ function assign(sim: SimulatedCluster, connections: Map<Socket, string>, socket:
     socket.destroy();
     return;
   }
+  track(connections, socket, node);
+}
+
+function track(connections: Map<Socket, string>, socket: Socket, node: SimulatedNode): void {
   connections.set(socket, node.name);
   socket.on("close", () => connections.delete(socket));
 }

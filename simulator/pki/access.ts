@@ -9,6 +9,7 @@ import {
 } from "./certificate-authority";
 
 interface KubeconfigOptions {
+  readonly proxy?: string | undefined;
   readonly clusterName: string;
   /** Such as `https://127.0.0.1:6443`. */
   readonly server: string;
@@ -30,6 +31,7 @@ export function renderKubeconfig(options: KubeconfigOptions): string {
           name: clusterName,
           cluster: {
             server: options.server,
+            "proxy-url": options.proxy,
             "certificate-authority-data": base64Of(options.authority),
           },
         },
@@ -126,8 +128,10 @@ export async function kubeconfigFor(
   sim: SimulatedCluster,
   authority: CertificateAuthority,
   server: string,
+  proxy?: string,
 ): Promise<string> {
   return renderKubeconfig({
+    proxy,
     clusterName: sim.options.clusterName,
     server,
     authority: authority.certificate,

@@ -21,6 +21,8 @@ config:
   onUnreachable: fail
   # Outside a maintenance window, pulumi up succeeds without upgrading.
   onClosedWindow: wait
+  # A change that breaks nodes or workloads is undone where that is possible, and not tried again.
+  rollbackOnFailure: true
   # A Deployment's last ready replica is evicted only once its replacement is ready.
   drain:
     value:

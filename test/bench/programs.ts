@@ -77,6 +77,8 @@ export async function startSimulatorProcess(request: SimulatorRequest): Promise<
   const argv = [
     ...["--nodes", `${String(controlPlanes)}+${String(workers)}`],
     ...["--directory", directory, "--json"],
+    // Without the sandbox's proxy, which a real cluster would not have.
+    ...["--defect", "private-api-servers"],
     ...(latencyMs === 0 ? [] : ["--latency", String(latencyMs)]),
     ...(factor === undefined ? [] : ["--factor", String(factor)]),
     ...(talosVersion === undefined ? [] : ["--talos", talosVersion]),

@@ -77,6 +77,10 @@ export function forNodeServer(text: string, server: string | undefined): string 
   return JSON.stringify(config);
 }
 
+export function hasProxy(text: string): boolean {
+  return Boolean(readCurrentContext(text).cluster["proxy-url"]);
+}
+
 function readCurrentContext(text: string): Record<"config" | "cluster" | "user", Fields> {
   // The parser's own errors may quote the input.
   const read = fromYaml(text, maxFileLength, yamlValue);

@@ -2,6 +2,7 @@ import { lookup } from "node:dns/promises";
 import { isIPv6 } from "node:net";
 import {
   forNodeServer,
+  hasProxy,
   parseKubeconfig,
   pinsAuthority,
   usesPlugin,
@@ -63,7 +64,9 @@ export function openKubernetesClient(
     findServers: async () => {
       if (!pinsAuthority(kubeconfig)) return [];
       const addresses = known.controlPlane ?? (await discoverAddresses(sources));
-      return listApiServers(parseKubeconfig(kubeconfig).server, known.talosEndpoints, addresses);
+      return listApiServers(parseKubeconfig(kubeconfig).server, known.talosEndpoints, addresses, {
+        hasProxy: hasProxy(kubeconfig),
+      });
     },
     probe: async ({ get }) => {
       const { metadata } = fieldsOf(await get("/api/v1/namespaces/kube-system"));
@@ -86,13 +89,14 @@ export function listApiServers(
   endpoint: string,
   talosEndpoints: readonly string[],
   addresses: readonly string[],
+  route = { hasProxy: false },
 ): string[] {
   if (!URL.canParse(endpoint)) return [];
   const url = new URL(endpoint);
   const isNode = addresses.includes(hostOf(url));
   const remote = talosEndpoints.filter((host) => !/^(?:localhost|127\.[\d.]+|::1)$/.test(host));
-  // Behind a tunnel, the nodes' addresses belong to another network than this machine's.
-  if (remote.length === 0 && !isNode) return [];
+  // Behind a tunnel, the nodes' addresses belong to another network than this machine's. A proxy-url leads there.
+  if (remote.length === 0 && !isNode && !route.hasProxy) return [];
   const port = isNode ? url.port || "443" : defaultPort;
   return [...new Set([...remote, ...addresses])]
     .map((host) => `https://${isIPv6(host) ? `[${host}]` : host}:${port}`)
@@ -110,9 +114,13 @@ export function nodeClientOf(
     const isOfNode = (url: string): boolean =>
       URL.canParse(url) && hostOf(new URL(url)) === address;
     if (isOfNode(endpoint)) return connect(undefined);
-    const server = listApiServers(endpoint, known.talosEndpoints, known.controlPlane ?? []).find(
-      isOfNode,
-    );
+    const route = { hasProxy: hasProxy(kubeconfig) };
+    const server = listApiServers(
+      endpoint,
+      known.talosEndpoints,
+      known.controlPlane ?? [],
+      route,
+    ).find(isOfNode);
     return server !== undefined && pinsAuthority(kubeconfig) ? connect(server) : undefined;
   };
 }

@@ -26,6 +26,7 @@ import { stagedFindings } from "../../preflight/staged-findings";
 import { startupFindings } from "../../preflight/startup-findings";
 import { kubeletDrainNames } from "../../model/changes/node-patches";
 import { findDamage } from "../../state/damage";
+import { networkCoverage } from "../../preflight/network-coverage";
 
 export interface PreflightDependencies {
   readonly clock: Pick<Clock, "now">;
@@ -64,6 +65,7 @@ export async function preflightUpgrade(
     advisories,
     staged,
     startup,
+    network,
   ] = await Promise.all([
     checkWithTalosctl({ ...input, cluster: { ...cluster, inspection: shared } }, dependencies),
     previewApplications({ ...input, kubernetes: cluster.kubernetes, pods }),
@@ -76,6 +78,7 @@ export async function preflightUpgrade(
     unlessPortError(stagedFindings({ ...input, talos: cluster.talos })),
     // Likewise for pods.
     unlessPortError(startupFindings({ ...input, kubernetes: cluster.kubernetes, pods, now })),
+    unlessPortError(networkCoverage({ ...input, kubernetes: cluster.kubernetes, pods })),
   ]);
   const findings = sortFindings([
     ...onCluster,
@@ -89,6 +92,7 @@ export async function preflightUpgrade(
     ...storage,
     ...(staged ?? []),
     ...(startup ?? []),
+    ...(network ?? []),
     ...advisories.map(advisoryFinding),
   ]);
   return findings.map((each) => ({
@@ -157,6 +161,7 @@ async function checkCluster(
     goAsTalosctl: cluster.endpointForTalosctl,
     lacksFallback: cluster.lacksFallback?.(),
     estimatedMs: planDuration(plan, { snapshot, request }),
+    isRepair: repair !== undefined,
     ownPod,
     validate,
   });

@@ -15,6 +15,7 @@ import { fallbacksToStore } from "../../state/fallbacks";
 import { withHealth, withObservation, withStop } from "../../state/outages";
 import { withRestarts } from "../../state/read-history";
 import {
+  hasRolledBack,
   historyAfterObservation,
   historyAfterRun,
   type Observation,
@@ -22,6 +23,8 @@ import {
 import { pendingLines } from "../../state/unresolved";
 import { mayHaveReboots } from "../../model/reboot-request";
 import { causesOf, hasKind, isOfHealth } from "../../run/failure/error-kinds";
+import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
+import { compareVersions, highestVersion } from "../../model/version";
 
 export interface IdleUpdate extends InitialPlan {
   readonly inputs: Properties;
@@ -95,7 +98,11 @@ export function recordRun(
   const { before, snapshot, hop } = result;
   const fallbacks = fallbacksToStore(snapshot, stored?.fallbacks ?? [], result);
   const observation = { ...toObservation(initial, clock), snapshot, fallbacks };
-  const lastRun = { ...classify(result, state.unresolved.hasBegun), time: observation.now };
+  const lastRun = {
+    ...classify(result, state.unresolved.hasBegun),
+    time: observation.now,
+    ...(isRollback(result, initial.history) && { rolledBack: true as const }),
+  };
   const run = { before, hop, lastRun, started: new Date(startedAt).toISOString() };
   // A node that recovers during the run leaves no restart, and may have been down since the previous observation.
   const wasDown = !state.unresolved.hasBegun && describeDownNodes(before) !== undefined;
@@ -121,6 +128,20 @@ function problemAfter(result: RunResult): string | undefined {
     (cause) => isOfHealth(cause) || hasKind(cause, "regression", "bad-boot", "stuck"),
   );
   return downNodes ?? (unhealthy && `a run failed with ${unhealthy.code}`);
+}
+
+function isRollback(
+  { kind, before, snapshot }: RunResult,
+  history: VersionHistory | undefined,
+): boolean {
+  if (kind !== "done") return false;
+  const moves = [talosVersionsOf, kubernetesVersionsOf].map((versionsOf) => {
+    const [from, to] = [before, snapshot].map((each) => highestVersion(versionsOf(each)));
+    return from === undefined || to === undefined ? 0 : compareVersions(to, from);
+  });
+  return (
+    moves.some((move) => move < 0) || (hasRolledBack(history) && moves.every((move) => move === 0))
+  );
 }
 
 function classify(result: RunResult, hadBegun: boolean): Omit<LastRun, "time"> {

@@ -155,14 +155,18 @@ export function reportUnchecked(run: RunState, changed: readonly ChangedNode[]):
     changed.filter(({ before }) => !checked.has(before?.bootId ?? "")).map(({ node }) => node);
   const needsNetwork = run.snapshot.nodes.length > 1 && !isLossAllowed(run, "pod-network");
   const [network, inventory] = [missingIn(networkChecked), missingIn(inventoryChecked)];
-  const reason = isProxyForbidden(run)
-    ? "no permission to get pods/proxy"
-    : "no reachable HTTP readiness probe";
   const parts: string[] = [];
   if (needsNetwork && network.length > 0)
-    parts.push(`the pod network of ${listed(network)} (${reason})`);
+    parts.push(`the pod network of ${listed(network)} (${whyNetworkIsUnchecked(run, changed)})`);
   if (inventory.length > 0) parts.push(`some links, routes or services of ${listed(inventory)}`);
   if (parts.length > 0) reportOnce(run, "info", `Not checked: ${parts.join("; ")}.`);
+}
+
+function whyNetworkIsUnchecked(run: RunState, changed: readonly ChangedNode[]): string {
+  if (isProxyForbidden(run)) return "no permission to get pods/proxy";
+  return changed.some(({ before }) => before?.network?.usesEndpoint)
+    ? "no access to port 6443 of the control-plane nodes, or no reachable HTTP readiness probe"
+    : "no reachable HTTP readiness probe";
 }
 
 function reportOnce(run: RunState, level: "info" | "warn", line: string): void {

@@ -51,7 +51,8 @@ export const verifyCluster: Step = {
 
 async function passAll(run: RunState, deadlineMs: number): Promise<void> {
   const what = "the whole cluster to pass every check";
-  const results = await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
+  const all = await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
+  const results = all.filter(({ result }) => result.kind !== "skipped" || !result.isInapplicable);
   run.progress.checks = results.map(({ name, result }) =>
     result.kind === "skipped" ? { name, skipped: result.reason } : { name },
   );

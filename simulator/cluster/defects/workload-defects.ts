@@ -138,7 +138,7 @@ export function injectPlugin(sim: SimulatedCluster): ClearDefect {
 const pause = "registry.k8s.io/pause:3.10";
 
 /** A DaemonSet in namespace `kube-system`. */
-export function daemonSet(name: string): KubernetesObject {
+export function daemonSet(name: string, container: object = {}): KubernetesObject {
   const labels = { app: name };
   return {
     apiVersion: "apps/v1",
@@ -148,10 +148,18 @@ export function daemonSet(name: string): KubernetesObject {
       selector: { matchLabels: { ...labels } },
       template: {
         metadata: { labels },
-        spec: { containers: [{ name, image: pause }], tolerations: [{ operator: "Exists" }] },
+        spec: {
+          containers: [{ name, image: pause, ...container }],
+          tolerations: [{ operator: "Exists" }],
+        },
       },
     },
   };
+}
+
+/** Gives every node a pod through which a run can check its pod network. */
+export function networkProbe(): KubernetesObject {
+  return daemonSet("network-probe", { readinessProbe: { httpGet: { port: 8080 } } });
 }
 
 interface WorkloadShape {

@@ -63,6 +63,7 @@ export interface WireRollOptions {
   readonly sim: CreateClusterOptions;
   /** Real servers in place of the simulated etcd and Kubernetes API. */
   readonly real?: SimulatorOptions["real"];
+  readonly exposesNodes?: boolean;
   /** Path of the real talosctl. */
   readonly talosctl: string;
   /**
@@ -85,6 +86,7 @@ export async function openWireRoll(options: WireRollOptions): Promise<WireRoll> 
     factor,
     sim: options.sim,
     real: options.real,
+    exposesNodes: options.exposesNodes ?? false,
   });
   const path = writeWrapper(scratch, options);
   if (options.wrapper !== undefined) leaveFilePerAction(simulator.sim, `${path}-did`);

@@ -4,6 +4,7 @@ import { describeStacks, exitCodeOf } from "../../../../cli/all-stacks/describe-
 import { readAllStacks } from "../../../../cli/all-stacks/read-all-stacks";
 import { buildResource, buildState } from "../../../support/stack-builder";
 import { sampleError } from "../../../support/sample-error";
+import { existingStack } from "../../../simulation/cases/existing-stack";
 
 const old = { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" };
 const behind = buildState([buildResource(old, { inputs: old })]);
@@ -64,6 +65,19 @@ describe("status --all-stacks", () => {
       "  Last result: succeeded 2026-11-01",
     ]);
     assert.equal(describeStacks(rows, 120), describeStacks(rows));
+  });
+
+  it("distinguishes a rollback from an upgrade", async () => {
+    const { up, state } = await existingStack({ controlPlanes: 1, workers: 0 });
+    for (const [kubernetesVersion, expected] of [
+      ["1.35.4", /succeeded/],
+      ["1.35.1", /rolled back/],
+      ["1.35.2", /succeeded/],
+    ] as const) {
+      assert.equal((await up({ kubernetesVersion, allow: ["downgrade"] })).code, "done");
+      const { rows } = await read({ prod: buildState([buildResource(state.outputs)]) });
+      assert.match(describeStacks(rows), expected);
+    }
   });
 
   it("has a row for each cluster, and for a stack that is unreadable or empty", async () => {

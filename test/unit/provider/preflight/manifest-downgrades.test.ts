@@ -71,6 +71,18 @@ describe("bootstrap manifests with other versions than the live objects", () => 
     assert.equal(findings(cilium, allowing("downgrade-manifests"))[0]?.severity, "warning");
   });
 
+  for (const [manager, isRepair, severity] of [
+    ["talos", true, "warning"],
+    ["talos", false, "blocker"],
+    ["helm", true, "blocker"],
+  ] as const)
+    it(`is a ${severity} for a version from ${manager} ${isRepair ? "in" : "outside"} a repair`, () => {
+      assert.equal(
+        findings(pairOf("cilium", "2.0", "1.0", manager), { isRepair })[0]?.severity,
+        severity,
+      );
+    });
+
   it("turns pruning off before a manifest is removed", () => {
     const { plan } = buildFacts();
     const changes = plan.changes.map((change) => ({ ...change, prune: true }));

@@ -30,6 +30,8 @@ const commandResult = (exitCode: number | undefined, stderr = ""): CommandResult
   durationMs: 1,
 });
 
+const httpProbe = { scheme: "http", port: 80, path: "/", timeoutSeconds: 1 } as const;
+
 interface Setup {
   readonly cluster?: PreflightCluster;
   readonly talosctl?: CommandResult | UpgradeError;
@@ -42,10 +44,17 @@ const planned = (changes: Partial<PreflightCluster> = {}): PreflightCluster =>
 
 async function preflight({ cluster = planned(), talosctl, exists = true, inspection }: Setup = {}) {
   const { snapshot, plan, request } = cluster;
-  const { talos, kubernetes } = portsOf(cluster);
+  const { talos, kubernetes } = portsOf({
+    ...cluster,
+    pods: cluster.pods.map((pod) => ({ ...pod, httpProbe })),
+  });
   const open = {
     talos,
-    kubernetes: { ...kubernetes, objects: () => Promise.resolve(undefined) },
+    kubernetes: {
+      ...kubernetes,
+      objects: () => Promise.resolve(undefined),
+      probePod: () => Promise.resolve("reached"),
+    },
     inspection: {
       talos,
       kubernetes: { ...kubernetes, pdbsOver: () => kubernetes.pdbs(), ...inspection },
