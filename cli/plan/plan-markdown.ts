@@ -298,6 +298,7 @@ const manifestChanges = [
   "manifest-changes-workload",
   "manifest-changes-unknown",
   "manifest-downgrade",
+  "manifests-held",
   "manifest-version-changed",
 ];
 

@@ -28,6 +28,7 @@ import type { Holder } from "../model/holder";
 import type { Repair } from "../state/repair";
 import type { Screen } from "../errors/screen";
 import type { KubernetesEndpoint } from "../ports/endpoints";
+import type { Unresolved } from "../model/unresolved";
 
 /** A connection to a cluster, for the duration of one provider call. */
 export interface OpenCluster {
@@ -102,6 +103,7 @@ export interface PreflightRequest {
   readonly ahead?: Promise<VersionsAhead> | undefined;
   /** Present if the plan's first hop is a repair. */
   readonly repair?: Repair | undefined;
+  readonly unresolved?: Unresolved;
 }
 
 /** Returns a message for the user, or undefined. `by` is what terminates the process. */

@@ -40,6 +40,8 @@ import { byName } from "../model/text";
 import type { Replacement } from "./version-changes";
 import type { ImageRegistry } from "../ports/images";
 import type { Damage } from "../model/damage";
+import type { ShippedWorkload } from "../workloads/shipped-workloads";
+import type { Unresolved, WorkloadRollout } from "../model/unresolved";
 
 /** A failed read. The checks that depend on it are skipped. */
 export interface FailedRead {
@@ -83,6 +85,15 @@ export interface ManifestImage {
   readonly image: string;
   readonly lookup: ImageLookup;
   readonly previous: ImageLookup | undefined;
+}
+
+/** The pod templates that have failed, and keep a run from applying the manifests. */
+export interface HeldManifests {
+  readonly templates: readonly ShippedWorkload[];
+  /** The rollouts that the run undoes. */
+  readonly restored: readonly WorkloadRollout[];
+  /** The name for `retry-fallback`. */
+  readonly acceptedAs: string;
 }
 
 /** An object that Talos' inventory lists and that is no longer among its manifests. */
@@ -159,6 +170,7 @@ export interface Facts {
   readonly volumes: ReadonlyMap<string, readonly VolumeFacts[]>;
   readonly bootedFromMenu?: readonly Node[];
   readonly manifests: readonly ManifestPair[] | undefined;
+  readonly heldManifests?: HeldManifests | undefined;
   readonly workloadChanges?: readonly WorkloadChange[];
   readonly manifestImages?: readonly ManifestImage[];
   readonly staleObjects: readonly StaleObject[] | undefined;
@@ -166,7 +178,6 @@ export interface Facts {
   readonly denied: readonly ApiCall[];
   /** Why `talosctl upgrade-k8s` cannot reach the Kubernetes API. Absent if it can. */
   readonly unreachedByTalosctl?: string | undefined;
-  readonly isRepair?: PreflightInput["isRepair"];
   readonly lacksFallback?: PreflightInput["lacksFallback"];
   readonly rejected: readonly RejectedConfiguration[];
   readonly unread: readonly FailedRead[];
@@ -310,8 +321,8 @@ export interface PreflightInput {
   readonly goAsTalosctl?: (() => Promise<unknown>) | undefined;
   /** The user has given a kubeconfig, and the one from Talos does not work from this machine. */
   readonly lacksFallback?: boolean | undefined;
-  /** The plan rolls back or replaces an update that has failed. */
-  readonly isRepair?: boolean | undefined;
+  /** What earlier runs have left. Default: nothing. */
+  readonly unresolved?: Unresolved | undefined;
   /** The estimated duration of the plan, if known. */
   readonly estimatedMs?: number;
   /** Omitted if this run is not in a pod. */

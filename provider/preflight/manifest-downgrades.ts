@@ -8,6 +8,7 @@ import { type Facts, kubernetesMoves, nodeMoves } from "./facts";
 import { hasVersions, type VersionChange } from "./version-changes";
 import { prunes } from "./manifest-sync";
 import { machineConfigCommand } from "../model/lossy-talosctl";
+import { isKubeProxy } from "../model/changes/kubernetes-change";
 
 /** A version that `upgrade-k8s` would change in one of the bootstrap manifests' objects. */
 export interface ManifestChange extends VersionChange {
@@ -90,7 +91,7 @@ function downgradeFinding(facts: Facts, changes: readonly ManifestChange[]): Fin
   const { allow } = facts.request;
   // The failed update may have applied the newer manifest. An older CRD can still drop stored fields.
   const isReverted = ({ object, isFromTalos }: ManifestChange): boolean =>
-    facts.isRepair === true && isFromTalos && object.kind !== "CustomResourceDefinition";
+    facts.damage !== undefined && isFromTalos && object.kind !== "CustomResourceDefinition";
   const isAllowed = allow.includes(hazard) || changes.every(isReverted);
   const override = isAllowed ? [] : [msg`To downgrade anyway: ${allowCommand(allow, hazard)}`];
   return {
@@ -131,10 +132,6 @@ export function keepObjectAdvice(facts: Facts, object: ObjectReference): Message
 function addOnOf({ namespace, name }: ObjectReference): BuiltIn | undefined {
   if (namespace !== "kube-system" && namespace !== "") return undefined;
   return [...builtIn.values()].find(({ names }) => names.includes(name));
-}
-
-export function isKubeProxy(object: ObjectReference): boolean {
-  return describeObject(object) === kubeProxy;
 }
 
 /** Whether the object belongs to kube-proxy, CoreDNS or Flannel as Talos ships them. */

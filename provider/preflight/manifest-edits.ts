@@ -16,8 +16,9 @@ import { listed } from "../model/text";
 import type { ManifestFacts } from "../ports/inspection";
 import type { ManifestPair } from "./facts";
 import { differences, type FieldPath } from "./manifest-differences";
-import { describeObject, isBuiltIn, isKubeProxy } from "./manifest-downgrades";
+import { describeObject, isBuiltIn } from "./manifest-downgrades";
 import { versionChanges } from "./version-changes";
+import { isKubeProxy } from "../model/changes/kubernetes-change";
 
 /** A field of a bootstrap manifest's object to which another manager has given another value. */
 export interface Edit {

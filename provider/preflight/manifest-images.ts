@@ -9,8 +9,9 @@ import { PortError } from "../ports";
 import type { ImageRegistry } from "../ports/images";
 import { requestLimiter } from "../ports/requests";
 import type { NodeTerm } from "../ports/scheduling";
-import { describeObject, isBuiltIn, isKubeProxy } from "./manifest-downgrades";
+import { describeObject, isBuiltIn } from "./manifest-downgrades";
 import type { ImageLookup, ManifestImage, WorkloadChange } from "./facts";
+import { isKubeProxy } from "../model/changes/kubernetes-change";
 
 /** A node of any architecture pulls these without an error, so the check must not depend on reaching the registry. */
 const singlePlatformImages: ReadonlyMap<string, readonly string[]> = new Map([

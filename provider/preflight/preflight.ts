@@ -59,6 +59,7 @@ import { irreversibleMinor, undrainedKubelets } from "./rules/kubernetes-minors"
 import {
   changedWorkloads,
   reducedDefinitions,
+  skippedManifests,
   unknownManifests,
   unusableImages,
 } from "./rules/manifest-changes";
@@ -129,6 +130,7 @@ export const rules: readonly Rule[] = [
   overriddenImages,
   defaultImages,
   changedObjects,
+  skippedManifests,
   changedWorkloads,
   reducedDefinitions,
   unknownManifests,

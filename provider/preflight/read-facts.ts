@@ -75,7 +75,6 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
     volumes,
     diagnostics,
     ...manifests,
-    isRepair: input.isRepair,
     denied,
     unreachedByTalosctl,
     rejected,

@@ -16,6 +16,7 @@ import { foreignManagers } from "../model/managed-fields";
 import { lookUpImages } from "./manifest-images";
 import { manifestSyncs } from "./manifest-sync";
 import { workloadChanges } from "./workload-changes";
+import { findHeldManifests } from "./held-manifests";
 
 /** v1.13.0 pkg/machinery/constants/constants.go, KubernetesBootstrapManifestsInventoryName. */
 const inventory: ObjectReference = {
@@ -32,7 +33,9 @@ const inventory: ObjectReference = {
 export async function readManifests(
   input: PreflightInput,
   attempt: Attempts,
-): Promise<Pick<Facts, "manifests" | "staleObjects" | "workloadChanges" | "manifestImages">> {
+): Promise<
+  Pick<Facts, "manifests" | "staleObjects" | "workloadChanges" | "manifestImages" | "heldManifests">
+> {
   const { talos, kubernetes, registry } = input.ports;
   const nothing = { manifests: undefined, staleObjects: undefined };
   if (kubernetesMoves(input.plan).length === 0) return nothing;
@@ -47,13 +50,19 @@ export async function readManifests(
     readStale(wanted, kubernetes, attempt),
   ]);
   const manifests = wanted.map((manifest, index) => pairs[index] ?? { manifest, live: undefined });
+  const syncs = manifestSyncs(input);
   // If Talos goes first, the versions of its own add-ons that it ships now are never applied.
-  const isTalosFirst = manifestSyncs(input)[0]?.laterTalos !== undefined;
-  const isKnown = ({ manifest }: ManifestPair): boolean => !isTalosFirst || !isBuiltIn(manifest);
+  const isTalosFirst = syncs[0]?.laterTalos !== undefined;
+  const heldManifests = isTalosFirst ? undefined : findHeldManifests(input, manifests);
+  if (heldManifests !== undefined && syncs.every(({ laterTalos }) => laterTalos === undefined))
+    return { ...nothing, heldManifests };
+  const isKnown = ({ manifest }: ManifestPair): boolean =>
+    !isBuiltIn(manifest) || (!isTalosFirst && heldManifests === undefined);
   const changes = workloadChanges(pairs.filter((pair) => pair !== undefined));
   return {
     manifests,
     staleObjects,
+    heldManifests,
     workloadChanges: changes.filter((change) => isKnown(change) || change.live === undefined),
     manifestImages:
       registry === undefined ? [] : await lookUpImages(changes.filter(isKnown), registry),

@@ -1,6 +1,7 @@
 import type { ManifestPair, WorkloadChange } from "./facts";
-import { describeObject, isKubeProxy } from "./manifest-downgrades";
+import { describeObject } from "./manifest-downgrades";
 import { replacements } from "./version-changes";
+import { isKubeProxy } from "../model/changes/kubernetes-change";
 
 /** A pair without a live object counts as created. An existing kube-proxy is left out: the plan has its version. */
 export function workloadChanges(pairs: readonly ManifestPair[]): readonly WorkloadChange[] {

@@ -126,7 +126,7 @@ async function checkWithTalosctl(
 }
 
 async function checkCluster(
-  { cluster, snapshot, plan, request, matrix, repair }: PreflightRequest,
+  { cluster, snapshot, plan, request, matrix, repair, unresolved }: PreflightRequest,
   { clock, images, readOwnPod }: PreflightDependencies,
   validate: ValidateConfiguration,
 ): Promise<readonly Finding[]> {
@@ -161,7 +161,7 @@ async function checkCluster(
     goAsTalosctl: cluster.endpointForTalosctl,
     lacksFallback: cluster.lacksFallback?.(),
     estimatedMs: planDuration(plan, { snapshot, request }),
-    isRepair: repair !== undefined,
+    unresolved,
     ownPod,
     validate,
   });

@@ -130,7 +130,7 @@ async function previewOn(
   if (plan.hops.length === 0) return { ...seen, findings: [...ofGate, ...ofRequest] };
   const inspection = { ...cluster.inspection, talos: volumes.talos };
   const prefetching = { ...cluster, inspection };
-  const input = { cluster: prefetching, snapshot, plan, request, matrix, ahead, questions, repair };
+  const input = { ...pending, cluster: prefetching, matrix, ahead, questions, repair };
   const preflight = await dependencies.preflight(input);
   const findings = [...ofGate, ...preflight, ...choice.findings, ...ofRequest];
   if (!isClosed(gate) || blockerCodes(findings).length === 0) return { ...seen, findings };

@@ -1,4 +1,4 @@
-import { configSetCommand } from "../../errors/commands";
+import { allowCommand, configSetCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
 import type { Finding } from "../../model/plan";
@@ -9,6 +9,9 @@ import { imageFindings } from "../manifest-images";
 import { manifestSyncs } from "../manifest-sync";
 import { versionChanges } from "../version-changes";
 import { describeWorkloadChange } from "../workload-changes";
+import { allowEntries } from "../../model/allow";
+import { describeRollout } from "../../model/changes/kubernetes-change";
+import { describeWorkload } from "../../workloads/workload";
 
 /** Every Kubernetes hop applies all bootstrap manifests, so even a patch can install or upgrade add-ons. */
 export function changedWorkloads(facts: Facts): readonly Finding[] {
@@ -23,6 +26,24 @@ export function changedWorkloads(facts: Facts): readonly Finding[] {
         : msg`No action is needed if you intend this. ${keepObjectAdvice(facts, change.manifest)}`,
     };
   });
+}
+
+export function skippedManifests({ heldManifests, request }: Facts): readonly Finding[] {
+  if (heldManifests === undefined) return [];
+  const { templates, restored, acceptedAs } = heldManifests;
+  const reverts = restored.map(
+    (each) =>
+      ` The run restores ${describeRollout({ ...each, before: each.after, after: each.before })}.`,
+  );
+  const accept = allowCommand(allowEntries(request), `retry-fallback:${acceptedAs}`);
+  return [
+    {
+      code: "manifests-held",
+      severity: "warning",
+      message: `The bootstrap manifests will not be applied, except for the image of kube-proxy, because an upgrade has failed with their version of ${listed(templates.map(describeWorkload))}.${reverts.join("")}`,
+      remedy: msg`They are applied again once they have another version of it. To try this one again: ${accept}.`,
+    },
+  ];
 }
 
 export function unusableImages({ manifestImages = [], snapshot }: Facts): readonly Finding[] {

@@ -27,7 +27,7 @@ import {
   recordRevisions,
 } from "./record-rollouts";
 import { setKubeProxyImage, isRestorable, restoreAddOn } from "./restore-add-ons";
-import { revisionOf, templateOf } from "./templates";
+import { revisionOf, templateOf } from "../../workloads/templates";
 import { startUpgradeK8s } from "./upgrade-k8s";
 import {
   concludeRollout,

@@ -1,7 +1,7 @@
 import { allowCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { acceptingNames, allowEntries, isAccepted } from "../../model/allow";
-import { isKubeProxy, isSameWorkload } from "../../model/changes/kubernetes-change";
+import { isKubeProxy } from "../../model/changes/kubernetes-change";
 import type { Rejection } from "../../model/fallback";
 import { listed } from "../../model/text";
 import type { WorkloadRollout } from "../../model/unresolved";
@@ -10,9 +10,10 @@ import { withRetry } from "../../verify/wait-for";
 import { describeWorkload } from "../../workloads/workload";
 import { isRepairing } from "../begun-hop";
 import { perRun, requireControlPlaneNode, type RunState } from "../run-state";
-import { readObject, recordedRollouts, type ShippedWorkload } from "./record-rollouts";
+import { readObject, recordedRollouts } from "./record-rollouts";
 import { isRestorable, restoreAddOn } from "./restore-add-ons";
-import { revisionOf, templateOf } from "./templates";
+import { revisionOf, templateOf } from "../../workloads/templates";
+import { areShipped, type ShippedWorkload } from "../../workloads/shipped-workloads";
 
 /** The holds that this run has added, which its later hops must respect too. */
 const added = perRun((): Rejection[] => []);
@@ -27,18 +28,12 @@ export async function holdFailedTemplates(
   run: RunState,
   workloads: readonly ShippedWorkload[],
 ): Promise<boolean> {
-  // If one of several suspects has changed, that may be the fix.
-  const areShipped = (templates: readonly ShippedWorkload[]): boolean =>
-    templates.length > 0 &&
-    templates.every((held) =>
-      workloads.some((each) => isSameWorkload(each, held) && each.shipped === held.shipped),
-    );
   const suspects = recordedRollouts(run).filter((each) => each.isSuspect && !isKubeProxy(each));
-  if (areShipped(suspects)) await holdSuspects(run, suspects);
+  if (areShipped(suspects, workloads)) await holdSuspects(run, suspects);
 
   for (const rejection of [...added(run), ...(run.unresolved.heldTemplates ?? [])]) {
     if (isAccepted(rejection, run.request.retryFallback)) continue;
-    if (areShipped(rejection.templates ?? [])) {
+    if (areShipped(rejection.templates ?? [], workloads)) {
       warnOfHold(run, rejection);
       return true;
     }

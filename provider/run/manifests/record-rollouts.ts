@@ -2,15 +2,14 @@ import { isSameWorkload, talosAddOns } from "../../model/changes/kubernetes-chan
 import type { Fields } from "../../model/fields";
 import { replicaCounts } from "../../model/kubernetes-objects";
 import { disables } from "../../model/node";
-import { rolloutKinds, type WorkloadRollout } from "../../model/unresolved";
+import type { WorkloadRollout } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import type { WorkloadRef } from "../../workloads/workload";
 import { updateKubernetesChange } from "../begun-hop";
 import { perRun, type RunState } from "../run-state";
-import { mountedConfigMaps, revisionOf, templateOf } from "./templates";
-
-export type ShippedWorkload = Pick<WorkloadRollout, "kind" | "namespace" | "name" | "shipped">;
+import { mountedConfigMaps, revisionOf, templateOf } from "../../workloads/templates";
+import { type ShippedWorkload, shippedWorkloads } from "../../workloads/shipped-workloads";
 
 /** One of Talos' add-ons as this run has read it before the manifests. */
 export interface SavedAddOn {
@@ -35,12 +34,7 @@ export async function readShippedWorkloads(run: RunState): Promise<readonly Ship
   if (manifestAccess === undefined) return talosAddOns;
   const request = () => manifestAccess.talos.manifests();
   const manifests = await withRetry(ports, { what: "Talos' manifests", request });
-  return manifests.flatMap(({ apiVersion, kind: anyKind, namespace, name, object }) => {
-    const kind = rolloutKinds.find((each) => each === anyKind);
-    if (apiVersion !== "apps/v1" || kind === undefined) return [];
-    const shipped = revisionOf(templateOf(object)).digest;
-    return { kind, namespace: namespace || "default", name, shipped };
-  });
+  return shippedWorkloads(manifests);
 }
 
 /** Undefined if the object does not exist, or may not be read. Throws PortError. */

@@ -9,7 +9,13 @@ import { callFailedError, withRetry } from "../../verify/wait-for";
 import { describeWorkload, type WorkloadRef } from "../../workloads/workload";
 import type { RunState } from "../run-state";
 import { configMapReference, findSavedAddOn, readConfigMaps, readObject } from "./record-rollouts";
-import { mountedConfigMaps, revisionOf, templateOf, withImage, withTemplate } from "./templates";
+import {
+  mountedConfigMaps,
+  revisionOf,
+  templateOf,
+  withImage,
+  withTemplate,
+} from "../../workloads/templates";
 
 /** A rollout that a run may undo. */
 export interface RestorableRollout extends WorkloadRollout {

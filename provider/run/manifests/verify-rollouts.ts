@@ -22,7 +22,7 @@ import { stopError } from "../stopping";
 import { findNetworkFailure, findSyncFailure } from "./data-path";
 import { readObject, recordedRollouts } from "./record-rollouts";
 import { findRolloutProblem, type RolloutProblem } from "./rollout-status";
-import { revisionOf, templateOf } from "./templates";
+import { revisionOf, templateOf } from "../../workloads/templates";
 
 const intervalMs = 3_000;
 /** Longer than kube-proxy's retry of a sync, and than the backoff of a container's first two crashes. */

@@ -7,6 +7,8 @@ import { assertRuns } from "../assertions";
 import { simulatedStack } from "../simulated-stack";
 import { existingStack, type Stack, worker } from "./existing-stack";
 import { addOn, install, patchAs, ship } from "./shipped-objects";
+import { shipAddOns } from "../../../simulator/cluster/kubernetes/shipped-add-ons";
+import { programContainers } from "../../../simulator/cluster/kubernetes/container-programs";
 
 const request = { kubernetesVersion: "1.35.4" };
 
@@ -77,6 +79,23 @@ describe("what the bootstrap manifests change", () => {
     assert.equal(code, "manifest-downgrade");
     assert.match(text, /1\.5\.0.*1\.3\.0/);
   });
+
+  for (const rollbackOnFailure of [true, false])
+    it(`is not previewed while they have a CoreDNS that has failed (rollbackOnFailure: ${rollbackOnFailure})`, async () => {
+      const stack = await existingStack({ controlPlanes: 1 });
+      const isBad = (object: unknown) => JSON.stringify(object).includes("coredns:v9.0.0");
+      shipAddOns(stack.sim, () => ({ coredns: "v9.0.0" }));
+      programContainers(stack.sim, { selects: isBad, cannotStart: () => true });
+      assert.notEqual((await stack.up({ ...request, rollbackOnFailure })).code, "done");
+      const next = { kubernetesVersion: "1.35.6", rollbackOnFailure };
+      assert.equal(await previewed(stack, "manifest-changes-workload", next), "");
+      assert.match(
+        await previewed(stack, "manifests-held", next),
+        rollbackOnFailure ? /coredns/ : /9\.0\.0 → .*1\.14\.2/,
+      );
+      assert.equal((await stack.up(next)).code, "done");
+      assert.ok(!stack.sim.kubernetes.list("Deployment").some(isBad));
+    });
 
   it("is unknown before an earlier Talos hop, and is checked before Kubernetes changes", async () => {
     const old = { talosVersion: "1.11.5", kubernetesVersion: "1.34.2" };

@@ -9,6 +9,7 @@ import { buildFacts } from "../../../support/facts-builder";
 import { healthyCluster, inputOf } from "../../../support/preflight-cluster";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
+import { findDamage } from "../../../../provider/state/damage";
 
 function pairOf(name: string, live: string, wanted: string, manager = "helm"): ManifestPair {
   const kind = name === "coredns" ? "Deployment" : "DaemonSet";
@@ -71,6 +72,10 @@ describe("bootstrap manifests with other versions than the live objects", () => 
     assert.equal(findings(cilium, allowing("downgrade-manifests"))[0]?.severity, "warning");
   });
 
+  const damage = findDamage(
+    { kind: "rollback", replaces: "1.35.4", precedes: undefined, checks: [] },
+    { hops: [], nodes: [] },
+  );
   for (const [manager, isRepair, severity] of [
     ["talos", true, "warning"],
     ["talos", false, "blocker"],
@@ -78,7 +83,9 @@ describe("bootstrap manifests with other versions than the live objects", () => 
   ] as const)
     it(`is a ${severity} for a version from ${manager} ${isRepair ? "in" : "outside"} a repair`, () => {
       assert.equal(
-        findings(pairOf("cilium", "2.0", "1.0", manager), { isRepair })[0]?.severity,
+        findings(pairOf("cilium", "2.0", "1.0", manager), {
+          damage: isRepair ? damage : undefined,
+        })[0]?.severity,
         severity,
       );
     });

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { storableImage } from "../../errors/redact";
-import { type Fields, fieldsOf, isFields, listOf, textIn } from "../../model/fields";
-import type { TemplateRevision } from "../../model/unresolved";
+import { storableImage } from "../errors/redact";
+import { type Fields, fieldsOf, isFields, listOf, textIn } from "../model/fields";
+import type { TemplateRevision } from "../model/unresolved";
 
 /** The pod template of a workload, of a ReplicaSet, or of the `data` of a ControllerRevision. */
 export function templateOf(object: Fields): Fields {
