@@ -2,9 +2,10 @@ import semver from "semver";
 import { controlPlanesOf } from "../../../../simulator/cluster/nodes";
 import { controlPlaneComponents } from "../../../../simulator/cluster/types";
 import { versions } from "../../cases/existing-stack";
-import { tagOf } from "./images";
+import { type Image, readImages, tagOf } from "./images";
 import type { OpenRow } from "./open-row";
 import type { Verdict } from "./verdicts";
+import { requestedVersions } from "./requests";
 
 interface Exception {
   readonly promise: Verdict["promise"];
@@ -13,7 +14,7 @@ interface Exception {
   readonly applies: (open: OpenRow) => boolean;
 }
 
-/** Where a promise cannot be kept. A fault of the provider does not belong here. */
+/** Where a promise cannot be kept, or is deliberately limited. A fault of the provider does not belong here. */
 const exceptions: readonly Exception[] = [
   {
     promise: "way out",
@@ -37,6 +38,14 @@ const exceptions: readonly Exception[] = [
       ),
   },
   {
+    promise: "way out",
+    reason: "A corrected bootstrap manifest is applied only in a Kubernetes hop, and none is left.",
+    applies: (open) =>
+      open.row.culprit === "bootstrap manifest" &&
+      open.row.next !== "printed remedy" &&
+      lacksKubernetesHop(open),
+  },
+  {
     promise: "no false hold",
     reason:
       "An outage that ends within two minutes of a revert cannot be distinguished from a cure.",
@@ -46,10 +55,8 @@ const exceptions: readonly Exception[] = [
   {
     promise: "no false hold",
     reason:
-      "An outage of only the rebooted nodes looks like the release's fault, unless it outlasts a rollback.",
-    applies: ({ row, jobs }) =>
-      row.symptom === "shows after a reboot" &&
-      (!row.rollbackOnFailure || jobs[0]?.endedAfterRevertMs === Infinity),
+      "A pod that fails on every rebooted node and works elsewhere is not moved back to test the rollback.",
+    applies: ({ row }) => row.symptom === "shows after a reboot" && row.workload !== "DaemonSet",
   },
 ];
 
@@ -65,4 +72,14 @@ function hasNewKubernetesMinor({ stack }: OpenRow): boolean {
   return controlPlanesOf(stack.sim).every(({ staticPods }) =>
     isNewMinor(tagOf(staticPods.get("kube-apiserver")?.image), versions.kubernetesVersion),
   );
+}
+
+/** Whether the first job has left every component on the version that the next commit requests. */
+function lacksKubernetesHop({ row, stack, jobs }: OpenRow): boolean {
+  const { kubernetesVersion } = row.next === "reverted commit" ? versions : requestedVersions(row);
+  const isComponent = ({ name }: Image): boolean =>
+    [...controlPlaneComponents, "kube-proxy", "kubelet"].includes(name);
+  if (jobs.slice(1).some(({ installed }) => installed.some(isComponent))) return false;
+  const components = [...readImages(stack.sim).values()].filter(isComponent);
+  return components.every(({ version }) => version === kubernetesVersion);
 }

@@ -48,6 +48,21 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     beforeKubelets,
     installs("Talos", 0),
   ],
+  "a CoreDNS that never starts does not block the Talos that fixes it": [
+    { culprit: "CoreDNS", ...manual, next: "fixed release" },
+    fails,
+    beforeKubelets,
+  ],
+  "a CoreDNS that never starts is undone by a reverted commit": [
+    { culprit: "CoreDNS", ...manual, next: "reverted commit" },
+    fails,
+  ],
+  "a user's add-on that never starts is not blamed on the kubelets": [
+    { culprit: "bootstrap manifest", shape: "1+2", next: "printed remedy" },
+    fails,
+    beforeKubelets,
+    revertsNothing,
+  ],
   "a Flannel that never starts is rolled back": [{ culprit: "CNI" }, rollsBack, beforeKubelets],
   "a Flannel that crashes after seconds is rolled back, also in a minor": [
     { culprit: "CNI", symptom: "crashes later", step: "minor" },
