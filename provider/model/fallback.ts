@@ -52,6 +52,19 @@ export interface Rejection extends Omit<Fallback, "kind"> {
   readonly templates?: readonly HeldTemplate[] | undefined;
   /** With `templates`, the version itself is held back only while the request has this version of Talos. */
   readonly request?: { readonly talosVersion?: string | undefined } | undefined;
+  /** That request gets another try with the templates. A request for another Talos, which may be their fix, does not. */
+  readonly isRetried?: true | undefined;
+}
+
+export function isSameRequest({ request }: Rejection, talosVersion: string | undefined): boolean {
+  return request !== undefined && request.talosVersion === talosVersion;
+}
+
+export function isTriedAgain(
+  rejection: Rejection,
+  request: NonNullable<Rejection["request"]>,
+): boolean {
+  return rejection.isRetried === true && isSameRequest(rejection, request.talosVersion);
 }
 
 /** A workload of Talos' manifests, with the digest of its template there. */

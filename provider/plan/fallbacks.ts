@@ -1,6 +1,6 @@
 import type { Message } from "../errors/message";
 import { maskImage, storableImage } from "../errors/redact";
-import type { Fallback, Rejection } from "../model/fallback";
+import { type Fallback, type Rejection, isSameRequest } from "../model/fallback";
 import { installerContents, runsImage } from "../model/images";
 import type { Node } from "../model/node";
 import {
@@ -45,8 +45,8 @@ export function blockingFallbacks(
 ): readonly Rejection[] {
   const changes = hops.flatMap((hop) => hop.changes);
   // CoreDNS and Flannel come with Talos, so another Talos may be the fix. The run keeps their old templates meanwhile.
-  const holdsVersion = ({ templates, request }: Rejection): boolean =>
-    templates === undefined || (request !== undefined && request.talosVersion === talosVersion);
+  const holdsVersion = (each: Rejection): boolean =>
+    each.templates === undefined || (isSameRequest(each, talosVersion) && !each.isRetried);
   return held
     .filter((each) => holdsVersion(each) && !isAccepted(each, retryFallback))
     .filter((each) => changes.some((change) => repeats(change, each)));

@@ -1,5 +1,12 @@
 import type { Rejection } from "../model/fallback";
-import { type EtcdChange, type Finding, type Hop, isRebootOnly, type Plan, type UpgradeNode } from "../model/plan";
+import {
+  type EtcdChange,
+  type Finding,
+  type Hop,
+  isRebootOnly,
+  type Plan,
+  type UpgradeNode,
+} from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
@@ -46,7 +53,10 @@ function whyEtcdNeverReturns(change: UpgradeNode, { nodes }: ClusterSnapshot): s
 }
 
 /** Why a member cannot return from a new minor while the others run these versions. Undefined if it can. */
-export function whyEtcdStays(etcd: EtcdChange | undefined, others: readonly Version[]): string | undefined {
+export function whyEtcdStays(
+  etcd: EtcdChange | undefined,
+  others: readonly Version[],
+): string | undefined {
   if (etcd === undefined || isEtcdReversible(etcd, others)) return undefined;
   return `a rollback of Talos does not downgrade etcd's data from ${minorOf(etcd.to)} to ${minorOf(etcd.from)}`;
 }
@@ -106,7 +116,9 @@ function describeKubernetes(hop: Pick<Hop, "from" | "to">, request: Request): re
   if (reason !== undefined)
     return [`The hop to Kubernetes ${hop.to} is not rolled back: ${reason}.`];
   if (minorOf(hop.from) === minorOf(hop.to)) return [];
-  return [`The control plane is not rolled back from Kubernetes ${hop.to}, only the kubelets are.`];
+  return [
+    `API servers that have run Kubernetes ${hop.to} are not rolled back. Kubelets and Talos' add-ons are.`,
+  ];
 }
 
 /** Talos skips kexec only for a reboot request, and a rollback is none (v1.13.9 …/v1alpha1_sequencer_tasks.go, KexecPrepare). */

@@ -4,6 +4,7 @@ import type { WorkloadRollout } from "../model/unresolved";
 import { areShipped, shippedWorkloads } from "../workloads/shipped-workloads";
 import { revisionOf, templateOf } from "../workloads/templates";
 import type { HeldManifests, ManifestPair, PreflightInput } from "./facts";
+import { isTriedAgain } from "../model/fallback";
 
 /** Predicts whether a run skips the manifests that Talos serves now, because they have a pod template that has failed. */
 export function findHeldManifests(
@@ -24,10 +25,12 @@ export function findHeldManifests(
     if (restored.length > 0 || suspects.some((each) => isUndone(each, pairs)))
       return { templates: suspects, restored, acceptedAs: failed.to };
   }
-  const held = unresolved?.heldTemplates?.find(
-    (each) =>
-      !isAccepted(each, request.retryFallback) && areShipped(each.templates ?? [], workloads),
-  );
+  const held = unresolved?.heldTemplates
+    ?.filter((each) => !isTriedAgain(each, request))
+    .find(
+      (each) =>
+        !isAccepted(each, request.retryFallback) && areShipped(each.templates ?? [], workloads),
+    );
   return (
     held && { templates: held.templates ?? [], restored: [], acceptedAs: acceptingNames(held)[0] }
   );

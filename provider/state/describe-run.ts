@@ -41,7 +41,8 @@ export function describeFailure(code: string, checks: readonly string[] = []): s
 
 /** Such as `on worker-1: pod default/web-1 is in a crash loop`, sanitized. */
 export function describeRegression({ nodes, symptom }: Regression): string {
-  return `on ${listed(nodes.map(lineOf))}: ${lineOf(symptom)}`;
+  const where = nodes.length === 0 ? "in the cluster" : `on ${listed(nodes.map(lineOf))}`;
+  return `${where}: ${lineOf(symptom)}`;
 }
 
 /** A sentence for each regression that was failing when a run last observed it. */

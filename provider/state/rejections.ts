@@ -30,6 +30,7 @@ export const rejectionsSchema = validItems(
     extensions: orAbsent(validItems(z.string())),
     needsOwnName: orAbsent(z.literal(true)),
     part: orAbsent(z.enum(patchKinds)),
+    isRetried: orAbsent(z.literal(true)),
     templates: heldTemplatesSchema.optional(),
     request: orAbsent(z.object({ talosVersion: orAbsent(version) })),
   }),

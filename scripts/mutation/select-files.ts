@@ -8,6 +8,7 @@ export const safetyModules: readonly string[] = [
   "provider/run/conditions",
   "provider/run/etcd/quorum.ts",
   "provider/run/failure/judge.ts",
+  "provider/run/manifests/rollout-status.ts",
   "provider/state",
   "provider/workloads",
 ];

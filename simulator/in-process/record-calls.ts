@@ -34,9 +34,9 @@ export function withCallLogging<Ports extends ActingPorts>(
         record(`${state === "present" ? "taints" : "untaints"} ${node}`);
         return kubernetes.setNodeTaint(node, taint, state);
       },
-      replaceObject: (object) => {
+      replaceObject: (object, manager) => {
         record(`updates a ${String(object["kind"])}`);
-        return kubernetes.replaceObject(object);
+        return kubernetes.replaceObject(object, manager);
       },
       evict: (pod) => {
         record(`evicts ${pod.namespace}/${pod.name}`);

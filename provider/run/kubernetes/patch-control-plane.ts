@@ -45,8 +45,8 @@ export async function patchControlPlane(
   );
   for (const pull of pulls) if (pull.status === "rejected") throw pull.reason;
   for (const [index, { node, change }] of turns.entries()) {
-    await hooks.before(node);
     await awaitEtcdHealth(run);
+    await hooks.before(node);
     try {
       await patchNode(run, node, change, index === 0 ? firstSteadyMs : laterSteadyMs);
       await hooks.after(node);

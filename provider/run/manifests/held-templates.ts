@@ -2,7 +2,7 @@ import { allowCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { acceptingNames, allowEntries, isAccepted } from "../../model/allow";
 import { isKubeProxy } from "../../model/changes/kubernetes-change";
-import type { Rejection } from "../../model/fallback";
+import { isTriedAgain, type Rejection } from "../../model/fallback";
 import { listed } from "../../model/text";
 import type { WorkloadRollout } from "../../model/unresolved";
 import { templateRejection } from "../../state/held-kubernetes";
@@ -33,7 +33,7 @@ export async function holdFailedTemplates(
 
   for (const rejection of [...added(run), ...(run.unresolved.heldTemplates ?? [])]) {
     if (isAccepted(rejection, run.request.retryFallback)) continue;
-    if (areShipped(rejection.templates ?? [], workloads)) {
+    if (!isTriedAgain(rejection, run.request) && areShipped(rejection.templates ?? [], workloads)) {
       warnOfHold(run, rejection);
       return true;
     }

@@ -109,22 +109,13 @@ const nodeSteps = /^[<>] "[0-9a-f.:]+": (?:pre-pulling|successfully updated|skip
 
 /** Reports and logs the progress lines of `upgrade-k8s`, and drops the rest of its output. */
 export function kubernetesProgressReporter(reporter: Reporter): (line: string) => void {
-  let component = "";
-  let nodes = 0;
   return (line) => {
     const text = line.trim();
     if (!steps.test(text) && !nodeSteps.test(text)) return;
     reporter.detail?.(`Kubernetes: ${text}`);
-    const [, next] = /^updating "?([\w-]+)/.exec(text) ?? [];
-    if (next !== undefined) {
-      [component, nodes] = [next, 0];
-      reporter.emit({ kind: "status", text: `Kubernetes: upgrading ${component}` });
-    } else if (text.endsWith("successfully updated")) {
-      nodes += 1;
-      reporter.emit({
-        kind: "status",
-        text: `Kubernetes: upgraded ${component} on ${nodes} ${nodes === 1 ? "node" : "nodes"}`,
-      });
-    }
+    // It also lists the components of the control plane, which have their version already.
+    const [, next] = /^updating (kube-proxy|manifests)/.exec(text) ?? [];
+    if (next !== undefined)
+      reporter.emit({ kind: "status", text: `Kubernetes: upgrading ${next}` });
   };
 }

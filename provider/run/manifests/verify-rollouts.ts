@@ -132,7 +132,7 @@ export async function awaitRollouts(
     deadlineMs: run.request.timeouts.verifyMs + addOnSteadyMs,
     intervalMs,
     interruption: () =>
-      run.stopping.signal.aborted
+      failures.length > 0 && run.stopping.signal.aborted
         ? stopError(run, "while the manifests were rolled out")
         : undefined,
     poll,

@@ -100,7 +100,9 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   const otherFaults = faults.filter(
     (each) => !hosts.has(each.pod.node) && each.symptom !== "unsteady",
   );
-  if (otherFaults.length > 0 || ofCluster(run).has(template))
+  // A component that crashes is a likelier cause than its kubelet.
+  const isComponent = pod.isMirror && hasCrashed(fault) && isClusterObserved(run);
+  if (isComponent || otherFaults.length > 0 || ofCluster(run).has(template))
     return blameCluster(run, found, suspected);
 
   const worksElsewhere = countWorkingNodes(run, test, suspected) >= suspected.nodes.length;

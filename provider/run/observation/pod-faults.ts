@@ -18,7 +18,14 @@ import { findRegression } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
 import { expectedStartMs, needsOperator } from "../workloads/start-times";
 import { awaitingRepair, type ObservedNode, isClusterObserved } from "./changed-nodes";
-import { historyOf, restartHistory, trackPods, workingMs } from "./pod-history";
+import {
+  historyOf,
+  restartHistory,
+  trackPods,
+  workingMs,
+  hasTemplateRestarted,
+  restartClock,
+} from "./pod-history";
 import { lastRunMsOf, minSteadyMs, type Symptom, symptomOf } from "./pod-symptoms";
 import {
   lacksReadyPods,
@@ -29,6 +36,7 @@ import {
 } from "./working-templates";
 import { whyPatchStays } from "../kubernetes/patch-images";
 import { minorDistance } from "../../model/version";
+import { pendingKubernetes } from "../progress";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
@@ -109,12 +117,23 @@ const maxShortRunMs = 300_000;
 
 /** A first crash is a reason to wait until the container has outlived it. */
 function requiredWorkingMs(run: RunState, pod: PodFacts): number {
-  const { steadyMs = 0 } = findRegression(run, { signal: "pods", subject: templateKey(pod) }) ?? {};
+  const known = findRegression(run, { signal: "pods", subject: templateKey(pod) });
+  const steadyMs = Math.max(known?.steadyMs ?? 0, mayFailToSync(run, pod) ? cacheSyncMs : 0);
   const hasExited =
     countsExits(run, pod) && restartCount(pod) > historyOf(run, pod).expectedRestarts;
   const lastRunMs = lastRunMsOf(pod);
   if (!hasExited || lastRunMs > maxShortRunMs) return steadyMs;
   return Math.max(steadyMs, 1.2 * lastRunMs + minSteadyMs);
+}
+
+/** controller-runtime exits if its caches have not synced after two minutes. */
+const cacheSyncMs = 135_000;
+
+/** Whether the pod has restarted under the new API servers. That is waited for last, when the time has usually passed. */
+function mayFailToSync(run: RunState, pod: PodFacts): boolean {
+  if (pod.isMirror || !hasTemplateRestarted(run, pod) || !run.progress.hasUnverifiedKubernetes)
+    return false;
+  return isClusterObserved(run) && pendingKubernetes(run) === undefined;
 }
 
 /** The control plane's components also exit during a reboot of etcd's leader, and under a kubelet of another minor. */
@@ -229,8 +248,8 @@ export async function acceptPods(
 ): Promise<readonly string[]> {
   const { ready: expected = {} } = run.progress.workloadBaselines.get(node) ?? {};
   for (const pod of await run.ports.kubernetes.listPods({ node }, "watch")) {
-    // A new kubelet explains no restart, and the control plane may have caused the earlier ones.
-    if (!isClusterObserved(run)) restartHistory(run, pod);
+    if (isClusterObserved(run)) restartClock(run, pod);
+    else restartHistory(run, pod);
     const workload = workloadOf(pod);
     const wasUnready = isNodeBound(workload) && !(workloadKey(workload) in expected);
     if (isActive(pod) && !pod.ready && wasUnready) recordUnhealthy(run, templateKey(pod));

@@ -1,6 +1,7 @@
 import { timeOfDay } from "../../ports";
 import { lastStartedAt, type PodFacts, restartCount } from "../../workloads/pod";
 import { perRun, type RunState } from "../run-state";
+import { templateKey } from "../../workloads/workload";
 
 /** What the run has seen of a pod. Times are from the run's clock, since the node's may differ. */
 export interface PodHistory {
@@ -16,7 +17,15 @@ export interface PodHistory {
   readonly expectedRestarts: number;
 }
 
-const memory = perRun(() => ({ byUid: new Map<string, PodHistory>() }));
+const memory = perRun(() => ({
+  byUid: new Map<string, PodHistory>(),
+  restarted: new Set<string>(),
+}));
+
+/** Whether the run has seen a restart of any pod of this one's template. */
+export function hasTemplateRestarted(run: RunState, pod: PodFacts): boolean {
+  return memory(run).restarted.has(templateKey(pod));
+}
 
 /** Call with all active pods. Those of a node in flight keep their history from before its change. */
 export function trackPods(run: RunState, pods: readonly PodFacts[]): void {
@@ -25,6 +34,8 @@ export function trackPods(run: RunState, pods: readonly PodFacts[]): void {
   for (const pod of pods) {
     const isInFlight = run.progress.nodes.inFlight.has(pod.node);
     const history = isInFlight ? byUid.get(pod.uid) : historyOf(run, pod);
+    if (restartCount(pod) > (byUid.get(pod.uid)?.restarts ?? Infinity))
+      memory(run).restarted.add(templateKey(pod));
     if (history !== undefined && pod.node !== "") next.set(pod.uid, history);
   }
   memory(run).byUid = next;
@@ -43,6 +54,11 @@ export function restartHistory(run: RunState, pod: PodFacts): void {
     verifiedRestarts: restarts,
     expectedRestarts: Math.min(restarts, explained),
   });
+}
+
+/** Like `restartHistory`, for a new kubelet. That explains no restart, and the control plane may have caused earlier ones. */
+export function restartClock(run: RunState, pod: PodFacts): void {
+  memory(run).byUid.set(pod.uid, { ...historyOf(run, pod), since: run.ports.clock.now() });
 }
 
 /** Takes all restarts of the pod so far as caused by the run. */

@@ -39,7 +39,7 @@ export function decideHold({ regressions, remaining, mayRetry }: HoldFacts): Ver
 export interface UndoneChange extends HoldFacts {
   /** Such as `w-1 to Talos 1.13.0`. */
   readonly undone: readonly string[];
-  readonly withdrawHold: () => Promise<void>;
+  readonly withdrawHold: (verdict: Verdict) => Promise<void>;
 }
 
 export interface RollbackResult {
@@ -60,7 +60,7 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
   for (const change of changes) verdicts.push(await applyVerdict(change));
   const values = {
     failure,
-    undone: changes.flatMap(({ undone }) => undone).join(", and "),
+    undone: changes.flatMap(({ undone }) => undone).join(", and ") || "nothing",
     ...(!verdicts.includes("held") && { released: "yes" }),
   };
   if (problem === undefined) {
@@ -84,7 +84,7 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
 async function applyVerdict(change: UndoneChange): Promise<Verdict> {
   const verdict = decideHold(change);
   if (verdict === "held") return verdict;
-  return (await problemOf(change.withdrawHold())) === undefined ? verdict : "held";
+  return (await problemOf(change.withdrawHold(verdict))) === undefined ? verdict : "held";
 }
 
 export function unfinishedError(

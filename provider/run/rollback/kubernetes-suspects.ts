@@ -23,7 +23,7 @@ export interface Round {
   readonly controlPlane: readonly PatchedNode[];
 }
 
-const nothing: Round = { kubelets: [], addOns: [], controlPlane: [] };
+export const emptyRound: Round = { kubelets: [], addOns: [], controlPlane: [] };
 
 /** What is known about the cause of a failure. */
 export interface Blame {
@@ -75,8 +75,8 @@ export function suspectRollouts(
 export function planRounds(run: RunState, blame: Blame): readonly Round[] {
   const change = clusterWideChange(run.progress.hop);
   const kubelets = changedKubelets(run, blame);
-  const ofCluster = change === undefined ? nothing : clusterRound(run, change, blame);
-  let rounds = [{ ...nothing, kubelets }, ofCluster];
+  const ofCluster = change === undefined ? emptyRound : clusterRound(run, change, blame);
+  let rounds = [{ ...emptyRound, kubelets }, ofCluster];
   if (blame.kubelets.length > 0) {
     if (!kubelets.some(({ node }) => blame.kubelets.includes(node.name))) return [];
   } else if (
@@ -132,13 +132,13 @@ function mayRevert(run: RunState, changed: Pick<ChangedNode, "node" | "from">): 
 }
 
 function clusterRound(run: RunState, change: KubernetesChange, blame: Blame): Round {
-  if (!mayRevert(run, { node: "Kubernetes", from: change.from })) return nothing;
+  if (!mayRevert(run, { node: "Kubernetes", from: change.from })) return emptyRound;
   const addOns = change.rollouts.filter(isRestorable);
   const patches = blamedFirst(reversible(run, change.controlPlane.toReversed()), blame.components);
   if (isWithinMinor(change))
     return { kubelets: finishedKubelets(run, patches), addOns, controlPlane: patches };
   return {
-    ...nothing,
+    ...emptyRound,
     addOns,
     controlPlane: blame.components.length > 0 ? acrossMinor(patches) : [],
   };

@@ -10,7 +10,6 @@ import { type Rejection, patchKinds } from "../../model/fallback";
 import { isSameRegression } from "../../model/regression";
 import { groupBy, listed } from "../../model/text";
 import type { KubernetesChange, ChangedNode } from "../../model/unresolved";
-import { parseVersion } from "../../model/version";
 import { patchRejection, templateRejection } from "../../state/held-kubernetes";
 import {
   forgetChangedNodes,
@@ -24,17 +23,16 @@ import { restoreCordon } from "../drain/cordon";
 import { reattachPods } from "../drain/surge";
 import type { ObservedRegression } from "../failure/judge";
 import { concludedRegressions, concludeRegression, reportRegression } from "../failure/regressions";
-import { configureKubeProxy } from "../manifests/apply-manifests";
-import { describeRestored, restoreAddOn } from "../manifests/restore-add-ons";
+import { describeRestored } from "../manifests/restore-add-ons";
 import { awaitRollouts, describeFailure } from "../manifests/verify-rollouts";
 import { setTaints } from "../observation/move-pods";
 import type { RunState } from "../run-state";
 import { clearBaselines } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
-import type { UndoneChange } from "./end-rollback";
+import type { UndoneChange, Verdict } from "./end-rollback";
 import { type Round, suspectRollouts } from "./kubernetes-suspects";
 import { problemOf } from "./outcomes";
-import { type PatchedNode, revertPatch } from "./revert-patch";
+import type { PatchedNode } from "./revert-patch";
 import {
   concludeTests,
   promptRecoveryMs,
@@ -45,6 +43,7 @@ import {
 } from "./rollback-test";
 import { isDeepStrictEqual } from "node:util";
 import { awaitPodNetwork } from "../manifests/data-path";
+import { revertRound } from "./revert-round";
 
 export interface KubernetesRollback {
   readonly change: KubernetesChange;
@@ -88,9 +87,9 @@ export async function rollBackKubernetes(
     for (const each of rollback.regressions) reopen(run, each);
     recordRound(run, rollback, round);
     const reverted = await revertRound(run, round);
-    done.push(reverted.round);
+    done.push(reverted.done);
     if (reverted.problem !== undefined) {
-      result = reverted;
+      result = { problem: reverted.problem };
       concludeTests(run, testedRegressions(run), "keeps-failing");
       break;
     }
@@ -105,8 +104,11 @@ export async function rollBackKubernetes(
   // The next run must see them work, and not take them for broken before.
   else if (remaining.length > 0)
     for (const each of rollback.regressions) reopen(run, { ...each, nodes: [] });
-  const withdrawHold = (): Promise<void> => {
+  const withdrawHold = (verdict: Verdict): Promise<void> => {
     withdrawRejections(run, change);
+    const rejection = done.map((round) => rejectionFor(run, rollback, round)).at(-1);
+    if (verdict === "retried" && rejection?.templates !== undefined)
+      run.record.note({ kind: "rejected", rejection: { ...rejection, isRetried: true } });
     updateKubernetesChange(run, { wasRetried: true });
     return Promise.resolve();
   };
@@ -163,55 +165,6 @@ function rejectionFor(
   };
 }
 
-/** Returns what it has undone. It stops at a node that does not run its previous images either. */
-async function revertRound(
-  run: RunState,
-  round: Round,
-): Promise<RoundResult & { readonly round: Round }> {
-  const done: { -readonly [Key in keyof Round]: Round[Key] } = {
-    kubelets: [],
-    addOns: [],
-    controlPlane: [],
-  };
-  const revertAll = async (
-    key: "kubelets" | "controlPlane",
-    patches: readonly PatchedNode[],
-  ): Promise<UpgradeError | undefined> => {
-    for (const each of patches) {
-      done[key] = [...done[key], each];
-      const problem = await revertPatch(run, each);
-      if (problem !== undefined) return problem;
-    }
-    return undefined;
-  };
-  // Everything else needs a control plane that works.
-  const isControlPlaneFirst =
-    run.progress.hop?.kubernetes?.controlPlane.some(({ hasFailed }) => hasFailed) === true;
-  let problem = isControlPlaneFirst
-    ? await revertAll("controlPlane", round.controlPlane)
-    : undefined;
-  if (problem !== undefined) return { round: done, problem };
-  await restoreAddOns(run, round);
-  done.addOns = round.addOns;
-  problem = await revertAll("kubelets", round.kubelets);
-  if (problem !== undefined || isControlPlaneFirst || round.controlPlane.length === 0)
-    return { round: done, problem };
-  // Without kube-proxy, pods would keep sending requests to an API server that restarts.
-  await awaitRollouts(run, round.addOns);
-  return { round: done, problem: await revertAll("controlPlane", round.controlPlane) };
-}
-
-async function restoreAddOns(run: RunState, { addOns, controlPlane }: Round): Promise<void> {
-  for (const addOn of addOns) await restoreAddOn(run, addOn);
-  // talosctl sets the image even where kube-proxy is disabled.
-  const [, tag = ""] = addOns.find(isKubeProxy)?.before.images[0]?.split(/[:@]/) ?? [];
-  const { to } = run.progress.hop?.kubernetes ?? {};
-  const previous = parseVersion(tag) ?? controlPlane[0]?.part.from;
-  if (previous === undefined) return;
-  run.progress.restoredVersions.add(previous);
-  await configureKubeProxy(run, previous, { onlyFrom: to });
-}
-
 async function testRound(
   run: RunState,
   { change, verify }: KubernetesRollback,
@@ -230,6 +183,8 @@ async function testRound(
   for (const each of testedRegressions(run, "rollout"))
     concludeTests(run, [each], each.mayBeTransient ? "recovers-late" : "works");
 
+  // Until the rollouts were complete, the restarted pods may have crashed again.
+  await restartCrashedPods(run);
   const { confirmed, unconfirmed } = await retestSignals(run, testedRegressions(run));
   const started = clock.now();
   const problem =

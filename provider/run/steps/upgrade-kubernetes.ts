@@ -15,7 +15,7 @@ import {
 import { requireComponentsReady } from "../kubernetes/broken-components";
 import { merge, storeBaselines } from "../workloads/stored-baselines";
 import { renewBackup } from "../backup";
-import { guardEtcd } from "../etcd/quorum";
+import { guardEtcd, awaitEtcdHealth } from "../etcd/quorum";
 import { pendingKubernetes, pendingKubelets } from "../progress";
 import {
   requireBackup,
@@ -89,6 +89,7 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
     before: (node) => checkBeforeChange(run, node),
     after: ({ name }) => acceptStaticPods(run, name),
   });
+  await awaitEtcdHealth(run);
   await checkBeforeChange(run, requireControlPlaneNode(run));
   throwIfStopped(run, `before the manifests of Kubernetes ${change.to} were applied`);
   recordChange(run, change);

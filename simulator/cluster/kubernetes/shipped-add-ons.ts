@@ -9,7 +9,10 @@ export interface AddOnTags {
 
 const oldest: AddOnTags = { coredns: "v1.11.3", flannel: "v0.25.6" };
 
-/** By the first release that has them (DefaultCoreDNSVersion and FlannelVersion in pkg/machinery/constants at each tag). */
+/**
+ * By the first release that has them (DefaultCoreDNSVersion and FlannelVersion in pkg/machinery/constants at each tag).
+ * Flannel v0.28.5 of Talos 1.13.4 is left out, so that scenarios which start there can ship it as the new release.
+ */
 const releases: readonly (AddOnTags & { readonly since: string })[] = [
   { since: "1.8.1", coredns: "v1.11.3", flannel: "v0.25.7" },
   { since: "1.9.0", coredns: "v1.12.0", flannel: "v0.26.1" },
@@ -23,7 +26,6 @@ const releases: readonly (AddOnTags & { readonly since: string })[] = [
   { since: "1.12.8", coredns: "v1.14.3", flannel: "v0.27.4" },
   { since: "1.12.9", coredns: "v1.14.2", flannel: "v0.27.4" },
   { since: "1.13.0", coredns: "v1.14.2", flannel: "v0.28.4" },
-  { since: "1.13.4", coredns: "v1.14.2", flannel: "v0.28.5" },
   { since: "1.13.7", coredns: "v1.14.4", flannel: "0.28.7" },
   { since: "1.13.8", coredns: "v1.14.6", flannel: "0.28.8" },
   { since: "1.14.0-rc.1", coredns: "v1.14.6", flannel: "0.28.9" },

@@ -30,11 +30,7 @@ describe("kubernetesProgressReporter", () => {
       "   data:",
       "waiting for all manifests to be applied",
     ].forEach(onLine);
-    assert.deepEqual(statuses, [
-      "Kubernetes: upgrading kube-apiserver",
-      "Kubernetes: upgraded kube-apiserver on 1 node",
-      "Kubernetes: upgrading manifests",
-    ]);
+    assert.deepEqual(statuses, ["Kubernetes: upgrading manifests"]);
     assert.deepEqual(details, [
       "Kubernetes: automatically detected the lowest Kubernetes version 1.34.1",
       'Kubernetes: updating "kube-apiserver" to version "1.35.1"',

@@ -66,7 +66,7 @@ describe("step upgrade-kubernetes", () => {
       assert.ok(components.every(({ version }) => version === "1.35.1"));
       assert.equal(kubeletVersion, "1.34.1");
     }
-    assert.ok(lines.some(({ text }) => text === "Kubernetes: upgrading kube-scheduler"));
+    assert.ok(lines.some(({ text }) => text === "Kubernetes: upgrading manifests"));
     assert.ok(!lines.some(({ text }) => text.startsWith("waiting for")));
   });
 
