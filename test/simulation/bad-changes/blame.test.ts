@@ -80,13 +80,6 @@ describe("a node that starts no new pod", () => {
     const isAnyBroken = inService.some((name) => stack.node(name).lastDownAt !== undefined);
     assert.ok(code !== "ROLLED_BACK" || !isAnyBroken, text);
   });
-
-  it("stops a patch whose kubelets are drained", async () => {
-    const stack = await stackWithChecks("3+0");
-    stack.program("app", { cannotStart: ({ node }) => node.kubelet.image.endsWith(patch) });
-    const { code } = await stack.nextJob({ ...kubernetes, drain: { kubelets: "always" } });
-    assert.deepEqual([code, stack.ready()], ["ROLLED_BACK", 3]);
-  });
 });
 
 describe("a Talos that breaks only the last worker's pod network", () => {

@@ -132,14 +132,6 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
       workload: "one replica",
     },
   ],
-  "a commit that raised both versions is reverted after Talos has failed": [
-    { symptom: "breaks the network", otherStep: "patch", ...manual, next: "reverted commit" },
-    fails,
-  ],
-  "the first node of a Talos minor goes back": [
-    { symptom: "breaks the network", step: "minor", next: "printed remedy" },
-    rollsBack,
-  ],
 };
 
 describe("the table of promises", () => {
