@@ -128,16 +128,20 @@ export interface DataPathBaseline {
   readonly isolatedNodes: readonly string[];
 }
 
-/** What a node ran before a hop, which a rollback returns it to. */
-export interface ChangedNode {
+/** Identifies a node, and the machine behind its name. */
+interface RecordedMachine {
   readonly node: string;
   readonly isControlPlane: boolean;
-  /** The version of Talos, or with `patched` that of Kubernetes. */
-  readonly from: Version;
+  /** Distinguishes the machine from one that replaces it under its name. Absent in the records of earlier releases. */
+  readonly systemUuid?: string | undefined;
+  /** Identifies a board whose UUID changes with the upgrade. */
+  readonly nodeId?: string | undefined;
+}
+
+/** What a boot changes, and what the node had before it. A patch leaves all of this empty. */
+interface RecordedBoot {
   /** The Talos image that the hop installs; empty if it installs none. */
   readonly image: string;
-  /** Present in a Kubernetes hop. */
-  readonly patched?: RecordedPatch | undefined;
   /** Present if the boot activates a staged machine configuration. `previous` locates the backup of the one before. */
   readonly staged?: { readonly fields: string; readonly previous?: string | undefined } | undefined;
   /** Present if its etcd member moves to another minor. */
@@ -148,22 +152,30 @@ export interface ChangedNode {
   readonly extensions?: readonly string[] | undefined;
   /** The `configurationDigest` before the boot. */
   readonly configuration?: string | undefined;
-  /** Distinguishes the machine from one that replaces it under its name. Absent in the records of earlier releases. */
-  readonly systemUuid?: string | undefined;
-  /** Identifies a board whose UUID changes with the upgrade. */
-  readonly nodeId?: string | undefined;
+  /** Absent for a reboot that changes nothing, in the records of earlier releases, and if the record is full. */
+  readonly before?: NodeBaseline | undefined;
+  /** The Kubernetes versions with which its rollback was found to be possible. */
+  readonly reversibleWith?: string | undefined;
+}
+
+/** What runs have found out about the change of a node. */
+interface RecordedOutcome {
+  /** Present once it has passed its verification. Absent in the records of earlier releases. */
+  readonly verified?: Verified | undefined;
   /** A run failed because of it, so retries repeat the advice to roll it back. */
   readonly hasFailed?: true | undefined;
   /** It had passed, and then a run found evidence against it, such as a failing health check. */
   readonly isSuspect?: true | undefined;
   /** Present from the start of its rollback until the result has been verified. */
   readonly rollback?: RollbackRecord | undefined;
-  /** Present once it has passed its verification. Absent in the records of earlier releases. */
-  readonly verified?: Verified | undefined;
-  /** Absent for a reboot that changes nothing, in the records of earlier releases, and if the record is full. */
-  readonly before?: NodeBaseline | undefined;
-  /** The Kubernetes versions with which its rollback was found to be possible. */
-  readonly reversibleWith?: string | undefined;
+}
+
+/** The change of one node, as the run record stores it: a boot, or a patch. */
+export interface ChangedNode extends RecordedMachine, RecordedBoot, RecordedOutcome {
+  /** The version that the changed part had. `recordedParts` says which part that is. */
+  readonly from: Version;
+  /** Present in a Kubernetes hop. */
+  readonly patched?: RecordedPatch | undefined;
 }
 
 /** The patches of the control plane, and then the hop's nodes. A node can be in both. */

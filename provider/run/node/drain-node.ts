@@ -21,10 +21,11 @@ import { hasSingleNode } from "../drain/cordon";
 import { type TrafficWithdrawal, withdrawTraffic } from "../drain/withdraw-traffic";
 import { withReplacements } from "../drain/surge";
 import type { PodFacts } from "../../workloads/pod";
-import { findMovedPodFailure, isLastWorkingReplica } from "../observation/moved-pods";
+import { isLastWorkingReplica, guardMovedPods } from "../observation/moved-pods";
 import { readVolumeClients } from "../../disruption/volume-servers";
 import type { SurgeTask } from "../drain/await-replacements";
 import { failsWithChange } from "../damage";
+import { recordUndrainedPods } from "../workloads/terminated-pods";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
 export function checkDrainAllowed(run: RunState, node: string): Promise<void> {
@@ -52,6 +53,7 @@ export async function drainUnlessSingle(run: RunState, target: Node): Promise<Re
   if (await withRetry(ports, { node, what: "the nodes to be listed", request })) {
     ports.reporter.info(`${node}: is the only node, so its pods shut down with it`, "progress");
     await refreshNodeConditions(run, target, "undrained");
+    await recordUndrainedPods(run, node);
     return new Map();
   }
   ports.reporter.emit({ kind: "phase-started", of: "node", name: node, does: "drains" });
@@ -81,7 +83,7 @@ async function movePods(
   });
   const evicted = new Set<string>();
   const deleted = new Set<string>();
-  const findFailure: SurgeTask["findFailure"] = () => findMovedPodFailure(run, node);
+  const findFailure: SurgeTask["findFailure"] = () => guardMovedPods(run, node);
   const task = {
     node,
     evicted,

@@ -54,6 +54,7 @@ import { maxPassAgeMs } from "../../verify/await-conditions";
 import { leavePodsWithoutKubelet, leavingStrandedPods } from "../drain/stranded-pods";
 import { listed, nameOf } from "../../model/text";
 import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
+import { removeTerminatedPods } from "../workloads/terminated-pods";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -301,6 +302,7 @@ async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Pro
     run.record.note({ kind: "activation-verified", node: change.node });
   startPause(run);
   await clearAfterUpgrade(run, change.node);
+  await removeTerminatedPods(run, change.node);
   noteOutcome(turn, "passed");
 }
 

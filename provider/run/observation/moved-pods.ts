@@ -78,30 +78,49 @@ async function observeMovedPods(run: RunState, drained: string): Promise<PodObse
   return { pods: displaced, faults: faults.filter(isRelevant), hosts, observed };
 }
 
-/**
- * The error that interrupts the node's drain if one of its workloads keeps failing on a changed node. That would hold up
- * the drain until its timeout. Undefined if the pods cannot be read.
- */
-export async function findMovedPodFailure(
-  run: RunState,
-  drained: string,
-): Promise<UpgradeError | undefined> {
+/** Undefined if no pod can have moved to a changed node, if it is too early to list again, or if that fails. */
+async function observeIfDue(run: RunState, drained: string): Promise<PodObservation | undefined> {
   if (!hasOtherChangedNode(run, drained)) return undefined;
   const memory = memoryOf(run, drained);
   const now = run.ports.clock.now();
   if (!isWatching(run, drained) && now - memory.listedAt < listIntervalMs) return undefined;
   memory.listedAt = now;
-  const observation = await unlessPortError(observeMovedPods(run, drained));
+  return unlessPortError(observeMovedPods(run, drained));
+}
+
+/** The faults of the node's workloads that have used up their time. */
+function overdueFaults(
+  run: RunState,
+  drained: string,
+  { faults }: PodObservation,
+): readonly PodFault[] {
+  return faults.filter((fault) => isDisplaced(run, fault.pod, drained) && isOverdue(run, fault));
+}
+
+/**
+ * Call in each poll of a drain. It keeps the last working replicas on the node, and returns the error that interrupts the
+ * drain if one of the node's workloads keeps failing on a changed node.
+ */
+export async function guardMovedPods(
+  run: RunState,
+  drained: string,
+): Promise<UpgradeError | undefined> {
+  const observation = await observeIfDue(run, drained);
   if (observation === undefined) return undefined;
-  memory.lastWorking = findLastWorking(observation);
-  const overdue = observation.faults.filter(
-    (fault) => isDisplaced(run, fault.pod, drained) && isOverdue(run, fault),
-  );
-  const { pod } = overdue[0] ?? {};
-  if (pod === undefined) return undefined;
+  memoryOf(run, drained).lastWorking = findLastWorking(observation);
+  const overdue = overdueFaults(run, drained, observation);
   countInterruption(run, drained, overdue);
+  return overdue[0] && failingPodError(overdue[0]);
+}
+
+function failingPodError({ pod }: PodFault): UpgradeError {
   const values = { node: pod.node, symptom: `pod ${nameOf(pod)} does not work` };
   return new UpgradeError("CHANGED_NODE_UNHEALTHY", { values });
+}
+
+async function hasFailingMovedPod(run: RunState, node: string): Promise<boolean> {
+  const observation = await observeIfDue(run, node);
+  return observation !== undefined && overdueFaults(run, node, observation).length > 0;
 }
 
 function countInterruption(run: RunState, drained: string, faults: readonly PodFault[]): void {
@@ -235,11 +254,8 @@ export async function testMovedPods(run: RunState, drained: string): Promise<voi
  * @throws UpgradeError as `requireChangedNodesHealthy` and `requireRecovery`.
  */
 export async function requireEvictedWorkloads(run: RunState, node: string): Promise<void> {
-  let failure: UpgradeError | undefined;
-  const endsEarly = async (): Promise<boolean> =>
-    (failure = await findMovedPodFailure(run, node)) !== undefined;
-  await requireRecovery(run, [node], "NODE_HAS_LESS", { endsEarly });
-  if (failure === undefined) return;
+  const endsEarly = (): Promise<boolean> => hasFailingMovedPod(run, node);
+  if ((await requireRecovery(run, [node], "NODE_HAS_LESS", { endsEarly })) === "recovered") return;
   await testMovedPods(run, node);
   await requireRecovery(run, [node]);
 }

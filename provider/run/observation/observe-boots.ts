@@ -39,7 +39,9 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   // The watch may lag.
   const before = await readNodes(run, "live");
   for (const observed of changed.filter((each) => needsWait(each, before))) {
-    const regression = await awaitStableBoot(run, observed, before.get(observed.node));
+    const bootId = before.get(observed.node)?.bootId ?? observed.verified.bootId;
+    recordUnrequestedBoot(run, observed, bootId);
+    const regression = await awaitStableBoot(run, observed, bootId);
     reportRegression(run, regression);
     if (regression.evidence.withChange === "works") continue;
     const after = await readNodes(run, "live");
@@ -70,16 +72,34 @@ function hasRebooted({ node, verified }: ObservedNode, nodes: Nodes): boolean {
   return live.bootId !== "" && live.bootId !== verified.bootId;
 }
 
-/** Waits until the node has stayed up for longer than it did before, or reboots again. */
+/** Someone may have installed again, which overwrites the previous system, so the node can no longer be rolled back. */
+function recordUnrequestedBoot(
+  run: RunState,
+  { node, verified }: ObservedNode,
+  bootId: string,
+): void {
+  updateChangedNode(run, node, { verified: { ...verified, bootId }, reversibleWith: undefined });
+}
+
+/** The first boot has lasted at most since the node's change. A fault that repeats shows again within twice that time. */
+function requiredUptimeMs(run: RunState, { node, before }: ObservedNode): number {
+  const recorded = findRegression(run, { signal, subject: node })?.steadyMs;
+  if (recorded !== undefined) return recorded;
+  if (before === undefined) return maxStableMs;
+  // The clock of the machine that recorded the change may be ahead.
+  const sinceChangeMs = Math.abs(timeOfDay(run.ports.clock) - before.at);
+  return Math.round(Math.min(maxStableMs, 2 * sinceChangeMs));
+}
+
+/** Waits until this boot has lasted longer than the previous one, or the node reboots again. */
 async function awaitStableBoot(
   run: RunState,
-  { node, verified, before }: ObservedNode,
-  current: KubernetesNodeFacts | undefined,
+  observed: ObservedNode,
+  bootId: string,
 ): Promise<Regression> {
+  const { node, verified } = observed;
   const { kubernetes, clock, reporter } = run.ports;
-  const steadyMs =
-    findRegression(run, { signal, subject: node })?.steadyMs ??
-    Math.round(Math.min(maxStableMs, 2 * Math.abs(timeOfDay(clock) - (before?.at ?? 0))));
+  const steadyMs = requiredUptimeMs(run, observed);
   const seen = (withChange: Evidence["withChange"]): Regression => ({
     signal,
     subject: node,
@@ -89,9 +109,6 @@ async function awaitStableBoot(
     evidence: { withChange, withoutChange: "untested" },
     steadyMs,
   });
-  const { bootId = verified.bootId } = current ?? {};
-  // Someone may have installed again, which overwrites the previous system.
-  updateChangedNode(run, node, { verified: { ...verified, bootId }, reversibleWith: undefined });
   reportRegression(run, seen("fails"));
   const poll = async (): Promise<PollResult<Regression>> => {
     const live = await findNode(kubernetes, node);

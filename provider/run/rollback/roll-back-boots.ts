@@ -58,6 +58,7 @@ import { listTemplate, tryRestoredNodes } from "./try-restored-nodes";
 import { needsEviction } from "../../workloads/pod";
 import { findPart, hasPart } from "../../model/changes/parts";
 import { findEtcdObstacle } from "../etcd/minor-rollback";
+import { removeTerminatedPods } from "../workloads/terminated-pods";
 
 /** Saves the logs of the suspected nodes, and contains each or records its rollback. */
 export async function applyRemedies(
@@ -162,7 +163,8 @@ async function begin(
   const { name } = turn.node;
   const changed = run.progress.hop?.nodes.find(({ node }) => node === name);
   if (changed === undefined) return "the run has begun another hop since";
-  const obstacle = run.stopping.reason()?.reason ?? findObstacle(turn) ?? (await findEtcdObstacle(run, changed));
+  const obstacle =
+    run.stopping.reason()?.reason ?? findObstacle(turn) ?? (await findEtcdObstacle(run, changed));
   if (obstacle !== undefined) return obstacle;
   const request = () => readMachine(run, { ...turn.node, address: turn.change.address });
   const live = await withRetry(run.ports, { node: name, what: "it to respond", request }).catch(
@@ -401,6 +403,7 @@ async function end(turn: NodeTurn, isBroken: boolean): Promise<void> {
   } else {
     // It is still cordoned if only the rollback of Kubernetes has repaired it.
     if (turn.cordon !== undefined) await settleService(turn, false);
+    await removeTerminatedPods(run, node);
     await releaseBaseline(run, node).catch(() => undefined);
     await annotate(run.ports, node, { ...baselinePatch(run, node), [attemptAnnotation]: null });
   }

@@ -8,8 +8,8 @@ import { failedDaemonPodRemover } from "./failed-daemon-pods";
 const pinnedWaitMs = 180_000;
 
 /** Waits for a node's DaemonSet pods, static pods and resources. Throws the errors of `requireRecovery`. */
-export function requireOwnPods(run: RunState, node: string): Promise<void> {
-  return requireRecovery(run, [node], "NODE_HAS_LESS", {
+export async function requireOwnPods(run: RunState, node: string): Promise<void> {
+  await requireRecovery(run, [node], "NODE_HAS_LESS", {
     isNodeOnly: true,
     whileWaiting: failedDaemonPodRemover(run.ports, node),
   });
@@ -23,22 +23,20 @@ export async function awaitOwnPods(
 ): Promise<boolean> {
   const { clock, reporter } = run.ports;
   const limit = clock.now() + Math.min(pinnedWaitMs, run.request.timeouts.recoveryMs);
-  let areReady = true;
   const endsEarly = async (): Promise<boolean> => {
     if (clock.now() < limit || !(await hasPendingPods(run, node))) return false;
     reporter.warn(
       `${node}: returns to service before its own pods are ready, because pods that it ran can run nowhere else`,
     );
-    areReady = false;
     return true;
   };
-  await requireRecovery(run, [node], "NODE_HAS_LESS", {
+  const result = await requireRecovery(run, [node], "NODE_HAS_LESS", {
     isNodeOnly: true,
     endsEarly,
     whileWaiting: failedDaemonPodRemover(run.ports, node),
     ...confirmation,
   });
-  return areReady;
+  return result === "recovered";
 }
 
 /** Whether a workload that the node ran lacks a pod for which there is no other node. False if that cannot be read. */

@@ -184,6 +184,8 @@ export interface RecoveryOptions {
   readonly whileConfirming?: (() => Promise<void>) | undefined;
 }
 
+type RecoveryResult = "recovered" | "ended-early";
+
 interface Unrecovered {
   readonly losses: readonly Loss[];
   readonly reason: string;
@@ -194,13 +196,13 @@ interface Unrecovered {
 
 /**
  * Waits for `timeouts.recoverySeconds`, and again for as long as everything that is missing is still starting, up to
- * `drain.waitSeconds`. Undefined once the nodes have recovered.
+ * `drain.waitSeconds`.
  */
 async function awaitBaseline(
   run: RunState,
   nodes: readonly string[],
   { recoveredAt, endsEarly, isSteady, whileWaiting, whileConfirming, ...scope }: RecoveryOptions,
-): Promise<Unrecovered | undefined> {
+): Promise<Unrecovered | RecoveryResult> {
   const { recoveryMs } = run.request.timeouts;
   const limitMs = Math.max(recoveryMs, run.request.drain.waitMs);
   let losses: readonly Loss[] = [];
@@ -251,10 +253,10 @@ async function awaitBaseline(
       return { kind: "waiting", reason: found.map(describeLoss).join("; ") };
     },
   });
-  if (hasEnded) return undefined;
+  if (hasEnded) return "ended-early";
   if (result.kind === "passed") {
     reportRecovery(run, nodes, { losses: [], since });
-    return undefined;
+    return "recovered";
   }
   reportUnrecovered(run, losses);
   return { losses, reason: result.lastReason, waitedMs, isRecovering };
@@ -292,9 +294,9 @@ export async function requireRecovery(
   nodes: readonly string[],
   code: RecoveryCode = "NODE_HAS_LESS",
   options: RecoveryOptions = {},
-): Promise<void> {
+): Promise<RecoveryResult> {
   const unrecovered = await awaitBaseline(run, nodes, options);
-  if (unrecovered === undefined) return;
+  if (typeof unrecovered === "string") return unrecovered;
   const { losses, reason, waitedMs, isRecovering } = unrecovered;
   const affected = losses.filter(({ isDeleted }) => !isDeleted).map(({ node }) => node);
   const cordoned = run.snapshot.nodes
