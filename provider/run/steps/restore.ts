@@ -49,6 +49,7 @@ async function restoreAll(run: RunState): Promise<void> {
     );
     if (facts !== undefined && (isContained(facts) || hasNewKubelet)) {
       contained.push(facts);
+      run.progress.nodes.contain(node);
       continue;
     }
     await restoreCordon(run.ports, node);
