@@ -4,26 +4,21 @@ import {
   describeMove,
   hasClusterChanges,
   type Hop,
-  isRebootOnly,
-  type UpgradeKubernetes,
-  type UpgradeNode,
 } from "../model/plan";
 import {
-  describeChanges,
-  describeEvictions,
   meanDurations,
   type RunFacts,
   type RunResult,
   toUpgradeError,
 } from "./run-result";
-import { evictionCounts, withUnevictedPods } from "./drain/pods";
+import { withUnevictedPods } from "./drain/pods";
 import { withoutOwnProtection } from "./drain/autoscalers";
 import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
 import { factsOfEnd, runHooks, runCommandHooks } from "./hooks";
-import { isRepairing, recordFailure } from "./begun-hop";
+import { isRepairing, recordFailure, recordSuspectRollouts } from "./begun-hop";
 import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./other-writers";
 import { replan } from "./replan";
-import { changeKey, pendingHop, requireAllowed, requireProgress } from "./progress";
+import { pendingHop, requireAllowed, requireProgress } from "./progress";
 import { maintainSilence } from "./silence";
 import { throwIfStopped, isStop } from "./stopping";
 import { sharedObservations } from "./shared-observations";
@@ -41,15 +36,15 @@ import { endEarlierObservation } from "./observation/observe-changes";
 import { describeCondition } from "../report/cluster-condition";
 import { restoreEdits } from "./kubernetes/keep-edits";
 import { failedNodes } from "./failure/regressions";
-import { isPatch } from "../model/changes/parts";
 import { strandedPods } from "./drain/stranded-pods";
 import { kubernetesAdvice } from "./kubernetes/advice";
 import { refusedRollbacks } from "./rollback/outcomes";
 import { suspectKubernetes } from "./observation/suspect-kubernetes";
 import { requireEarlierDataPath } from "./steps/finish";
-import type { Node } from "../model/node";
-import { configurationReader } from "../observe/configuration-reader";
-import { begunRollouts, describeRollout, isKubeProxy } from "../model/changes/kubernetes-change";
+import { changedSoFar, observeAfterFailure, rememberRollouts } from "./changed-so-far";
+import { begunRollouts } from "../model/changes/kubernetes-change";
+import { isRollback } from "../state/repair";
+import { hasKind } from "./failure/error-kinds";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -131,7 +126,7 @@ async function runHops(run: RunState): Promise<void> {
     const hop = pendingHop(run.planned.plan);
     if (hop === undefined) return;
     if (await run.gate.mayStartHop(run.planned.plan, run.snapshot))
-      await runHop(run, hop, completed++);
+      await runHop(run, hop, completed++).catch((error: unknown) => continueWayBack(run, error));
     else run.planned = await run.plan(run.snapshot);
   }
 }
@@ -148,10 +143,26 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   reportHop(run, hop, completed);
   const isRepair = isRepairing(run);
   for (const step of hopSteps(hop)) await runStep(run, step);
+  rememberRollouts(run);
   for (const step of isRepair ? steps.afterRepair : []) await runStep(run, step);
   // A configuration that is staged between two kubelets can put a reboot first.
   if (hop.kind === "kubernetes" && pendingHop(run.planned.plan)?.kind === "reboot") return;
   requireProgress("hop", plan, run.planned.plan);
+}
+
+/**
+ * What still fails once Talos has gone back may need the rest of the way back, whose end requires it again. Throws the
+ * error in any other case.
+ */
+async function continueWayBack(run: RunState, error: unknown): Promise<void> {
+  const { hop, progress } = run;
+  const isOfTalos = hop?.kind === "talos" && isRollback(hop) && hasKind(error, "workloads");
+  if (!isOfTalos || progress.nodes.inFlight.size > 0) throw error;
+  await replan(run);
+  const next = pendingHop(run.planned.plan);
+  if (next?.kind !== "kubernetes" || !isRollback(next)) throw error;
+  recordSuspectRollouts(run, begunRollouts(progress.hop?.kubernetes));
+  run.ports.reporter.warn("Workloads still fail on the previous Talos. Continuing with the rollback of Kubernetes.");
 }
 
 /** A plan with a single hop needs no heading. */
@@ -259,84 +270,13 @@ async function adviceAfter(run: RunState, cause: UpgradeError): Promise<Message>
   );
 }
 
-// Refreshes the state to be stored. If the cluster is unreachable, returns false and keeps the previous observation.
-async function observeAfterFailure(run: RunState): Promise<boolean> {
-  try {
-    run.snapshot = await run.observe();
-    run.planned = await run.plan(run.snapshot);
-    run.progress.notes.push(...describeUnfinished(run));
-    return true;
-  } catch (error) {
-    run.ports.reporter.warn(
-      msg`Cannot read the final state of the cluster: ${withoutChanges(toUpgradeError(error))}`,
-    );
-    run.snapshot = { ...run.snapshot, nodes: await readPatchedNodes(run) };
-    run.progress.notes.push(...describeUnseen(run));
-    return false;
-  }
-}
-
-/** A node on its old system looks unchanged, although it may have rebooted and had its other slot overwritten. */
-function describeUnfinished({ progress }: RunState): readonly string[] {
-  const changes = progress.begun
-    .filter((change) => "node" in change)
-    .filter((change) => !isPatch(change));
-  const latest = new Map(changes.map((change) => [change.node, change]));
-  return [...latest.values()]
-    .filter(({ node, to }) => progress.upgraded.get(node)?.to !== to)
-    .filter(({ node }) => !progress.upgraded.get(node)?.isRolledBack)
-    .map(describeBegun);
-}
-
-/** The last observed nodes, with the machine configurations that the run has patched. Talos needs no API server for them. */
-function readPatchedNodes({
-  ports: { talos },
-  snapshot,
-  progress,
-}: RunState): Promise<readonly Node[]> {
-  const patched = new Set(progress.begun.filter(isPatch).map(({ node }) => node));
-  const read = async (node: Node): Promise<Node> => {
-    if (!patched.has(node.name)) return node;
-    const text = await talos.machineConfiguration(node.address);
-    return { ...node, configuration: configurationReader(talos)(text).configuration };
-  };
-  return Promise.all(snapshot.nodes.map((node) => read(node).catch(() => node)));
-}
-
-/** The workloads that this run's manifests have changed. The nodes report kube-proxy themselves. */
-function describeRollouts({ progress, unresolved }: RunState): readonly string[] {
-  const earlier = begunRollouts(unresolved.hop?.kubernetes).map(describeRollout);
-  return begunRollouts(progress.hop?.kubernetes)
-    .filter((rollout) => !isKubeProxy(rollout))
-    .map(describeRollout)
-    .filter((text) => !earlier.includes(text));
-}
-
-function describeUnseen({ progress, planned }: RunState): readonly string[] {
-  const pending = new Set(planned.plan.changes.map(changeKey));
-  return progress.begun
-    .filter((change) => pending.has(changeKey(change)))
-    .map((change) => `${describeBegun(change)}, and may have finished`);
-}
-
-function describeBegun(change: UpgradeKubernetes | UpgradeNode): string {
-  if ("node" in change && isRebootOnly(change)) return `the reboot of ${change.node} was started`;
-  const what = "node" in change ? `${change.node} to Talos` : "Kubernetes to";
-  return `the upgrade of ${what} ${change.to} was started`;
-}
-
 function factsOf(run: RunState, started: number): RunFacts {
   const { before, snapshot, progress } = run;
   return {
     before,
     snapshot,
     pending: run.planned.plan.lines,
-    changed: [
-      ...describeChanges(before, snapshot, progress.upgraded),
-      ...describeRollouts(run),
-      ...describeEvictions(evictionCounts(run)),
-      ...progress.notes,
-    ],
+    changed: changedSoFar(run),
     backup: progress.backup,
     talosctl: progress.talosctl,
     started,

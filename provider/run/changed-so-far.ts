@@ -1,0 +1,101 @@
+import { msg } from "../errors/message";
+import { withoutChanges } from "../errors/upgrade-error";
+import { begunRollouts, describeRollout, isKubeProxy } from "../model/changes/kubernetes-change";
+import { isPatch } from "../model/changes/parts";
+import type { Node } from "../model/node";
+import { isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../model/plan";
+import type { WorkloadRollout } from "../model/unresolved";
+import type { Version } from "../model/version";
+import { configurationReader } from "../observe/configuration-reader";
+import { evictionCounts } from "./drain/pods";
+import { changeKey } from "./progress";
+import { describeChanges, describeEvictions, toUpgradeError } from "./run-result";
+import { perRun, type RunState } from "./run-state";
+
+/** By the version of their Kubernetes hop. */
+const rolloutsByHop = perRun(() => new Map<Version, readonly WorkloadRollout[]>());
+
+/** Call after each hop, because the record keeps only the rollouts that are still suspects. */
+export function rememberRollouts(run: RunState): void {
+  const change = run.progress.hop?.kubernetes;
+  if (change !== undefined) rolloutsByHop(run).set(change.to, begunRollouts(change));
+}
+
+/** What this run has changed: one sentence per change, without a full stop. */
+export function changedSoFar(run: RunState): readonly string[] {
+  const { before, snapshot, progress } = run;
+  return [
+    ...describeChanges(before, snapshot, progress.upgraded),
+    ...describeRollouts(run),
+    ...describeEvictions(evictionCounts(run)),
+    ...progress.notes,
+  ];
+}
+
+/** Refreshes the state to be stored. If the cluster is unreachable, returns false and keeps the previous observation. */
+export async function observeAfterFailure(run: RunState): Promise<boolean> {
+  try {
+    run.snapshot = await run.observe();
+    run.planned = await run.plan(run.snapshot);
+    run.progress.notes.push(...describeUnfinished(run));
+    return true;
+  } catch (error) {
+    run.ports.reporter.warn(
+      msg`Cannot read the final state of the cluster: ${withoutChanges(toUpgradeError(error))}`,
+    );
+    run.snapshot = { ...run.snapshot, nodes: await readPatchedNodes(run) };
+    run.progress.notes.push(...describeUnseen(run));
+    return false;
+  }
+}
+
+/** A node on its old system looks unchanged, although it may have rebooted and had its other slot overwritten. */
+function describeUnfinished({ progress }: RunState): readonly string[] {
+  const changes = progress.begun
+    .filter((change) => "node" in change)
+    .filter((change) => !isPatch(change));
+  const latest = new Map(changes.map((change) => [change.node, change]));
+  return [...latest.values()]
+    .filter(({ node, to }) => progress.upgraded.get(node)?.to !== to)
+    .filter(({ node }) => !progress.upgraded.get(node)?.isRolledBack)
+    .map(describeBegun);
+}
+
+/** The last observed nodes, with the machine configurations that the run has patched. Talos needs no API server for them. */
+function readPatchedNodes({
+  ports: { talos },
+  snapshot,
+  progress,
+}: RunState): Promise<readonly Node[]> {
+  const patched = new Set(progress.begun.filter(isPatch).map(({ node }) => node));
+  const read = async (node: Node): Promise<Node> => {
+    if (!patched.has(node.name)) return node;
+    const text = await talos.machineConfiguration(node.address);
+    return { ...node, configuration: configurationReader(talos)(text).configuration };
+  };
+  return Promise.all(snapshot.nodes.map((node) => read(node).catch(() => node)));
+}
+
+/** The workloads that this run's manifests have changed. The nodes report kube-proxy themselves. */
+function describeRollouts(run: RunState): readonly string[] {
+  rememberRollouts(run);
+  const earlier = begunRollouts(run.unresolved.hop?.kubernetes).map(describeRollout);
+  return [...rolloutsByHop(run).values()].flat()
+    .filter((rollout) => !isKubeProxy(rollout))
+    .map(describeRollout)
+    .filter((text) => !earlier.includes(text));
+}
+
+function describeUnseen({ progress, planned }: RunState): readonly string[] {
+  const pending = new Set(planned.plan.changes.map(changeKey));
+  return progress.begun
+    .filter((change) => pending.has(changeKey(change)))
+    .map((change) => `${describeBegun(change)}, and may have finished`);
+}
+
+function describeBegun(change: UpgradeKubernetes | UpgradeNode): string {
+  if ("node" in change && isRebootOnly(change)) return `the reboot of ${change.node} was started`;
+  const what = "node" in change ? `${change.node} to Talos` : "Kubernetes to";
+  return `the upgrade of ${what} ${change.to} was started`;
+}
+
