@@ -15,6 +15,7 @@ import { isFailing } from "../../model/regression";
 import { isRepairing } from "../begun-hop";
 import { recordedRegressions } from "../failure/regressions";
 import { pendingDamage } from "../damage";
+import { recordExcusedPdbs } from "../drain/excused-pdbs";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
 export const checkDrains: Step = {
@@ -84,6 +85,7 @@ export async function recordEarlierProblems(
       const blocking = (await kubernetes.pdbs()).filter((pdb) => pdb.disruptionsAllowed < 1);
       const pods = hasLeftoverCordon ? [] : await kubernetes.listPods({});
       recordCrashingPods(run, pods);
+      recordExcusedPdbs(run, blocking);
       const unready = pods.filter(({ ready }) => !ready);
       return {
         blockingPdbs: new Set(blocking.map(nameOf)),

@@ -35,6 +35,7 @@ import { endObservation, requirePodsHealthy } from "../observation/observe-chang
 import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rollouts";
 import { begunRollouts } from "../../model/changes/kubernetes-change";
 import { requirePodNetwork } from "../manifests/data-path";
+import { requireExcusedPdbs } from "../drain/excused-pdbs";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
@@ -63,6 +64,7 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
   }
   await endObservation(run);
   await requireEarlierDataPath(run);
+  await requireExcusedPdbs(run);
   await requireHealthChecks(run, "after the last change");
 }
 

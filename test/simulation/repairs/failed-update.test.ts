@@ -8,6 +8,7 @@ import { bad, before, fixed, type RepairStack, repairStack } from "./repair-stac
 import { firstRemedy } from "../bad-changes/promises/remedy";
 import { patchImages } from "../../../simulator/in-process/talosctl/patch";
 import { byHand } from "../bad-changes/operator";
+import { internalsOf } from "../../../simulator/cluster/internals";
 
 const { talosVersion, kubernetesVersion } = bad;
 const runsBadTalos = ({ running }: SimulatedNode) => running.talosVersion === talosVersion;
@@ -50,6 +51,14 @@ const faults = {
     inject({ kind: "component-crashes", component: "kube-apiserver", kubernetesVersion }),
   "the scheduler crashes": ({ inject }) =>
     inject({ kind: "component-crashes", component: "kube-scheduler", kubernetesVersion }),
+  "the scheduler crashes after a kubelet": ({ sim, nodes }) => {
+    let hasCrashed = false;
+    internalsOf(sim).operators.push(() => {
+      hasCrashed ||= nodes.some(runsBadKubelet);
+      for (const pod of nodes.flatMap(({ staticPods }) => staticPods.get("kube-scheduler") ?? []))
+        if (hasCrashed && pod.image.endsWith(kubernetesVersion)) pod.isReady = false;
+    });
+  },
   "kube-proxy crashes": ({ sim }) =>
     programContainers(sim, {
       selects: (pod) => JSON.stringify(pod.spec).includes(`kube-proxy:v${kubernetesVersion}`),
@@ -104,6 +113,27 @@ describe("after a commit that has raised both versions", () => {
       [true],
     );
   });
+
+  for (const action of ["cordon", "down", "apply-configuration"])
+    it(`the way back stays open if it is killed at its first ${action}`, async () => {
+      const stack = await repairStack();
+      faults["an application crashes on Talos"](stack);
+      await stack.fails(bad);
+      stack.at(action, stack.logged(action).length + 1, stack.kill);
+      await stack.ends(before, "killed");
+      await stack.ends(before, "done");
+      stack.assertHealthyOn(before);
+    });
+
+  for (const title of ["kube-proxy crashes", "the scheduler crashes", "the scheduler crashes after a kubelet"] as const)
+    it(`the reverted commit also follows rollbackOnFailure on 1+1 nodes, if ${title}`, async () => {
+      const settings = { allow: ["control-plane-downtime"], rollbackOnFailure: true };
+      const stack = await repairStack({ controlPlanes: 1, workers: 1 }, settings);
+      faults[title](stack);
+      await stack.fails({ kubernetesVersion });
+      await stack.ends(before, "done");
+      stack.assertHealthyOn(before);
+    });
 
   it("a repair still requires the nodes that the failed version has not reached", async () => {
     const stack = await repairStack();

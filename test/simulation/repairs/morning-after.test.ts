@@ -4,11 +4,11 @@ import { withConfigCommands } from "../runner/config-commands";
 import { bad, before, fixed, type RepairStack, repairStack } from "./repair-stack";
 import { byHand } from "../bad-changes/operator";
 
-/** The upgrade has succeeded, and every pod of `web` has been crashing on its Talos since. */
-async function withDeadApplication(upgrade: Properties): Promise<RepairStack> {
+/** The upgrade has succeeded, and every pod of `web` has been crashing since, by default only on its Talos. */
+async function withDeadApplication(upgrade: Properties, only: { talosVersion?: string } = { talosVersion: bad.talosVersion }): Promise<RepairStack> {
   const stack = await repairStack();
   await stack.ends(upgrade, "done");
-  stack.inject({ kind: "pods-crash", app: "web", talosVersion: bad.talosVersion });
+  stack.inject({ kind: "pods-crash", app: "web", ...only });
   for (const { metadata } of stack.pods().filter((pod) => pod.metadata.labels?.app === "web"))
     byHand(stack, () => stack.sim.kubernetes.delete("Pod", "default", metadata.name));
   return stack;
@@ -34,6 +34,12 @@ describe("after an update that has succeeded, with a dead application", () => {
     const stack = await withDeadApplication({ talosVersion });
     await stack.ends(downgrade, "done");
     stack.assertHealthyOn(before);
+  });
+
+  it("the downgrade fails at its end if the application stays dead", async () => {
+    const stack = await withDeadApplication({ talosVersion }, {});
+    assert.match(await stack.ends(downgrade, "CHECKS_FAILED"), /default\/web/);
+    assert.deepEqual(stack.boots(), [2, 2, 2, 2, 2]);
   });
 
   it("the PDB of a working application still does", async () => {

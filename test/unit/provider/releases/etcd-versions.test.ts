@@ -4,6 +4,7 @@ import {
   defaultEtcd,
   etcdMinorWith,
   etcdVersionIn,
+  isEtcdReversible,
 } from "../../../../provider/releases/etcd-versions";
 import { builtInMatrix } from "../../../../provider/releases/matrix";
 
@@ -50,5 +51,19 @@ describe("etcdMinorWith", () => {
     it(`is ${expected} on Talos 1.14 for ${yaml}${stagedEtcd ? ", whose removal is staged" : ""}`, () => {
       const node = { configuration: read(yaml).configuration, ...(stagedEtcd && { stagedEtcd }) };
       assert.equal(etcdMinorWith(node, "1.14.1", builtInMatrix), expected);
+    });
+});
+
+describe("isEtcdReversible", () => {
+  for (const [from, to, members, expected] of [
+    ["3.5.26", "3.6.4", ["3.6.4", "3.5.21"], true],
+    ["3.6.11", "3.7.1", ["3.6.11"], true],
+    ["3.6.11", "3.7.1", ["3.7.1", "3.7.1"], false],
+    ["3.6.11", "3.7.1", [], false],
+    ["3.5.26", "3.7.1", ["3.5.26"], false],
+    ["3.7.1", "3.8.0", ["3.7.1"], false],
+  ] as const)
+    it(`is ${expected} from ${from} to ${to}, next to [${members.join()}]`, () => {
+      assert.equal(isEtcdReversible({ from, to }, members), expected);
     });
 });

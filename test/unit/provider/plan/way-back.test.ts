@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
+import type { BegunUpgrade } from "../../../../provider/model/unresolved";
+import { makePlan } from "../../../../provider/plan/make-plan";
+import { canReturnTo } from "../../../../provider/plan/way-back";
+import { buildRequest } from "../../../support/request-builder";
+import { buildComponents, buildSnapshot, withNode } from "../../../support/snapshot-builder";
+
+describe("the plan after a failed update", () => {
+  const snapshot = buildSnapshot({ talosVersion: "1.13.6", kubernetesVersion: "1.35.4" });
+  const talos = { kind: "talos", from: "1.13.4", to: "1.13.6" } as const;
+  const patch = { kind: "kubernetes", from: "1.35.1", to: "1.35.4" } as const;
+  const minor = { ...patch, from: "1.34.1" };
+  const rows: readonly [string, readonly BegunUpgrade[], string, string][] = [
+    ["reverts Talos first if it failed", [patch, talos], "1.13.4 1.35.1", "1.13.4 1.35.1"],
+    ["reverts Kubernetes first if it failed", [talos, patch], "1.13.4 1.35.1", "1.35.1 1.13.4"],
+    ["replaces the failed component first", [patch, talos], "1.13.9 1.35.6", "1.13.9 1.35.6"],
+    ["reverts only the earlier hop", [patch, talos], "1.13.6 1.35.1", "1.35.1"],
+    ["keeps a finished Kubernetes minor", [minor, talos], "1.13.4 1.34.1", "1.13.4"],
+    ["refuses that minor alone", [minor], "1.13.6 1.34.1", "KUBERNETES_DOWNGRADE"],
+    ["refuses an older Talos", [talos], "1.13.2 1.35.4", "TALOS_DOWNGRADE"],
+    ["refuses what an earlier update installed", [talos], "1.13.6 1.35.1", "KUBERNETES_DOWNGRADE"],
+    ["refuses it along with the way back", [talos], "1.13.4 1.35.1", "TALOS_DOWNGRADE"],
+    ["refuses a later manual upgrade", [{ ...talos, to: "1.13.5" }], "1.13.4 1.35.4", "TALOS_DOWNGRADE"],
+  ];
+  for (const [title, upgrades, requested, expected] of rows)
+    it(title, () => {
+      const [talosVersion, kubernetesVersion] = requested.split(" ");
+      const wayBack = { kind: upgrades.at(-1)?.kind ?? assert.fail(), upgrades };
+      const planned = makePlan(snapshot, buildRequest({ talosVersion, kubernetesVersion }), { wayBack });
+      const result =
+        planned.kind === "plan" ? planned.plan.hops.map(({ to }) => to) : planned.refusals.map(({ code }) => code);
+      assert.equal(result.join(" "), expected);
+    });
+});
+
+describe("canReturnTo", () => {
+  const [old, next] = ["1.34.1", "1.35.0"];
+
+  function upgraded(count: number, ...names: readonly string[]): ClusterSnapshot {
+    const components = buildComponents(old).map((pod) => (names.includes(pod.name) ? { ...pod, version: next } : pod));
+    let snapshot = buildSnapshot();
+    for (const { name } of snapshot.nodes.slice(0, count)) snapshot = withNode(snapshot, name, { components });
+    return snapshot;
+  }
+
+  for (const [title, snapshot, expected] of [
+    ["a patch", buildSnapshot({ kubernetesVersion: "1.34.4" }), true],
+    ["one new API server", upgraded(1, "kube-apiserver"), true],
+    ["one old API server", upgraded(2, "kube-apiserver"), true],
+    ["no old API server", upgraded(3, "kube-apiserver"), false],
+    ["a new scheduler", upgraded(1, "kube-apiserver", "kube-scheduler"), false],
+    ["a new kubelet", withNode(upgraded(1, "kube-apiserver"), "demo-worker-1", { kubeletVersion: next }), false],
+  ] as const)
+    it(`is ${expected} with ${title}`, () => {
+      assert.equal(canReturnTo(snapshot, old), expected);
+    });
+});
