@@ -315,6 +315,8 @@ export interface Unresolved {
   readonly hop?: BegunHop | undefined;
   /** The rejections that hold back pod templates of Talos' manifests. */
   readonly heldTemplates?: readonly Rejection[] | undefined;
+  /** Talos serves another manifest now for a rollout on which it failed. */
+  readonly hasCorrectedManifest?: true | undefined;
   readonly backupPoint?: BackupPoint | undefined;
   readonly workWaits?: readonly WorkWait[] | undefined;
   /** Its afterRun hooks have not run. */

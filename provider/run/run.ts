@@ -1,16 +1,7 @@
 import { msg, joinMessages, type Message } from "../errors/message";
 import { type UpgradeError, withoutChanges } from "../errors/upgrade-error";
-import {
-  describeMove,
-  hasClusterChanges,
-  type Hop,
-} from "../model/plan";
-import {
-  meanDurations,
-  type RunFacts,
-  type RunResult,
-  toUpgradeError,
-} from "./run-result";
+import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
+import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
 import { withUnevictedPods } from "./drain/pods";
 import { withoutOwnProtection } from "./drain/autoscalers";
 import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
@@ -45,6 +36,7 @@ import { changedSoFar, observeAfterFailure, rememberRollouts } from "./changed-s
 import { begunRollouts } from "../model/changes/kubernetes-change";
 import { isRollback } from "../state/repair";
 import { hasKind } from "./failure/error-kinds";
+import { withCorrectedManifests } from "../state/corrected-manifests";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -102,6 +94,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
   for (const { name } of before.nodes.filter(isContained)) progress.nodes.contain(name);
   return {
     ...upgrade,
+    unresolved: await withCorrectedManifests(upgrade.unresolved, upgrade.manifestAccess?.talos),
     ports: {
       ...upgrade.ports,
       kubernetes: withUnevictedPods(kubernetes, upgrade.request, strandedPods({ progress })),
@@ -162,7 +155,9 @@ async function continueWayBack(run: RunState, error: unknown): Promise<void> {
   const next = pendingHop(run.planned.plan);
   if (next?.kind !== "kubernetes" || !isRollback(next)) throw error;
   recordSuspectRollouts(run, begunRollouts(progress.hop?.kubernetes));
-  run.ports.reporter.warn("Workloads still fail on the previous Talos. Continuing with the rollback of Kubernetes.");
+  run.ports.reporter.warn(
+    "Workloads still fail on the previous Talos. Continuing with the rollback of Kubernetes.",
+  );
 }
 
 /** A plan with a single hop needs no heading. */

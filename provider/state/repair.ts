@@ -13,7 +13,7 @@ export interface RepairFacts {
   readonly hops: readonly Hop[];
   /** The last hop that changed the cluster, in this run or an unfinished earlier one. */
   readonly last: BegunHop | undefined;
-  readonly unresolved: Pick<Unresolved, "hop" | "begun">;
+  readonly unresolved: Pick<Unresolved, "hop" | "begun" | "hasCorrectedManifest">;
 }
 
 /** A hop that may fix what is broken, and so does not wait for it. */
@@ -89,13 +89,16 @@ export function findCorrectedNodes(
     .map(({ name }) => name);
 }
 
-/** CoreDNS and Flannel fail in a Kubernetes hop, but their fixed release is one of Talos. */
-function replacesAddOn({ hops, unresolved: { hop } }: RepairFacts): boolean {
+/** An add-on fails in a Kubernetes hop, but its fix is another manifest, or for CoreDNS and Flannel another Talos. */
+function replacesAddOn({ hops, unresolved }: RepairFacts): boolean {
+  const { hop, hasCorrectedManifest } = unresolved;
   if (hop?.kind !== "kubernetes" || hop.failure === undefined) return false;
+  if (ifSameHop(hop, hops[0]) === undefined) return false;
+  if (hasCorrectedManifest) return true;
   const isSuspect = hop.kubernetes?.rollouts.some(
     (each) => each.isSuspect && each.isOfTalos && !isKubeProxy(each),
   );
-  if (isSuspect !== true || ifSameHop(hop, hops[0]) === undefined) return false;
+  if (isSuspect !== true) return false;
   const { talos } = targetOf({ hops });
   return talos !== undefined && (talos !== hop.plannedTalos || hop.isRepair);
 }

@@ -1,4 +1,3 @@
-import type { TargetVersions } from "../model/gate";
 import type { Request } from "../model/request";
 import type { BegunHop, BegunUpgrade, WayBack } from "../model/unresolved";
 import { parseUrn } from "../model/urn";
@@ -11,12 +10,6 @@ export function findWayBack(hop: BegunHop | undefined, request: Requester): WayB
   if (hop?.failure === undefined || isOfOtherStack(hop, request)) return undefined;
   const upgrades = upgradesOf(hop);
   return upgrades.length === 0 ? undefined : { kind: hop.kind, upgrades };
-}
-
-/** The versions from which the unfinished update started. A component that it has not upgraded is absent. */
-export function versionsBeforeUpdate(hop: BegunHop | undefined): TargetVersions {
-  const newestFirst = upgradesOf(hop).toReversed();
-  return Object.fromEntries(newestFirst.map(({ kind, from }) => [kind, from]));
 }
 
 /** The upgrades of the unfinished update. Earlier releases recorded only the last hop. */

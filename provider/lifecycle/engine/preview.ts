@@ -33,6 +33,7 @@ import { installationFindings } from "../../plan/pending-installations";
 import { containmentFindings } from "../../plan/recovery";
 import { irreversibleFindings } from "../../plan/irreversible";
 import { keptKubernetesFindings } from "../../plan/way-back";
+import { withCorrectedManifests } from "../../state/corrected-manifests";
 
 /** The live cluster, its pending changes, and the findings of the preflight checks. */
 export interface Preview {
@@ -97,7 +98,7 @@ async function previewOn(
     observe,
     undefined,
   );
-  const { unresolved } = state;
+  const unresolved = await withCorrectedManifests(state.unresolved, cluster.inspection.talos);
   const choice = await previewPatches({ snapshot, request, state }, dependencies);
   const { matrix, questions } = choice;
   const planned = await planUpgrade({ snapshot, request, state, matrix }, files);

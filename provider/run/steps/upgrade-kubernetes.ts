@@ -7,6 +7,7 @@ import { controlPlaneComponents, kubeProxy, nodesReady } from "../../verify/chec
 import { waitFor } from "../../verify/wait-for";
 import { expectationOf } from "../checks";
 import {
+  isRepairing,
   recordChange,
   continuedHop,
   forgetChangedNodes,
@@ -46,6 +47,7 @@ import { lastRunMsOf, minSteadyMs } from "../observation/pod-symptoms";
 import { usualStartMs } from "../observation/pod-faults";
 import { workingMs } from "../observation/pod-history";
 import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
+import { recordedRollouts } from "../manifests/record-rollouts";
 
 // talosctl waits for kube-proxy and the network plugin, which are replaced one node at a time.
 const minTimeoutMs = 3_600_000;
@@ -139,8 +141,9 @@ function forgetOverwrittenNodes(run: RunState): void {
     );
 }
 
-/** No version shows whether the manifests were applied. */
+/** No version shows whether the manifests were applied. The repair of an add-on needs them again. */
 function hasOnlyKubeletsLeft(run: RunState, version: Version): boolean {
+  if (isRepairing(run) && recordedRollouts(run).some(({ isSuspect }) => isSuspect)) return false;
   return (
     continuedHop(run)?.isControlPlaneVerified === true && countLagging(run.snapshot, version) === 0
   );

@@ -42,7 +42,7 @@ const ourProgram = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 /** Documented commands that are not run here: where they are tested, or what they mean. */
 const elsewhere: Readonly<Record<string, string>> = {
   "pulumi config set talosVersion <previous version>": "test/simulation/screens/screens.test.ts",
-  "talosctl patch machineconfig": "test/simulation/kubelets/faults.test.ts",
+  "talosctl patch machineconfig": "test/simulation/repairs/failed-update.test.ts",
   "talosctl rollback": "test/simulation/cases/overrides.test.ts",
   "talosctl rollback -n <address>": "test/simulation/cases/overrides.test.ts",
   "talosctl upgrade-k8s": "test/integration/wire/suites/kubernetes-upgrades.ts",

@@ -336,10 +336,7 @@ describe("a pod that fails for another reason than the release", () => {
     });
     await assertJob(stack, "CHANGE_BREAKS_PODS");
     lacksPath = false;
-    assert.match(
-      await assertJob(stack, "CHANGE_BREAKS_PODS"),
-      /kubectl rollout restart --namespace default deployment\/app/,
-    );
+    assert.match(await assertJob(stack, "CHANGE_BREAKS_PODS"), /restart deployment\/app/);
     const restarted = stack.store.get("Deployment", "default", "app") ?? assert.fail();
     const { template } = restarted.spec as { template: { metadata: object } };
     template.metadata = { ...template.metadata, annotations: { restartedAt: "now" } };

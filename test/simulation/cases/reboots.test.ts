@@ -324,7 +324,7 @@ describe("a reboot for a staged configuration", () => {
           text,
           new RegExp(`${broken} activated a staged .* ${path.slice(0, 3).join(".")}`),
         );
-        assert.equal(text.includes("talosctl rollback"), "talosVersion" in request);
+        assert.equal(text.includes("config set talosVersion"), "talosVersion" in request);
         assert.ok(!text.includes(secret));
       }
       const yaml = await files.readText(/--mode=staged --file (\S+)/.exec(retry.text)?.[1] ?? "");

@@ -67,20 +67,17 @@ describe("a kubelet under which running pods fail", () => {
   });
 
   for (const kind of workloadKinds)
-    it(`stays on one node without rollbackOnFailure, and is held after the printed command: ${kind}`, async () => {
+    it(`stays on one node without rollbackOnFailure, and is held after a manual revert: ${kind}`, async () => {
       const stack = await kubeletStack({ kind });
       stack.breakPods();
       assert.notEqual((await stack.up(upgrade)).code, "done");
       await stack.wait(hourMs);
       const { text } = await stack.up(upgrade);
       assert.equal(stack.applied("kubelet", patch).length, 1);
-      const [, address, images = ""] =
-        /talosctl patch machineconfig -n (\S+) .*'(.*)'/.exec(text) ?? assert.fail(text);
-      patchImages(
-        stack.sim,
-        stack.nodes.find((node) => node.address === address) ?? assert.fail(),
-        images,
-      );
+      assert.ok(text.includes(`config set kubernetesVersion ${old}`), text);
+      const kubelet = { image: `ghcr.io/siderolabs/kubelet:v${old}` };
+      const node = stack.node(stack.applied("kubelet", patch)[0]?.node ?? "");
+      patchImages(stack.sim, node, JSON.stringify({ machine: { kubelet } }));
       await stack.wait(hourMs);
       await stack.up(upgrade);
       await assertUndoneAndHeld(stack, upgrade);

@@ -6,6 +6,7 @@ import { type Image, readImages, tagOf } from "./images";
 import type { OpenRow } from "./open-row";
 import type { Verdict } from "./verdicts";
 import { requestedVersions } from "./requests";
+import { isCoincidence } from "./row";
 
 interface Exception {
   readonly promise: Verdict["promise"];
@@ -46,6 +47,21 @@ const exceptions: readonly Exception[] = [
       lacksKubernetesHop(open),
   },
   {
+    promise: "way out",
+    reason:
+      "Talos is blamed for another part's fault that first shows when it boots. Only the reverted commit undoes both.",
+    applies: (open) => open.row.next !== "reverted commit" && firstShowsWithTalos(open),
+  },
+  {
+    promise: "reported images",
+    reason:
+      "The preview of a repair cannot know the fate of an add-on whose fault first showed with Talos.",
+    applies: (open) =>
+      ["CoreDNS", "CNI"].includes(open.row.culprit) &&
+      open.jobs[1]?.hasSucceeded === true &&
+      firstShowsWithTalos(open),
+  },
+  {
     promise: "no false hold",
     reason:
       "An outage that ends within two minutes of a revert cannot be distinguished from a cure.",
@@ -62,6 +78,13 @@ const exceptions: readonly Exception[] = [
 
 export function findException(open: OpenRow, promise: Verdict["promise"]): string | undefined {
   return exceptions.find((each) => each.promise === promise && each.applies(open))?.reason;
+}
+
+function firstShowsWithTalos({ row }: OpenRow): boolean {
+  if (row.culprit === "Talos" || isCoincidence(row) || row.otherStep === "none") return false;
+  if (row.culprit === "staged configuration")
+    return row.rollbackOnFailure && row.next === "fixed release";
+  return row.symptom === "shows after a reboot";
 }
 
 function isNewMinor(version: string, before: string): boolean {

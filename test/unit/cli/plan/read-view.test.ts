@@ -9,6 +9,7 @@ import {
   type FakeEnvironment,
   fakeEnvironment,
 } from "../../provider/lifecycle/support/fake-dependencies";
+import { clusterUid } from "../../../support/snapshot-builder";
 
 describe("readView", () => {
   let sim: FakeEnvironment;
@@ -31,6 +32,26 @@ describe("readView", () => {
       const dependencies = { ...sim.dependencies, exportStack: () => Promise.resolve(canary) };
       const { view } = await readView(request, { checksBackup: false }, dependencies);
       assert.equal(verdictOf(view), verdict);
+    });
+
+  for (const [storedUid, severities] of [
+    [clusterUid, ["warning"]],
+    ["another", []],
+  ] as const)
+    it(`warns of a failed version only from the history of this cluster: ${storedUid}`, async () => {
+      const request = buildRequest({ talosVersion: "1.13.0" });
+      const rejected = [{ component: "talos", version: "1.13.0", reason: "", time: "" } as const];
+      const history = { talos: [], kubernetes: [], lastRun: null, rejected };
+      const { view } = await readView(
+        request,
+        { checksBackup: false, storedUid, history },
+        sim.dependencies,
+      );
+      const found = view.findings.filter(({ code }) => code === "version-failed-before");
+      assert.deepEqual(
+        found.map(({ severity }) => severity),
+        severities,
+      );
     });
 
   it("has a finding for held nodes, although nothing is pending", async () => {

@@ -8,10 +8,8 @@ import { injectConfiguration } from "../../../../../simulator/cluster/defects/co
 import { withField } from "../../../../../simulator/cluster/machine-configuration/layout";
 import { controlPlanesOf } from "../../../../../simulator/cluster/nodes";
 import { applyConfiguration } from "../../../../../simulator/cluster/operations/apply-configuration";
-import { setImage } from "../../../../../simulator/in-process/talosctl/upgrade-kubernetes";
 import { assertRuns } from "../../../../simulation/assertions";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
-import { buildCommandResult } from "../../../../support/command-result-builder";
 
 const gate = "SizeMemoryBackedVolumes";
 
@@ -59,7 +57,6 @@ function paste({ sim, clock }: Simulation, message: string): void {
 describe("a control-plane component that does not start on its new version", () => {
   for (const [component, section, controlPlanes] of [
     ["kube-apiserver", "apiServer", 1],
-    ["kube-apiserver", "apiServer", 3],
     ["kube-controller-manager", "controllerManager", 3],
     ["kube-scheduler", "scheduler", 1],
   ] as const) {
@@ -88,31 +85,6 @@ describe("a control-plane component that does not start on its new version", () 
       assertRuns(sim, { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" });
     });
   }
-
-  it("interrupts a talosctl that takes a restarting API server for ready", async () => {
-    const simulation = brokenCluster("apiServer", 3);
-    const { sim } = simulation;
-    const { error } = await failure(simulation, (ports) => ({
-      ...ports,
-      talosctl: {
-        ...ports.talosctl,
-        upgradeKubernetes: async (_command, { onLine, signal }) => {
-          onLine?.('updating "kube-apiserver" to version "1.35.1"');
-          for (const node of controlPlanesOf(sim)) {
-            if (signal?.aborted === true) return buildCommandResult({ exitCode: undefined });
-            onLine?.(` > "${node.address}": starting update`);
-            setImage(sim, node, "kube-apiserver", "registry.k8s.io/kube-apiserver:v1.35.1");
-            await ports.clock.sleep(sim.options.durations.staticPodRestart + 1);
-          }
-          return buildCommandResult({ exitCode: 0 });
-        },
-      },
-    }));
-    assert.equal(error.code, "COMPONENT_NOT_READY");
-    assert.equal(versionsOf(simulation, "kube-apiserver")[2], "1.34.1");
-    paste(simulation, error.message);
-    assert.deepEqual(versionsOf(simulation, "kube-apiserver"), ["1.34.1", "1.34.1", "1.34.1"]);
-  });
 
   it("does not wait for timeouts.verifySeconds if an API server keeps crashing", async () => {
     const simulation = brokenCluster("apiServer", 3);
@@ -156,8 +128,8 @@ describe("a control-plane component that does not start on its new version", () 
       talos: { ...ports.talos, containers: refuse, containerLog: refuse },
     }));
     assert.deepEqual([error.code, quotes], ["COMPONENT_NOT_READY", []]);
-    paste(simulation, error.message);
-    assert.deepEqual(versionsOf(simulation, "kube-apiserver"), ["1.34.1", "1.34.1", "1.34.1"]);
+    assert.match(error.message, /config set kubernetesVersion 1\.34\.1/);
+    assert.deepEqual(versionsOf(simulation, "kube-apiserver"), ["1.35.1", "1.34.1", "1.34.1"]);
   });
 
   it("patches the component's own document where the node has one", () => {
