@@ -4,6 +4,7 @@ import {
   describeVersionChanges,
   versionKey,
 } from "../model/configured-versions";
+import type { Node } from "../model/node";
 import type { Version } from "../model/version";
 import { perRun, type RunState, type UpgradeRun } from "./run-state";
 import { isPatch } from "../model/changes/parts";
@@ -47,6 +48,16 @@ export function watchOtherWriters(
 /** Throws UpgradeError VERSIONS_CHANGED. */
 export function requireNoOtherWriter(run: Pick<RunState, "progress">): void {
   const { changes } = foreign(run);
+  if (changes !== undefined) throw versionsChanged(changes);
+}
+
+/** Throws UpgradeError VERSIONS_CHANGED if a control-plane component of these nodes no longer has the version. */
+export function requireControlPlaneVersion(nodes: readonly Node[], version: Version): void {
+  const versions = configuredVersions(nodes).filter(
+    ({ component }) => component !== "kubelet" && component !== "kube-proxy",
+  );
+  const expected = new Map(versions.map((each) => [versionKey(each), version]));
+  const changes = describeVersionChanges(expected, versions);
   if (changes !== undefined) throw versionsChanged(changes);
 }
 

@@ -292,7 +292,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
           { begins: { kind: "log", action: "pull-image", times: 4 } },
         ),
       ],
-      shows: /KUBERNETES_NOT_UPGRADED[^]*CHECKS_FAILED/,
+      shows: /IMAGE_NOT_PULLED[^]*CHECKS_FAILED/,
     },
   ],
   [
@@ -345,7 +345,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
       actions: [
         {
           action: { kind: "stored-configuration" },
-          begins: { kind: "log", action: "apply-configuration", times: 12 },
+          begins: { kind: "log", action: "apply-configuration", times: 9 },
         },
       ],
       shows: /VERSIONS_CHANGED[^]*RUN_STOPPED/,

@@ -89,7 +89,7 @@ async function readPending({ sim, files, clock, request: inputs }: Fixture) {
 
 const killPoints = [
   "beforeRun hook",
-  "upgrading kube-scheduler",
+  "runs control plane",
   "demo-worker-1: drained",
   "demo-worker-1: runs Talos",
   "Compare the talosctl client",

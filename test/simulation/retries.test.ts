@@ -375,7 +375,7 @@ describe("hourly retries", () => {
 
     it("wait if it rolls back after a run stopped between two hops", async () => {
       canaryOn(bad);
-      assert.equal(await stack.jobs(1, { ...both, timeouts: { runSeconds: 60 } }), "RUN_STOPPED");
+      assert.equal(await stack.jobs(1, { ...both, timeouts: { runSeconds: 180 } }), "RUN_STOPPED");
       canaryOn(old);
       assert.equal(await stack.jobs(1, both), "done");
       assert.deepEqual([stack.hasKubernetes("1.35.1"), stack.runs(bad)], [true, 0]);

@@ -15,6 +15,7 @@ import { guardEtcd } from "../etcd/quorum";
 import { keepingEdits, checkManifests } from "../kubernetes/keep-edits";
 import { readConfigured } from "../kubernetes/patch-images";
 import { replaceImages } from "../kubernetes/replace-images";
+import { requireControlPlaneVersion } from "../other-writers";
 import { requireControlPlaneNode, type RunState } from "../run-state";
 import { throwIfStopped, stopError } from "../stopping";
 import { describeOutcome, type StartedCommand, waitForExit } from "../talosctl-command";
@@ -153,6 +154,7 @@ async function runUntilApplied(
   const { from, to } = change;
   const until = clock.now() + deadlineMs;
   for (let attempt = 1; ; attempt += 1) {
+    await requireNotReverted(run, to);
     const started = clock.now();
     const result = await runTalosctl(run, change, Math.min(attemptMs, until - clock.now()));
     if (result?.exitCode !== 0 && run.stopping.signal.aborted)
@@ -175,6 +177,15 @@ async function runUntilApplied(
     await clock.sleep(retryDelayMs);
     await guardEtcd(run);
   }
+}
+
+/** talosctl would upgrade a reverted control plane itself, without the checks between the nodes. */
+async function requireNotReverted(run: RunState, version: Version): Promise<void> {
+  const known = new Set(run.before.nodes.map(({ systemUuid }) => systemUuid));
+  const reads = run.snapshot.nodes
+    .filter(({ role, systemUuid }) => role === "controlplane" && known.has(systemUuid))
+    .map((node) => readConfigured(run, node));
+  requireControlPlaneVersion(await Promise.all(reads), version);
 }
 
 /** Undefined if talosctl does not exit. Throws UpgradeError ROLLOUT_FAILED. */

@@ -72,8 +72,11 @@ export async function upgradeKubernetes(
     `discovered controlplane nodes ["${controlPlane.map(({ address }) => address).join('" "')}"]`,
   );
   for (const target of inOrder) requireTalos(command, { node: target, to });
-  // The rest of a dry run changes nothing.
-  if (isDryRun === true) return;
+  if (isDryRun === true) {
+    for (const component of controlPlaneComponents)
+      stdout(`updating "${component}" to version "${to}"`);
+    return;
+  }
   await prePull(command, { controlPlane, kubelets, imageOf });
   for (const component of controlPlaneComponents) {
     stdout(`updating "${component}" to version "${to}"`);

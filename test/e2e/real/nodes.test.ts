@@ -72,7 +72,7 @@ describe("pulumi up on real Talos nodes", function () {
     await configureKubelet("");
     await checked(nextMinor, async () => {
       request(nextMinor);
-      await upgrades.killUpAt(/upgraded kube-apiserver on \d/);
+      await upgrades.killUpAt(/: runs control plane/);
       request(nextMinor, { timeouts: { verifySeconds: 180 } });
       const stopped = fail(await up().ended);
       request(nextMinor, { timeouts: { healthSeconds: 30 } });

@@ -111,6 +111,22 @@ describe("machine configurations that are applied under a run", () => {
       assertRuns(sim, { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
     });
 
+  it("stop it before another attempt of talosctl could upgrade the control plane", async () => {
+    const cluster = caseCluster({ ...options, controlPlanes: 3 });
+    const { sim } = cluster;
+    const controls = { startAnother: nothing, interrupt: nothing };
+    let patches = 0;
+    // Each node gets two patches from the run, and then kube-proxy's from talosctl.
+    when(
+      cluster,
+      ({ action }) => action === "apply-configuration" && ++patches === 9,
+      () => performAction(sim, { kind: "stored-configuration" }, controls),
+    );
+    assert.equal(codeOf(await cluster.up()), "VERSIONS_CHANGED");
+    for (const { machineConfig } of sim.nodes.values())
+      assert.doesNotMatch(machineConfig, /kube-apiserver:v1\.34/);
+  });
+
   it("stop it during its backup, before its first change", async () => {
     const cluster = caseCluster(options);
     const { sim } = cluster;
