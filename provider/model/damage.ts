@@ -3,8 +3,10 @@ import type { Version } from "./version";
 
 /** What a failed version may have broken, and a repair has yet to replace. Its health is not required until then. */
 export interface Damage {
-  /** Their machines and the pods on them may be unhealthy. They must still respond. */
+  /** Their machines may be unhealthy. They must still respond. */
   readonly nodes: ReadonlySet<string>;
+  /** Whether the pods on the node may fail. The control plane and the add-ons affect those on every node. */
+  readonly includesPodsOn: (node: string) => boolean;
   /** Whether a control-plane component or kube-proxy may be unready. */
   readonly includesComponent: (node: string, version: Version) => boolean;
   /** The node whose etcd member may be down, because it is repaired next. */

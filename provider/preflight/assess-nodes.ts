@@ -22,7 +22,7 @@ export function assessNodes(facts: Facts): readonly NodeAssessment[] {
 
 /** Whether the pod fails on a node that the plan repairs. Without a probe, it is ready between two crashes. */
 export function awaitsRepair(pod: PodFacts, { damage, now }: Facts): boolean {
-  if (damage?.nodes.has(pod.node) !== true || pod.controller === undefined) return false;
+  if (damage?.includesPodsOn(pod.node) !== true || pod.controller === undefined) return false;
   return !pod.ready || isCrashLooping(pod, now);
 }
 

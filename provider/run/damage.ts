@@ -8,7 +8,10 @@ import { isReverting, type RunState } from "./run-state";
 import { mayBeSlow } from "./workloads/start-times";
 
 /** What the run has yet to repair. Undefined unless its next hop is a repair. */
-export function pendingDamage(run: RunState, now: ClusterSnapshot = run.snapshot): Damage | undefined {
+export function pendingDamage(
+  run: RunState,
+  now: ClusterSnapshot = run.snapshot,
+): Damage | undefined {
   const { planned, progress, unresolved, before } = run;
   const repair = findRepair({ hops: planned.plan.hops, last: progress.hop, unresolved });
   if (repair === undefined) return undefined;
@@ -22,7 +25,7 @@ export function pendingDamage(run: RunState, now: ClusterSnapshot = run.snapshot
 /** Whether the pod is among those that its node's rollback or repair is meant to bring back. No PDB holds such a pod. */
 export function failsWithChange(run: RunState, pod: PodFacts): boolean {
   if (pod.ready || pod.controller === undefined) return false;
-  if (!isReverting(run) && pendingDamage(run)?.nodes.has(pod.node) !== true) return false;
+  if (!isReverting(run) && pendingDamage(run)?.includesPodsOn(pod.node) !== true) return false;
   // A database that is still recovering its data keeps the protection of its PDB.
   return !mayBeSlow(run, pod);
 }

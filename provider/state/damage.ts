@@ -24,9 +24,12 @@ export function findDamage(repair: Repair, { hops, nodes, before = nodes }: Dama
     for (const change of hop.changes)
       if ("node" in change && leaves(hop, change.from)) ofTalos.add(change.node);
 
-  const kubernetes = hops.find(
-    (hop) => hop.kind === "kubernetes" && (isRollback(hop) || replacedBy(hop) !== undefined),
-  );
+  // The next hop may also repair an add-on, which replaces no version.
+  const isRepair = (hop: Hop): boolean =>
+    isRollback(hop) ||
+    replacedBy(hop) !== undefined ||
+    (hop === hops[0] && repair.precedes === undefined);
+  const kubernetes = hops.find((hop) => hop.kind === "kubernetes" && isRepair(hop));
   const hasFailed = (version: Version) => kubernetes !== undefined && leaves(kubernetes, version);
   // A kubelet that does not start reports no new version, and a network plugin has a version of its own.
   const wasBroken = kubernetes === undefined ? [] : before.filter((node) => !isHealthyNode(node));
@@ -42,6 +45,7 @@ export function findDamage(repair: Repair, { hops, nodes, before = nodes }: Dama
   const failing = namesOf(nodes.filter((node) => damaged.has(node.name) && failsAsWhole(node)));
   return {
     nodes: damaged,
+    includesPodsOn: (node) => kubernetes !== undefined || damaged.has(node),
     includesComponent: (node, version) =>
       hasFailed(version) || ofTalos.has(node) || failing.includes(node),
     member: failedMemberOf(hops),

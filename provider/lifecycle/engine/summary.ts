@@ -4,8 +4,8 @@ import { kubernetesVersionsOf } from "../../model/snapshot";
 import type { UpgradeReport } from "../../model/state";
 import { counted, describeDuration, groupBy, listed } from "../../model/text";
 import type { RunFacts } from "../../run/run-result";
-import { isOlder } from "../../model/version";
-import { isSameMachine } from "../../model/node";
+import { highestVersion, isOlder, type Version } from "../../model/version";
+import { isSameMachine, type Node } from "../../model/node";
 
 interface Succeeded extends Pick<RunFacts, "before" | "snapshot" | "started" | "finished"> {
   readonly report: Partial<Pick<UpgradeReport, "runs" | "backups">> | undefined;
@@ -53,10 +53,16 @@ function nodesRolledBack({ before, snapshot }: Pick<RunFacts, "before" | "snapsh
   return snapshot.nodes.flatMap((node) => {
     const old = earlier.get(node.name);
     if (old === undefined || !isSameMachine(old, node)) return [];
-    if (isOlder(node.talosVersion, old.talosVersion))
-      return `${node.name} to Talos ${node.talosVersion}`;
-    if (isOlder(node.kubeletVersion, old.kubeletVersion))
-      return `${node.name} to Kubernetes ${node.kubeletVersion}`;
-    return [];
+    const versions: string[] = [];
+    if (isOlder(node.talosVersion, old.talosVersion)) versions.push(`Talos ${node.talosVersion}`);
+    const kubernetes = newestKubernetes(node);
+    if (isOlder(kubernetes, newestKubernetes(old))) versions.push(`Kubernetes ${kubernetes}`);
+    return versions.length === 0 ? [] : `${node.name} to ${versions.join(" and ")}`;
   });
+}
+
+function newestKubernetes({ kubeletVersion, components }: Node): Version {
+  return (
+    highestVersion([kubeletVersion, ...components.map((pod) => pod.version)]) ?? kubeletVersion
+  );
 }

@@ -37,6 +37,7 @@ import {
 import { whyPatchStays } from "../kubernetes/patch-images";
 import { minorDistance } from "../../model/version";
 import { pendingKubernetes } from "../progress";
+import { pendingDamage } from "../damage";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
@@ -70,9 +71,10 @@ export async function observePods(
   for (const template of changed.flatMap(({ verified }) => verified.unhealthy))
     recordUnhealthy(run, template);
   const others = isClusterObserved(run) ? run.snapshot.nodes.map(({ name }) => name) : [];
+  const damage = pendingDamage(run);
   const observed = new Set([
     ...hosts,
-    ...others.filter((name) => !run.progress.nodes.inFlight.has(name)),
+    ...others.filter((name) => !run.progress.nodes.inFlight.has(name) && !damage?.nodes.has(name)),
   ]);
   const pods = await listConfirmed(run, observed);
   trackPods(run, pods);

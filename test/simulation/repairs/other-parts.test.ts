@@ -20,6 +20,8 @@ const rows: Readonly<Record<string, Partial<Row>>> = {
   "a user's manifest is corrected": {
     culprit: "bootstrap manifest",
     symptom: "crashes a workload",
+    workload: "three replicas with a PDB",
+    otherStep: "patch",
     ...fixed,
   },
   "a user's manifest is undone as printed": {

@@ -18,15 +18,27 @@ interface Row {
 }
 
 function damageOf({ node, isOtherReady = true, request, replaces }: Row) {
-  const snapshot = withNode(withNode(buildSnapshot(running), changed, node), other, { kubernetesReady: isOtherReady });
-  const { hops } = makePlan(snapshot, buildRequest({ ...running, allow: ["downgrade"], ...request })).plan;
+  const snapshot = withNode(withNode(buildSnapshot(running), changed, node), other, {
+    kubernetesReady: isOtherReady,
+  });
+  const { hops } = makePlan(
+    snapshot,
+    buildRequest({ ...running, allow: ["downgrade"], ...request }),
+  ).plan;
   const kind = replaces === undefined ? "rollback" : "replacement";
-  return findDamage({ kind, replaces, precedes: undefined, checks: [] }, { hops, nodes: snapshot.nodes });
+  return findDamage(
+    { kind, replaces, precedes: undefined, checks: [] },
+    { hops, nodes: snapshot.nodes },
+  );
 }
 
 describe("findDamage", () => {
   const fixedTalos = { node: talos, request: { talosVersion: "1.13.9" }, replaces: "1.13.6" };
-  const fixedKubernetes = { node: kubelet, request: { kubernetesVersion: "1.35.6" }, replaces: "1.35.4" };
+  const fixedKubernetes = {
+    node: kubelet,
+    request: { kubernetesVersion: "1.35.6" },
+    replaces: "1.35.4",
+  };
 
   for (const [title, row, nodes] of [
     ["a Talos that goes back", { node: talos }, [changed]],
@@ -34,11 +46,20 @@ describe("findDamage", () => {
     ["no node that Talos has not reached", { ...fixedTalos, isOtherReady: false }, [changed]],
     ["a kubelet that goes back", { node: kubelet }, [changed]],
     ["a kubelet that is replaced", fixedKubernetes, [changed]],
-    ["any broken node under a failed Kubernetes", { node: kubelet, isOtherReady: false }, [changed, other]],
+    [
+      "any broken node under a failed Kubernetes",
+      { node: kubelet, isOtherReady: false },
+      [changed, other],
+    ],
   ] as const)
     it(`has ${title}`, () => {
       assert.deepEqual([...damageOf(row).nodes].toSorted(), nodes);
     });
+
+  it("has the pods of an unchanged node only if Kubernetes has failed", () => {
+    const results = [fixedTalos, fixedKubernetes].map((row) => damageOf(row).includesPodsOn(other));
+    assert.deepEqual(results, [false, true]);
+  });
 
   for (const [title, row, node, version, expected] of [
     ["of the failed version", fixedKubernetes, other, "1.35.4", true],
