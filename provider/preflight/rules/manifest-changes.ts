@@ -23,7 +23,7 @@ export function changedWorkloads(facts: Facts): readonly Finding[] {
       message: describeWorkloadChange(change),
       remedy: isRoutine
         ? "No action is needed: the running Talos ships this version."
-        : msg`No action is needed if you intend this. ${keepObjectAdvice(facts, change.manifest)}`,
+        : msg`If you do not intend this, prevent it as follows. ${keepObjectAdvice(facts, change.manifest)}`,
     };
   });
 }

@@ -76,7 +76,12 @@ describe("the simulated upgrade-k8s, compared with talosctl 1.13 on a real kube-
         kubernetesVersion: version,
         workloads: [],
       };
-      const real = { etcd: await findEtcd(), kubeApiserver: await findKubeApiserver() };
+      const real = {
+        etcd: await findEtcd(),
+        kubeApiserver: await findKubeApiserver(),
+        // Without a default route, the API server finds no address to advertise.
+        kubeApiserverFlags: ["--advertise-address=192.0.2.1"],
+      };
       simulator = await startSimulator({ sim: cluster, real, directory: await makeScratch() });
       const { sim, talosconfigPath, kubeconfig } = simulator;
       const model = createCluster(cluster, virtualClock());
