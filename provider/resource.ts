@@ -531,8 +531,8 @@ export interface TalosClusterVersionArgs {
   rebootIfStaged?: pulumi.Input<boolean>;
   /**
    * Return a node to its previous Talos, kubelet or machine configuration if it is unhealthy after the change, if a pod fails on it
-   * that works without the change, or if a health check fails after it. The update still fails. Kubernetes' control plane is
-   * rolled back only within a minor, and only until the first kubelet has changed. Default: false.
+   * that works without the change, or if a health check fails after it. The update still fails. kube-proxy, CoreDNS,
+   * Flannel and the control plane of a Kubernetes patch are rolled back too. The template sets it. Default: false.
    */
   rollbackOnFailure?: pulumi.Input<boolean>;
   /** How nodes are drained. */

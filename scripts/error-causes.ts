@@ -95,7 +95,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     "A command or flag is unknown, missing or has an invalid value. The message lists each.",
   ],
   CONTROL_PLANE_DOWNTIME: [
-    "etcd has one or two voting members, so it has no quorum while one reboots. See [Single-node clusters](add-ons.md#single-node-clusters).",
+    "etcd has one or two voting members, so it has no quorum while one reboots. See [Single-node clusters](configuration.md#single-node-clusters).",
   ],
   COMPONENT_NOT_READY: [
     "The new version rejects a flag, feature gate or configuration file of the component. See [Recovery](operations.md#a-kubernetes-upgrade-is-stuck).",
@@ -208,7 +208,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   ],
   KUBERNETES_DOWNGRADE: [
     [
-      "`kubernetesVersion` is older than the version that the cluster runs. See [Roll back](operations.md#downgrade).",
+      "`kubernetesVersion` is older than the version that the cluster runs. A patch can be downgraded with `downgrade` in `allow`, and a finished minor cannot. See [Roll back](operations.md#roll-back).",
       { running },
     ],
   ],
@@ -293,9 +293,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   ROLLBACK_UNFINISHED: [
     "Another node or etcd member is unhealthy, the drain is blocked, the node did not come back, or the run was stopped.",
   ],
-  ROLLED_BACK: [
-    "`rollbackOnFailure` has [undone a change](operations.md#roll-back-automatically) that failed.",
-  ],
+  ROLLED_BACK: ["`rollbackOnFailure` has [undone a change](operations.md#roll-back) that failed."],
   RUN_BROKE: ["The run threw an unexpected exception."],
   RUN_STOPPED: [
     "The run was cancelled, or stopped with the command `stop`.",
@@ -351,7 +349,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   ],
   TALOS_DOWNGRADE: [
     [
-      "`talosVersion` is older than the version that a node runs. See [Roll back](operations.md#downgrade).",
+      "`talosVersion` is older than the version that a node runs. See [Roll back](operations.md#roll-back).",
       {
         running,
         advice:

@@ -1,4 +1,11 @@
-import { addToAllow, nodeFlag, pulumiUp, pulumiPreview, configSetCommand } from "../commands";
+import {
+  addToAllow,
+  allowCommand,
+  configSetCommand,
+  nodeFlag,
+  pulumiPreview,
+  pulumiUp,
+} from "../commands";
 import { joinMessages, type Message, msg } from "../message";
 import { optional, optionalMessage } from "../error-entry";
 
@@ -229,7 +236,7 @@ export const rollErrors = {
       `${workload} fails on ${node} with ${change}: ${symptom}. However, ${evidence}.${others && ` Also failing: ${others}.`}`,
     next: ({ namespace = "<namespace>", restart = optional() }) =>
       `No run continues the change until the workload works on it. ${restart && `If you fix the node, restart ${restart} afterwards. `}To see why the pod failed:\n  kubectl get events --namespace ${namespace}`,
-    accept: ({ accept = msg`add the workload to allow` }) =>
+    accept: ({ accept = allowCommand([], "lose-workload:<namespace>/<name>") }) =>
       msg`To continue although the workload will be down:\n  ${accept}`,
   },
   CHANGE_BREAKS_NODE: {
@@ -245,7 +252,7 @@ export const rollErrors = {
       `${node} worked before its change, on ${component} ${from}. With ${change}, ${symptom}. The change is the likely cause, because ${evidence}.`,
     next: ({ needsPod = optional() }) =>
       `No run continues the change until the node is repaired.${needsPod && " To show that it is, uncordon it, and start a pod with an HTTP readiness probe there."}`,
-    accept: ({ accept = msg`add the loss to allow` }) =>
+    accept: ({ accept = allowCommand([], "accept-loss:<signal>@<version>") }) =>
       msg`To continue although every node may lose the same:\n  ${accept}`,
   },
   CHANGED_NODE_DEGRADED: {
@@ -253,7 +260,7 @@ export const rollErrors = {
     why: ({ node = "", change = "", component = "", from = "", symptom = "" }) =>
       `${node} worked before its change, on ${component} ${from}. With ${change}, ${symptom}. It is not known whether the change is the cause.`,
     next: () => msg`Repair the node or its network, and run ${pulumiUp} again.`,
-    accept: ({ accept = msg`add the loss to allow` }) =>
+    accept: ({ accept = allowCommand([], "accept-loss:<signal>@<version>") }) =>
       msg`If the loss is intended, accept it for all nodes:\n  ${accept}`,
   },
   CHANGED_NODE_UNHEALTHY: {

@@ -1,4 +1,4 @@
-import { cliCommand, configSetCommand, pulumiUp } from "../commands";
+import { allowCommand, cliCommand, configSetCommand, pulumiUp } from "../commands";
 import { type Message, msg } from "../message";
 import { optional, type OptionalText, optionalMessage } from "../error-entry";
 
@@ -137,7 +137,7 @@ export const runErrors = {
     why: ({ rollouts = "", reason = "" }) => `After the rollout of ${rollouts}: ${reason}.`,
     next: ({ logs = "kubectl logs --namespace kube-system daemonset/kube-proxy" }) =>
       `No run continues the upgrade until it works. To see why it fails:\n  ${logs}`,
-    accept: ({ accept = msg`add the workload to allow` }) =>
+    accept: ({ accept = allowCommand([], "lose-workload:<namespace>/<name>") }) =>
       msg`To continue although it is down:\n  ${accept}`,
   },
   SCHEMATIC_NOT_KEPT: {

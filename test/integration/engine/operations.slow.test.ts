@@ -41,13 +41,9 @@ const ourProgram = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 
 /** Documented commands that are not run here: where they are tested, or what they mean. */
 const elsewhere: Readonly<Record<string, string>> = {
-  "pulumi config set talosVersion <previous version>": "test/simulation/screens/screens.test.ts",
-  "talosctl patch machineconfig": "test/simulation/repairs/failed-update.test.ts",
-  "talosctl rollback": "test/simulation/cases/overrides.test.ts",
   "talosctl rollback -n <address>": "test/simulation/cases/overrides.test.ts",
   "talosctl upgrade-k8s": "test/integration/wire/suites/kubernetes-upgrades.ts",
   "kubectl describe node": "test/integration/contract/kubernetes-suite.ts",
-  "npx --no-install pulumi-talos-upgrade status": "test/integration/engine/operations.slow.test.ts",
   "npm run update-package -- <checkout, tarball or git+URL>":
     "test/integration/package/pack.slow.test.ts",
   "pulumi new": "test/integration/package/pack.slow.test.ts",

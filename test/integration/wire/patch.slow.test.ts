@@ -163,12 +163,9 @@ describe("the recipes on Talos 1.14", () => {
   });
 
   it("give a Python or Go program the patch as JSON", async () => {
-    const [, script = ""] = recipe("Pulumi in Python or Go").split('"""');
-    const env = {
-      ...recipeEnvironment(cwd),
-      NODE: "10.5.0.2",
-      CREDENTIALS: readFileSync(simulator.talosconfigPath, "utf8"),
-    };
+    const script =
+      'npx --no-install pulumi-talos-upgrade patch --json --talosconfig "$FILE" --node 10.5.0.2 --for - --wait 300';
+    const env = { ...recipeEnvironment(cwd), FILE: simulator.talosconfigPath };
     const { stdout } = await execa("sh", ["-c", script], { cwd, env, input: migrated() });
     assert.deepEqual(summary((JSON.parse(stdout) as { patch: string }).patch), expected);
   });

@@ -60,7 +60,7 @@ describe("the links in the documentation", () => {
 
   it("include every link that a release has printed", () => {
     assert.deepEqual(
-      released.filter((link) => isBroken(link, "docs/upgrade.md")),
+      released.filter((link) => isBroken(link, "docs/operations.md")),
       [],
     );
   });
