@@ -227,6 +227,7 @@ export function findEdits({ manifest, live = {} }: ManifestPair): readonly Edit[
           manifest: { metadata: manifest.object["metadata"], data: manifest.secretDigests },
         }
       : { live, manifest: manifest.object };
+  if (fieldManagers(live).length === 0) return untrackedAdditions(objects);
   const talos = fieldManagers(live).filter(({ name }) => isTalosManager(name));
   return foreignManagers(live).flatMap(({ name, fields }) =>
     differingFields(objects, fields, [])
@@ -236,6 +237,25 @@ export function findEdits({ manifest, live = {} }: ManifestPair): readonly Edit[
 }
 
 type ComparedObjects = Readonly<Record<"live" | "manifest", Fields>>;
+
+/**
+ * An object that was created without any field, such as a plain ServiceAccount, has no managers, and updates add none.
+ * Its `spec` is left out, because additions cannot be told from defaults there.
+ */
+function untrackedAdditions(objects: ComparedObjects): readonly Edit[] {
+  const { metadata, data, binaryData, imagePullSecrets, automountServiceAccountToken } =
+    objects.live;
+  const fields = { metadata, data, binaryData, imagePullSecrets, automountServiceAccountToken };
+  return differingFields(objects, fieldSetOf(fields), [])
+    .filter(({ shipped }) => shipped === undefined)
+    .map((field) => ({ ...field, manager: "an unknown client" }));
+}
+
+function fieldSetOf(value: unknown): Fields {
+  return Object.fromEntries(
+    Object.entries(fieldsOf(value)).map(([name, inner]) => [`f:${name}`, fieldSetOf(inner)]),
+  );
+}
 
 function differingFields(
   objects: ComparedObjects,
@@ -270,14 +290,22 @@ export function isMetadata({ path }: Pick<Edit, "path">): boolean {
   return path[0] !== "f:data" && path.includes("f:metadata");
 }
 
-/** These describe an earlier state of the object, or hold a copy of it. */
-const historyKey =
-  /^f:(?:kubectl\.kubernetes\.io\/(?:last-applied-configuration|restartedAt)|deployment\.kubernetes\.io\/revision|deprecated\.daemonset\.template\.generation|kapp\.k14s\.io\/original.*|objectset\.rio\.cattle\.io\/applied)$/;
+/** These describe an earlier state of the object, hold a copy of it, or are set by Kubernetes or Talos. */
+const generatedKeys: ReadonlySet<string> = new Set([
+  "config.k8s.io/owning-inventory",
+  "deployment.kubernetes.io/revision",
+  "deprecated.daemonset.template.generation",
+  "kapp.k14s.io/original",
+  "kubectl.kubernetes.io/last-applied-configuration",
+  "kubectl.kubernetes.io/restartedAt",
+  "kubernetes.io/metadata.name",
+  "objectset.rio.cattle.io/applied",
+]);
 
 function isBookkeeping(path: ManagedPath): boolean {
   if (!isMetadata({ path })) return path[0] === "f:status";
   const [section = "f:labels", key = ""] = path.slice(path.indexOf("f:metadata") + 1);
-  return !["f:labels", "f:annotations"].includes(section) || historyKey.test(key);
+  return !["f:labels", "f:annotations"].includes(section) || generatedKeys.has(key.slice(2));
 }
 
 function childKeys(owned: Fields): readonly string[] {

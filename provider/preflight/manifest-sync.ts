@@ -8,6 +8,7 @@ type Planned = Pick<Facts, "plan" | "snapshot">;
 /**
  * Whether `upgrade-k8s` merges the manifests into their objects, and can prune. Otherwise it replaces each object. The
  * oldest node decides, not the client (v1.13.0 pkg/cluster/kubernetes/talos_managed.go, SupportsSSAManifestSync).
+ * talosctl skips the workers with the kubelets. Counting them anyway only saves more edits, and prunes less.
  */
 export function appliesServerSide(nodes: readonly Pick<Node, "talosVersion">[]): boolean {
   return nodes.every(({ talosVersion }) => isAtLeastMinor(talosVersion, 13));

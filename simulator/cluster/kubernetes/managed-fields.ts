@@ -41,7 +41,7 @@ export function updatedBy(
   live: KubernetesObject,
   updated: KubernetesObject,
 ): KubernetesObject {
-  if (live.metadata.managedFields === undefined) return updated;
+  if (ownersOf(live).length === 0) return updated;
   const owners = ownersAfter(live, updated);
   const own = owners.find((each) => each.manager === manager && each.operation === "Update");
   const changed = pathsOf(updated).filter((path) => !isUnchanged(path, live, updated));

@@ -7,10 +7,11 @@ import type { KubernetesObject } from "../../cluster/object-store";
 import type { SimulatedCluster } from "../../cluster/types";
 import { appliedBy, createdBy, updatedBy } from "../../cluster/kubernetes/managed-fields";
 import { isAtLeastMinor } from "../../../provider/model/version";
+import { controlPlanesOf } from "../../cluster/nodes";
 
-/** v1.13.0 pkg/cluster/kubernetes/talos_managed.go: the lowest Talos version of all nodes decides. */
-function usesServerSideApply({ nodes }: SimulatedCluster): boolean {
-  return [...nodes.values()].every(({ running }) => isAtLeastMinor(running.talosVersion, 13));
+/** With `--upgrade-kubelet=false`, the oldest control-plane node decides (v1.13.0 pkg/cluster/kubernetes/talos_managed.go). */
+function usesServerSideApply(sim: SimulatedCluster): boolean {
+  return controlPlanesOf(sim).every(({ running }) => isAtLeastMinor(running.talosVersion, 13));
 }
 
 /** A forced server-side apply, or else a PUT of the whole object (go-kubernetes v0.2.36 ssa/apply.go, manifests/sync.go). */

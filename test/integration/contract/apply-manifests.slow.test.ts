@@ -60,19 +60,19 @@ describe("the simulated upgrade-k8s, compared with talosctl 1.13 on a real kube-
     if (simulator) await rm(simulator.directory, { recursive: true, force: true, maxRetries: 5 });
   });
 
-  for (const [workerTalos, survivors] of [
+  for (const [talosVersion, survivors] of [
     ["1.13.0", 4],
     ["1.12.0", 0],
   ] as const)
-    it(`leaves ${survivors} of 6 edits with a worker on Talos ${workerTalos}`, async () => {
+    it(`leaves ${survivors} of 6 edits with the control plane on Talos ${talosVersion}`, async () => {
       const nodes = [
-        { name: "cp", role: "controlplane", talosVersion: "1.13.0" },
-        { name: "worker", role: "worker", talosVersion: workerTalos },
+        { name: "cp", role: "controlplane", talosVersion },
+        { name: "worker", role: "worker", talosVersion: "1.12.0" },
       ] as const;
       const version = "1.34.3";
       const cluster = {
         nodes,
-        talosVersion: workerTalos,
+        talosVersion: "1.12.0",
         kubernetesVersion: version,
         workloads: [],
       };

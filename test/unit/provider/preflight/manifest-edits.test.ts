@@ -85,6 +85,24 @@ describe("decideEdits", () => {
       assert.equal([...new Set(objects.map(({ kind }) => kind))].join(), expected);
     });
 
+  it("keeps what was added to an object without managed fields", () => {
+    const object = { metadata: { name: "a" } };
+    const manifest = {
+      apiVersion: "v1",
+      kind: "ServiceAccount",
+      namespace: "a",
+      name: "a",
+      object,
+    };
+    const labels = { own: "a", "kubernetes.io/metadata.name": "a" };
+    const live = { metadata: { name: "a", uid: "1", labels }, imagePullSecrets: [{ name: "b" }] };
+    const [kept] = decideEdits([{ manifest, live }], { allow: [] }, { isServerSide: false });
+    assert.deepEqual(
+      kept?.edits.map(({ value }) => value),
+      ["a", [{ name: "b" }]],
+    );
+  });
+
   it("returns edits that turn the manifest back into the live object", () => {
     const edit = { ...args, workingDir: "/a" };
     let object: unknown = objectWith({});
