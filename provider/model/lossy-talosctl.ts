@@ -11,7 +11,7 @@ export function mayLoseDocuments(talosVersion: Version | undefined): boolean {
   return talosVersion === undefined || !isAtLeastMinor(talosVersion, 12);
 }
 
-const clientCheck = `talosctl version --client | awk '/v1[.]12[.][0-4]($|-)/ { print "Use talosctl ${documentLossFixedIn} or later"; exit 1 }'`;
+const clientCheck = `talosctl version --client | awk '/v1.12.(0|1|2|3|4)($|-)/ { print "Use talosctl ${documentLossFixedIn} or later"; exit 1 }'`;
 
 /**
  * The start of a printed command that changes the machine configuration of nodes on these Talos versions. It runs with

@@ -11,9 +11,11 @@ export interface FieldManager {
 
 /**
  * Server-side apply uses `talos` (v1.13.0 pkg/machinery/constants/constants.go, KubernetesFieldManagerName). Before
- * that, client-go used the name of the binary, such as `talosctl-linux-amd64`.
+ * that, client-go used the name of the binary, such as `talosctl-linux-amd64`. Where talosctl 1.13 replaces objects, it
+ * sends Go's default User-Agent (observed on kube-apiserver 1.34).
  */
-const talosManager = /^(?:talos|talosctl.*|machined|init|omni|terraform-provider-talos.*)$/;
+const talosManager =
+  /^(?:talos|talosctl.*|Go-http-client|machined|init|omni|terraform-provider-talos.*)$/;
 
 /** Kubernetes writes these fields again by itself, or does not know who wrote them. */
 const kubernetesManagers = [

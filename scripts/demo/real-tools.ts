@@ -4,6 +4,7 @@ import type { HostEnvironment } from "../environment";
 import { isToolMissing, type ToolSource } from "../tool";
 import { minorOf } from "../../provider/model/version";
 import type { Scenario } from "./scenario";
+import { mayLoseDocuments } from "../../provider/model/lossy-talosctl";
 
 /** Paths of the real binaries, or why they are missing. */
 export type RealTools =
@@ -41,11 +42,14 @@ export function getRealTools(scenario: Scenario, host: HostEnvironment): Promise
 }
 
 async function realTools(
-  { to, proof }: Scenario,
+  { from, to, proof }: Scenario,
   sources: readonly ToolSource[],
   host: HostEnvironment,
 ): Promise<RealTools> {
-  const version = talosctlOfMinor[minorOf(to.talosVersion)] ?? to.talosVersion;
+  const minor = minorOf(to.talosVersion);
+  // A run rejects talosctl 1.12.0 for older nodes.
+  const isRejected = minor === "1.12" && mayLoseDocuments(from.talosVersion);
+  const version = talosctlOfMinor[isRejected ? "1.13" : minor] ?? to.talosVersion;
   const pathOf = async (tool: Parameters<typeof getTool>[0]): Promise<string> =>
     (await getTool(tool, sources, host)).binary;
   try {

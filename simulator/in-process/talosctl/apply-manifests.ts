@@ -25,10 +25,13 @@ export function applyManifest(sim: SimulatedCluster, wanted: KubernetesObject): 
   else kubernetes.update(object);
 }
 
+/** talosctl names no field manager there, so the API server takes it from Go's default User-Agent. */
+const replacingManager = "Go-http-client";
+
 function replaced(live: KubernetesObject | undefined, wanted: KubernetesObject): KubernetesObject {
-  if (live === undefined) return createdBy("talosctl", wanted);
+  if (live === undefined) return createdBy(replacingManager, wanted);
   const { status } = live;
-  return updatedBy("talosctl", live, status === undefined ? wanted : { ...wanted, status });
+  return updatedBy(replacingManager, live, status === undefined ? wanted : { ...wanted, status });
 }
 
 /** Deletes what the inventory lists and the manifests lack, regardless of its field manager (go-kubernetes ssa/apply.go). */

@@ -34,8 +34,8 @@ interface Requested {
 const pairs = {
   legacy: {
     talosctl: "1.12.0",
-    from: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
-    to: { talosVersion: "1.12.0", kubernetesVersion: "1.35.0" },
+    from: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+    to: { talosVersion: "1.12.6", kubernetesVersion: "1.35.0" },
   },
   lifecycle: {
     talosctl: "1.13.0",

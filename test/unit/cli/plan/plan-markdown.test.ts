@@ -72,6 +72,15 @@ describe("planAsMarkdown", () => {
       "✅",
       "Skipped",
     ],
+    [
+      "a new CoreDNS",
+      {
+        ...safe,
+        findings: [{ ...note, code: "manifest-changes-workload", message: "1.13 → 1.14" }],
+      },
+      "✅",
+      "1.13 → 1.14",
+    ],
     ["a warning", { ...safe, findings: [warning] }, "⚠️", warning.code],
     ["a hazard", { ...view, plan: { ...view.plan, hazards: ["downgrade"] } }, "⚠️", "downgrade"],
     ["a blocker", { ...safe, findings: [blocker] }, "⛔", render(blocker.remedy)],

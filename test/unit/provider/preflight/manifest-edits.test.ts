@@ -44,6 +44,7 @@ describe("decideEdits", () => {
     ["a field that an earlier run restored", { edit: args, managers: ["pulumi-talos-upgrade"] }, "kept"],
     ["the manifest's own value", { edit: { args: ["a"] } }, undefined],
     ["a value of an earlier talosctl", { edit: args, managers: ["talosctl-linux-amd64"] }, undefined],
+    ["a release that talosctl has replaced", { edit: release, managers: ["Go-http-client"] }, undefined],
     ["a value that Talos owns too", { edit: args, managers: ["talos", "helm"] }, undefined],
     ["an added field that survives", { edit: { workingDir: "/a" } }, undefined],
     ["an added field before Talos 1.13", { edit: { workingDir: "/a" }, isServerSide: false }, "kept"],
