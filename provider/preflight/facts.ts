@@ -170,6 +170,7 @@ export interface Facts {
   readonly volumes: ReadonlyMap<string, readonly VolumeFacts[]>;
   readonly bootedFromMenu?: readonly Node[];
   readonly manifests: readonly ManifestPair[] | undefined;
+  readonly unresolved?: PreflightInput["unresolved"];
   readonly heldManifests?: HeldManifests | undefined;
   readonly workloadChanges?: readonly WorkloadChange[];
   readonly manifestImages?: readonly ManifestImage[];

@@ -58,6 +58,7 @@ import { nodesUnderPressure } from "./rules/pressure";
 import { irreversibleMinor, undrainedKubelets } from "./rules/kubernetes-minors";
 import {
   changedWorkloads,
+  possibleReverts,
   reducedDefinitions,
   skippedManifests,
   unknownManifests,
@@ -130,6 +131,7 @@ export const rules: readonly Rule[] = [
   overriddenImages,
   defaultImages,
   changedObjects,
+  possibleReverts,
   skippedManifests,
   changedWorkloads,
   reducedDefinitions,

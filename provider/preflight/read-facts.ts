@@ -75,6 +75,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
     volumes,
     diagnostics,
     ...manifests,
+    unresolved: input.unresolved,
     denied,
     unreachedByTalosctl,
     rejected,

@@ -3,15 +3,16 @@ import { msg } from "../../errors/message";
 import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
 import type { Finding } from "../../model/plan";
 import { listed } from "../../model/text";
-import type { Facts } from "../facts";
+import { type Facts, kubernetesMoves } from "../facts";
 import { describeObject, isBuiltIn, keepObjectAdvice } from "../manifest-downgrades";
 import { imageFindings } from "../manifest-images";
 import { manifestSyncs } from "../manifest-sync";
 import { versionChanges } from "../version-changes";
 import { describeWorkloadChange } from "../workload-changes";
 import { allowEntries } from "../../model/allow";
-import { describeRollout } from "../../model/changes/kubernetes-change";
+import { begunRollouts, describeRollout, isKubeProxy } from "../../model/changes/kubernetes-change";
 import { describeWorkload } from "../../workloads/workload";
+import type { WorkloadRollout } from "../../model/unresolved";
 
 /** Every Kubernetes hop applies all bootstrap manifests, so even a patch can install or upgrade add-ons. */
 export function changedWorkloads(facts: Facts): readonly Finding[] {
@@ -31,10 +32,7 @@ export function changedWorkloads(facts: Facts): readonly Finding[] {
 export function skippedManifests({ heldManifests, request }: Facts): readonly Finding[] {
   if (heldManifests === undefined) return [];
   const { templates, restored, acceptedAs } = heldManifests;
-  const reverts = restored.map(
-    (each) =>
-      ` The run restores ${describeRollout({ ...each, before: each.after, after: each.before })}.`,
-  );
+  const reverts = restored.map((each) => ` The run restores ${describeRevert(each)}.`);
   const accept = allowCommand(allowEntries(request), `retry-fallback:${acceptedAs}`);
   return [
     {
@@ -44,6 +42,24 @@ export function skippedManifests({ heldManifests, request }: Facts): readonly Fi
       remedy: msg`They are applied again once they have another version of it. To try this one again: ${accept}.`,
     },
   ];
+}
+
+/** An add-on of the failed update becomes a suspect only if the repair of Talos, which goes first, does not help. */
+export function possibleReverts({ plan, damage, unresolved }: Facts): readonly Finding[] {
+  const isTalosFirst = plan.hops[0]?.kind === "talos" && kubernetesMoves(plan).length > 0;
+  if (damage === undefined || !isTalosFirst) return [];
+  return begunRollouts(unresolved?.hop?.kubernetes)
+    .filter((each) => each.isOfTalos && each.before !== undefined && !isKubeProxy(each))
+    .map((rollout) => ({
+      code: "manifest-changes-workload",
+      severity: "note",
+      message: `If workloads still fail after the Talos hop, the run restores ${describeRevert(rollout)}.`,
+      remedy: "No action is needed.",
+    }));
+}
+
+function describeRevert(rollout: WorkloadRollout): string {
+  return describeRollout({ ...rollout, before: rollout.after, after: rollout.before });
 }
 
 export function unusableImages({ manifestImages = [], snapshot }: Facts): readonly Finding[] {

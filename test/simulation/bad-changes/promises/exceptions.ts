@@ -53,15 +53,6 @@ const exceptions: readonly Exception[] = [
     applies: (open) => open.row.next !== "reverted commit" && firstShowsWithTalos(open),
   },
   {
-    promise: "reported images",
-    reason:
-      "The preview of a repair cannot know the fate of an add-on whose fault first showed with Talos.",
-    applies: (open) =>
-      ["CoreDNS", "CNI"].includes(open.row.culprit) &&
-      open.jobs[1]?.hasSucceeded === true &&
-      firstShowsWithTalos(open),
-  },
-  {
     promise: "no false hold",
     reason:
       "An outage that ends within two minutes of a revert cannot be distinguished from a cure.",
