@@ -105,7 +105,7 @@ function remove(target: unknown, path: string): unknown {
 const sets: ReadonlySet<string> = new Set(["finalizers"]);
 
 /** Returns the function that identifies items of the list in this field, or undefined if it has no merge key. */
-export function identityIn(field: string): ((item: unknown) => string) | undefined {
+function identityIn(field: string): ((item: unknown) => string) | undefined {
   if (sets.has(field)) return (item) => JSON.stringify(item);
   const keys = mergeKeys.get(field);
   return keys && ((item) => identityOf(isJsonObject(item) ? item : {}, keys));
