@@ -98,10 +98,12 @@ export const runErrors = {
     why: ({ from = "", to = "", outcome = "", missing = "" }) =>
       `From ${from} to ${to}: ${outcome}. Missing: ${missing}.`,
     // siderolabs/talos#13109
-    next: ({ wayBack = optionalMessage() }) =>
-      wayBack !== ""
+    next: ({ wayBack = optionalMessage(), remedy = "" }) => {
+      if (remedy !== "") return msg`${remedy} Then ${again}`;
+      return wayBack !== ""
         ? "To continue instead, fix the cause. A kubelet that hangs after its restart may need a reboot of its node."
-        : msg`Fix the cause. A kubelet that hangs after its restart may need a reboot of its node; reboot one node at a time, and only while etcd is healthy: talosctl reboot -n <node>. Then ${again}`,
+        : msg`Fix the cause. A kubelet that hangs after its restart may need a reboot of its node; reboot one node at a time, and only while etcd is healthy: talosctl reboot -n <node>. Then ${again}`;
+    },
   },
   COMPONENT_NOT_READY: {
     title: "A control-plane component did not become ready on its new version.",

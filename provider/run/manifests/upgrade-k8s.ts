@@ -28,7 +28,8 @@ export async function requireUpgradeChecks(
     if (failed === undefined) return;
     if (attempt === maxCheckAttempts) {
       const missing = `a successful run of talosctl upgrade-k8s --dry-run --to ${to}`;
-      const values = { from, to, outcome: describeOutcome(failed), missing };
+      const remedy = "Fix what talosctl reports, such as a removed API or flag.";
+      const values = { from, to, outcome: describeOutcome(failed), missing, remedy };
       throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values });
     }
     await run.ports.clock.sleep(retryDelayMs);

@@ -215,6 +215,7 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   CHANGED_NODE_DEGRADED: "the same, without evidence against the release",
   CHANGE_BREAKS_PODS: "a release that breaks pods, which has its own seeds in bad-changes",
   CHANGED_NODE_UNHEALTHY: "the same, without an unchanged node to compare with",
+  ROLLOUT_FAILED: "an add-on that fails after its rollout, which has its own seeds in bad-changes",
   // Invalid inputs are never generated: the tests of provider/inputs and test/integration/engine cover them.
   INPUTS_WRONG: "a malformed argument",
   INPUTS_UNKNOWN: "an argument that depends on an unresolved output",
@@ -255,6 +256,8 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   STAGED_CONFIGURATION_CHANGED: "a configuration that is staged during a drain",
   ETCD_MINOR_NOT_NEXT: "a staged etcd image",
   MANIFEST_EDITS_AT_RISK: "an edit of Talos' manifests that cannot be saved or restored",
+  MANIFEST_IMAGE_UNUSABLE: "an add-on without an image for the nodes: test/simulation/cases",
+  CONFIGURATION_DAMAGED: "a talosctl whose patch drops documents: test/simulation/cases",
   POD_CANNOT_RESTART: "a deleted image or dependency, which no scenario has",
   NODE_SHUTDOWN_HANGS: "a shutdown of an hour: test/simulation/bad-changes",
   ROLLED_BACK: "rollbackOnFailure, whose seeds are in test/simulation/bad-changes",
