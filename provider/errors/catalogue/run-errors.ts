@@ -98,7 +98,7 @@ export const runErrors = {
     why: ({ from = "", to = "", outcome = "", missing = "" }) =>
       `From ${from} to ${to}: ${outcome}. Missing: ${missing}.`,
     // siderolabs/talos#13109
-    next: ({ wayBack = optionalMessage(), remedy = "" }) => {
+    next: ({ wayBack = optionalMessage(), remedy = optionalMessage() }) => {
       if (remedy !== "") return msg`${remedy} Then ${again}`;
       return wayBack !== ""
         ? "To continue instead, fix the cause. A kubelet that hangs after its restart may need a reboot of its node."

@@ -257,7 +257,7 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   ETCD_MINOR_NOT_NEXT: "a staged etcd image",
   MANIFEST_EDITS_AT_RISK: "an edit of Talos' manifests that cannot be saved or restored",
   MANIFEST_IMAGE_UNUSABLE: "an add-on without an image for the nodes: test/simulation/cases",
-  CONFIGURATION_DAMAGED: "a talosctl whose patch drops documents: test/simulation/cases",
+  CONFIGURATION_DAMAGED: "a talosctl whose patch drops documents: guarded-patch.test.ts",
   POD_CANNOT_RESTART: "a deleted image or dependency, which no scenario has",
   NODE_SHUTDOWN_HANGS: "a shutdown of an hour: test/simulation/bad-changes",
   ROLLED_BACK: "rollbackOnFailure, whose seeds are in test/simulation/bad-changes",

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { systemClock } from "../../../../../provider/adapters/system/clock";
 import type { Fields } from "../../../../../provider/model/fields";
 import { metadataOf } from "../../../../../provider/model/kubernetes-objects";
 import {
@@ -34,9 +33,11 @@ async function afterManifests(newConfigMap = "corefile") {
     replaceObject: (object: Fields) =>
       Promise.resolve(objects.set(metadataOf(object, "name"), object)),
   };
+  let now = 0;
+  const clock = { now: () => now, sleep: (ms: number) => Promise.resolve((now += ms)) };
   const ignore = () => undefined;
   const run = {
-    ports: { kubernetes, clock: systemClock, reporter: { warn: ignore, emit: ignore } },
+    ports: { kubernetes, clock, reporter: { warn: ignore, emit: ignore } },
     snapshot: { nodes: [] },
     progress: { notes: [], hop: { kubernetes: { rollouts: [] } } },
   } as unknown as RunState;
