@@ -85,7 +85,6 @@ describe("a kubelet under which running pods fail", () => {
 
   for (const [title, request, version] of [
     ["its name in allow", { allow: [`retry-fallback:${patch}`] }, patch],
-    ["a newer patch", { kubernetesVersion: "1.34.4" }, "1.34.4"],
     ["the old version", { kubernetesVersion: old, allow: ["downgrade"] }, old],
   ] as const)
     it(`gives way to ${title}`, async () => {
@@ -104,14 +103,6 @@ describe("a kubelet under which running pods fail", () => {
       await assertEnds(stack, { ...guarded, kubernetesVersion }, "ROLLED_BACK");
       await assertUndoneAndHeld(stack, { ...guarded, kubernetesVersion });
     }
-  });
-
-  it("is replaced by the next patch without a rollback", async () => {
-    const stack = await kubeletStack({ kind: "DaemonSet" });
-    stack.breakPods();
-    await assertEnds(stack, upgrade, "CHANGED_NODE_UNHEALTHY");
-    await assertEnds(stack, { kubernetesVersion: "1.34.4" }, "done");
-    stack.assertInService();
   });
 
   for (const [moment, version] of [

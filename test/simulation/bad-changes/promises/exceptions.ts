@@ -40,6 +40,17 @@ const exceptions: readonly Exception[] = [
   },
   {
     promise: "way out",
+    reason: "No run can take the Lease while the only API server is down.",
+    applies: ({ row, stack, isShowing }) =>
+      row.culprit === "kube-apiserver" &&
+      ["never starts", "crashes later"].includes(row.symptom) &&
+      row.next !== "printed remedy" &&
+      !(row.rollbackOnFailure && row.step === "patch") &&
+      controlPlanesOf(stack.sim).length === 1 &&
+      isShowing(),
+  },
+  {
+    promise: "way out",
     reason: "A corrected bootstrap manifest is applied only in a Kubernetes hop, and none is left.",
     applies: (open) =>
       open.row.culprit === "bootstrap manifest" &&

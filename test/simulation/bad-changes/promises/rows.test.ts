@@ -115,9 +115,24 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     endsWithin(10),
   ],
   "a kubelet that fails a health check is rolled back": [
-    { culprit: "kubelet", ...failingCheck },
+    { culprit: "kubelet", ...failingCheck, next: "fixed release" },
     rollsBack,
     installs("kubelet", 1),
+  ],
+  "a kubelet under which pods fail is replaced by a fixed release": [
+    {
+      culprit: "kubelet",
+      symptom: "fails a workload's probe",
+      workload: "DaemonSet",
+      ...manual,
+      next: "fixed release",
+    },
+    fails,
+    installs("kubelet", 1),
+  ],
+  "the only API server is restored by the printed remedy": [
+    { culprit: "kube-apiserver", shape: "1+0", ...manual, next: "printed remedy" },
+    fails,
   ],
   "the user's own broken rollout reverts nothing": [
     { culprit: "coincidence with Kubernetes", onsetSeconds: 150, outageMinutes: 15, shape: "3+3" },
