@@ -34,7 +34,7 @@ describe("engine: Ctrl-C while a node is upgraded", () => {
     const output = fail(await up.ended);
     assert.match(output, /Stopping: Pulumi was interrupted\. The run starts no new change/);
     assert.match(output, /The run stopped before demo-worker-2 went down/);
-    assert.match(output, /Changed so far: .*Talos 1\.12\.0 → 1\.13\.0 on .*demo-worker-1/);
+    assert.match(output, /Changed so far: .*Talos 1\.12\.0 → 1\.13\.0 on 2 nodes/);
     assert.match(output, /Do next: .*\n +pulumi up --stack dev\n[^]*Code: RUN_STOPPED/);
     assert.deepEqual(runningOn(fixture), [
       "demo-control-plane-1 1.13.0 1.34.1",

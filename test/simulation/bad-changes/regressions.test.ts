@@ -136,17 +136,12 @@ describe("an application that fails on the new Talos", () => {
         assert.equal(stack.ready(), 1);
       });
 
-  it("says how the operator's rollback gets past its PDB", async () => {
+  it("lets the operator's rollback past its PDB", async () => {
     const stack = await stackWithApplications("3+0");
     stack.add("StatefulSet", "app", 1, stack.volumeOn(stack.host(0)));
     stack.addPdb();
     stack.program("app", { behave: onNewTalos(crash) });
     await assertJob(stack, "LAST_REPLICA_NOT_BACK");
-    assert.match(
-      await assertJob(stack, "drain-blocked-by-budget", versions),
-      /kubectl patch pdb app .*AlwaysAllow/,
-    );
-    stack.allowUnhealthyEvictions();
     await assertJob(stack, "done", versions);
     assert.equal(stack.ready(), 1);
   });
@@ -398,7 +393,7 @@ describe("a changed node that goes down by itself", () => {
         reboot(stack, dead);
       });
       const text = await assertJob(stack, "CHECKS_FAILED");
-      assert.match(text, /1\.13\.0 → 1\.13\.4 on [^;\n]*demo-worker-1/);
+      assert.match(text, /1\.13\.0 → 1\.13\.4 on 5 nodes/);
       assert.equal(/config set .*talosVersion/.test(text), isChanged, text);
       assert.equal(text.includes(`${dead}.unreachable.evidence`), isChanged, text);
       assert.doesNotMatch(text, /demo-worker-2\.\w+\.evidence/);

@@ -216,7 +216,7 @@ describe("a board whose UUID changes with its bootloader", () => {
     });
     const text = reasonOf(await cluster.up(talosOnly), "failed", "CHECKS_FAILED");
     assert.doesNotMatch(text, /another machine/);
-    assert.match(text, /Talos 1\.12\.0 → 1\.13\.0 on [^;]*demo-worker-1/);
+    assert.match(text, /Talos 1\.12\.0 → 1\.13\.0 on 4 nodes/);
     repair?.();
     assert.equal((await cluster.up(talosOnly)).kind, "done");
     assertVerified(cluster);
