@@ -37,6 +37,7 @@ import { begunRollouts } from "../model/changes/kubernetes-change";
 import { isRollback } from "../state/repair";
 import { hasKind } from "./failure/error-kinds";
 import { withCorrectedManifests } from "../state/corrected-manifests";
+import { isOnlyApiServerFailing } from "./observation/only-api-server";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -246,8 +247,9 @@ function wayBackAfter(
   cause: UpgradeError,
   { isObserved }: { readonly isObserved: boolean },
 ): Message | undefined {
+  const isUnreachable = !isObserved || isOnlyApiServerFailing(run);
   const advice = rollbackAdvice(
-    { ...run, plan: run.planned.plan, hop: run.progress.hop, isUnreachable: !isObserved },
+    { ...run, plan: run.planned.plan, hop: run.progress.hop, isUnreachable },
     { code: cause.code, nodes: failedNodes(run) },
   );
   return advice ?? (isStop(cause) ? undefined : kubernetesAdvice(run, cause));

@@ -5,7 +5,7 @@ import { unlessPortError } from "../../ports";
 import { callFailedError, type PollResult, retryTimeoutMs, waitFor } from "../../verify/wait-for";
 import { isStalled } from "../../workloads/failing-pods";
 import { type PodFacts, restartCount } from "../../workloads/pod";
-import { templateKey } from "../../workloads/workload";
+import { templateKey, workloadName } from "../../workloads/workload";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
 import {
@@ -19,6 +19,7 @@ import {
 import { historyOf, unchangedMs } from "./pod-history";
 import { pollPods } from "./pod-regressions";
 import type { Selection } from "./signal";
+import { isOnlyApiServer } from "./only-api-server";
 
 const intervalMs = 2_000;
 /** Just over the kubelet's longest backoff. A pod that was waiting for another has been started again by then. */
@@ -104,7 +105,9 @@ function createDeadlines(run: RunState, { notBefore }: FaultWait): IsLasting {
     const chance = getOrCreate(lastChances, pod.uid, () => ({ at: now, restarts }));
     if (!hasCrashed(fault)) return isOverdue && now - chance.at >= usualStartMs;
     if (now - chance.at >= maxBackoffMs && restarts === chance.restarts) return !pod.ready;
-    return symptom === "crashing" && restarts > chance.restarts && isStalled(pod);
+    // The only API server can be read only while it runs, so its backoff is never seen.
+    const isDown = isStalled(pod) || isOnlyApiServer(run, workloadName(pod));
+    return symptom === "crashing" && restarts > chance.restarts && isDown;
   };
 }
 

@@ -67,8 +67,7 @@ const exceptions: readonly Exception[] = [
     promise: "no false hold",
     reason:
       "An outage that ends within two minutes of a revert cannot be distinguished from a cure.",
-    applies: ({ jobs }) =>
-      jobs.some(({ endedAfterRevertMs = Infinity }) => endedAfterRevertMs <= 120_000),
+    applies: ({ jobs }) => jobs.some(({ endToRevertMs = Infinity }) => endToRevertMs <= 120_000),
   },
   {
     promise: "no false hold",

@@ -27,8 +27,8 @@ export interface Job extends JobResult {
   readonly tookMs: number;
   /** For how long the symptom had been showing when it ended. */
   readonly showingMs: number;
-  /** How long after the latest revert the fault ended, if it did so during this job. Infinite before any revert. */
-  readonly endedAfterRevertMs: number | undefined;
+  /** The time between the end of the fault and the nearest revert. Undefined unless the job saw both. */
+  readonly endToRevertMs: number | undefined;
 }
 
 export interface OpenRow extends Scene {
@@ -88,24 +88,25 @@ async function observeJob(
   const installed: Image[] = [];
   let latest = before;
   let showingMs = 0;
-  let revertedAt = -Infinity;
+  const revertedAt: number[] = [];
   let wasAffected = false;
-  let endedAfterRevertMs: number | undefined;
+  const endedAt: number[] = [];
   const sampling = clock.repeat(sampleMs, () => {
     const images = readImages(sim);
     const differing = changedImages(before, images);
     for (const image of changedImages(latest, images))
       if (differing.includes(image)) installed.push(image);
-      else revertedAt = clock.now();
+      else revertedAt.push(clock.now());
     latest = images;
     showingMs = isShowing() ? showingMs + sampleMs : 0;
     const isAffected = [...sim.nodes.values()].some(culprit.affects);
-    if (wasAffected && !isAffected) endedAfterRevertMs = clock.now() - revertedAt;
+    if (wasAffected && !isAffected) endedAt.push(clock.now());
     wasAffected = isAffected;
     return sampleMs;
   });
   const result = await stack.up({ ...request, __run: { isPreview: false } });
   sampling.cancel();
+  const distances = endedAt.flatMap((end) => revertedAt.map((at) => Math.abs(end - at)));
   return {
     ...result,
     hasSucceeded: result.code === "done" || result.code === "same",
@@ -114,7 +115,7 @@ async function observeJob(
     changed: changedImages(before, readImages(sim)),
     tookMs: clock.now() - startedAt,
     showingMs: isShowing() ? showingMs : 0,
-    endedAfterRevertMs,
+    endToRevertMs: distances.length > 0 ? Math.min(...distances) : undefined,
   };
 }
 

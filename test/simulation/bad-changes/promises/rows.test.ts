@@ -26,6 +26,12 @@ function endsWithin(minutes: number): Expectation {
 
 const beforeKubelets = installs("kubelet", 0);
 const manual = { rollbackOnFailure: false };
+const crashingApiServer = {
+  culprit: "kube-apiserver",
+  symptom: "crashes later",
+  seconds: 30,
+  shape: "1+0",
+} as const;
 const failingCheck = { symptom: "fails a health check", healthChecks: true } as const;
 
 const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> = {
@@ -133,6 +139,16 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
   "the only API server is restored by the printed remedy": [
     { culprit: "kube-apiserver", shape: "1+0", ...manual, next: "printed remedy" },
     fails,
+  ],
+  "the only API server is rolled back if it crashes later": [
+    { ...crashingApiServer, next: "reverted commit" },
+    rollsBack,
+    endsWithin(15),
+  ],
+  "the only API server gets a remedy that works between its crashes": [
+    { ...crashingApiServer, ...manual, next: "printed remedy" },
+    fails,
+    endsWithin(15),
   ],
   "the user's own broken rollout reverts nothing": [
     { culprit: "coincidence with Kubernetes", onsetSeconds: 150, outageMinutes: 15, shape: "3+3" },

@@ -12,7 +12,7 @@ const failure: Job = {
   changed: [flannel],
   tookMs: 600_000,
   showingMs: 60_000,
-  endedAfterRevertMs: undefined,
+  endToRevertMs: undefined,
 };
 
 const cases: readonly (readonly [title: string, job: Partial<Job>, isBreach: boolean])[] = [
