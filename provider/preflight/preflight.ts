@@ -59,6 +59,7 @@ import { irreversibleMinor, undrainedKubelets } from "./rules/kubernetes-minors"
 import {
   changedWorkloads,
   possibleReverts,
+  kubeProxyRevert,
   reducedDefinitions,
   skippedManifests,
   unknownManifests,
@@ -132,6 +133,7 @@ export const rules: readonly Rule[] = [
   defaultImages,
   changedObjects,
   possibleReverts,
+  kubeProxyRevert,
   skippedManifests,
   changedWorkloads,
   reducedDefinitions,

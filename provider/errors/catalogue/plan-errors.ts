@@ -267,7 +267,8 @@ export const planErrors = {
     why: ({ node = "", how = "", image = "", kind = optional(), part = optional() }) => {
       if (kind === "removed")
         return `${node} ${how} ${image}, and has since left the cluster. The same change could break the next node.`;
-      if (part !== "") return `The ${part.replace("-", " ")} of ${node} ${how} ${image}.`;
+      if (part === "control-plane") return `The control plane or an add-on ${how} ${image}.`;
+      if (part !== "") return `The ${part} of ${node} ${how} ${image}.`;
       return `${node} ${how} ${image}. It has only one working installation left.`;
     },
     next: ({

@@ -58,6 +58,22 @@ export function possibleReverts({ plan, damage, unresolved }: Facts): readonly F
     }));
 }
 
+/** A repair does not leave a suspected kube-proxy running while it changes the control plane. */
+export function kubeProxyRevert({ plan, damage, unresolved }: Facts): readonly Finding[] {
+  const failed = unresolved?.hop?.kubernetes;
+  const [move] = kubernetesMoves(plan);
+  if (damage === undefined || move === undefined || [failed?.from, failed?.to].includes(move.to))
+    return [];
+  return begunRollouts(failed)
+    .filter((each) => isKubeProxy(each) && each.isOfTalos && each.isSuspect && each.before)
+    .map((rollout) => ({
+      code: "manifest-changes-workload",
+      severity: "note",
+      message: `Before it upgrades Kubernetes, the run restores ${describeRevert(rollout)}.`,
+      remedy: "No action is needed.",
+    }));
+}
+
 function describeRevert(rollout: WorkloadRollout): string {
   return describeRollout({ ...rollout, before: rollout.after, after: rollout.before });
 }

@@ -66,8 +66,13 @@ export async function findNetworkFailure(
   run: RunState,
   node?: string,
 ): Promise<string | undefined> {
+  const [failed] = await findFailedProbes(run, node);
+  return failed && describeProbe(failed);
+}
+
+async function findFailedProbes(run: RunState, node?: string): Promise<readonly Probe[]> {
   const { workloads = [], isolatedNodes = [] } = run.progress.hop?.kubernetes?.dataPath ?? {};
-  if (workloads.length === 0 || isLossAllowed(run, "pod-network")) return undefined;
+  if (workloads.length === 0 || isLossAllowed(run, "pod-network")) return [];
   // A rollout replaces the pods and their template, so they are recognized by their workload.
   const probes = await probeAcrossNodes(
     run,
@@ -76,8 +81,7 @@ export async function findNetworkFailure(
       !isolatedNodes.includes(pod.node) &&
       pod.node === (node ?? pod.node),
   );
-  const [failed] = failuresByNode(probes);
-  return failed && describeProbe(failed);
+  return failuresByNode(probes);
 }
 
 /** Time for a network agent that has lost its API server or its kubelet to restart. */
@@ -112,14 +116,22 @@ export async function requirePodNetwork(run: RunState, node?: string): Promise<v
   const error = await awaitPodNetwork(run, node);
   if (error === undefined) return;
   // What an earlier run has changed may have worked for days.
-  if (hasChangedKubernetes(run))
-    concludeRegression(run, {
-      signal: "data-path",
-      subject: node ?? "cluster",
-      nodes: node === undefined ? [] : [node],
-      symptom: "pods cannot be reached from other nodes",
-      impact: node === undefined ? "cluster" : "workload",
-      evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
-    });
+  if (!hasChangedKubernetes(run)) throw error;
+  const blamed = node ?? (await findIsolatedKubelet(run));
+  concludeRegression(run, {
+    signal: "data-path",
+    subject: blamed ?? "cluster",
+    nodes: blamed === undefined ? [] : [blamed],
+    symptom: "pods cannot be reached from other nodes",
+    impact: blamed === undefined ? "cluster" : "workload",
+    evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
+  });
   throw error;
+}
+
+/** One of the nodes whose pods cannot be reached, if all of them have a new kubelet. */
+async function findIsolatedKubelet(run: RunState): Promise<string | undefined> {
+  const changed = new Set(run.progress.hop?.nodes.map(({ node }) => node));
+  const failed = (await unlessPortError(findFailedProbes(run))) ?? [];
+  return failed.every(({ pod }) => changed.has(pod.node)) ? failed[0]?.pod.node : undefined;
 }

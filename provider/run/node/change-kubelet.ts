@@ -19,6 +19,8 @@ import { requirePodNetwork } from "../manifests/data-path";
  */
 export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
   const { run } = turn;
+  // The nodes that were drained before this one may have had no pod to probe until now.
+  if (change.isDrained) await requirePodNetwork(run);
   // Talos stops the old kubelet before it pulls the new one (v1.13.0 …/controllers/k8s/kubelet_service.go).
   await requireImage(run, change, turn.deadlineMs);
   const node = await preparePatch(run, turn.node, change);

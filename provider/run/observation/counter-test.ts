@@ -234,8 +234,8 @@ function works({ snapshot, progress }: RunState, { name, node }: PodFacts): Test
   const observed = snapshot.nodes.find((each) => each.name === node)?.talosVersion;
   const version = progress.upgraded.get(node)?.to ?? observed ?? "";
   const isOfKubernetes = progress.hop?.kind === "kubernetes" || progress.restoredVersions.size > 0;
-  const system = isOfKubernetes ? "the previous version" : `Talos ${version} without the change`;
-  const detail = `pod ${name} of the same template works on ${node}, which runs ${system}`;
+  const system = isOfKubernetes ? "" : `, which runs Talos ${version}`;
+  const detail = `pod ${name} of the same template works on ${node}${system} without the change`;
   return { outcome: "works", detail };
 }
 

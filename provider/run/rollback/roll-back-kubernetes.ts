@@ -40,6 +40,7 @@ import {
   retestHealthChecks,
   retestSignals,
   testedRegressions,
+  awaitSteadyReplacements,
 } from "./rollback-test";
 import { isDeepStrictEqual } from "node:util";
 import { awaitPodNetwork } from "../manifests/data-path";
@@ -173,7 +174,7 @@ async function testRound(
   // Their reverts have waited for them.
   for (const signal of patchKinds) concludeTests(run, testedRegressions(run, signal), "works");
   if (run.progress.hop?.kind === "kubernetes") await releaseNodes(run);
-  await restartCrashedPods(run);
+  const crashed = await restartCrashedPods(run);
   const ofDataPath = await testDataPath(run, change);
   if (ofDataPath !== undefined) {
     concludeTests(run, testedRegressions(run), "keeps-failing");
@@ -187,16 +188,17 @@ async function testRound(
   await restartCrashedPods(run);
   const { confirmed, unconfirmed } = await retestSignals(run, testedRegressions(run));
   const started = clock.now();
-  const problem =
+  const unrecovered =
     unconfirmed ??
     (await problemOf(
       requireRecovery(run, [...run.progress.workloadBaselines.keys()]).then(verify),
     ));
+  const isPrompt = clock.now() - started <= promptRecoveryMs;
+  const problem = unrecovered ?? (await awaitSteadyReplacements(run, crashed));
   if (problem !== undefined) {
     concludeTests(run, testedRegressions(run), "keeps-failing");
     return { confirmed, problem };
   }
-  const isPrompt = clock.now() - started <= promptRecoveryMs;
   concludeTests(run, testedRegressions(run, "workloads"), isPrompt ? "works" : "recovers-late");
   return { confirmed, problem: await retestHealthChecks(run) };
 }
@@ -209,7 +211,8 @@ async function testDataPath(
   const what = "the workloads of the manifests to work";
   if (failure !== undefined) return checksFailedError({ what }, describeFailure(failure), "");
   const [node] = testedRegressions(run, "data-path").flatMap(({ nodes }) => nodes);
-  return awaitPodNetwork(run, node);
+  const ofNode = node === undefined ? undefined : await awaitPodNetwork(run, node);
+  return ofNode ?? awaitPodNetwork(run);
 }
 
 /** Also those that a killed run has cordoned, since the plan is refused from now on. */

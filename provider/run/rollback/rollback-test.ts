@@ -3,7 +3,7 @@ import type { Evidence } from "../../model/regression";
 import { unlessPortError } from "../../ports";
 import { stallReason } from "../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../workloads/pod";
-import { requireHealthChecks } from "../checks";
+import { requireHealthChecks, checksFailedError } from "../checks";
 import { isConfirmed, needsRollbackTest, type ObservedRegression } from "../failure/judge";
 import { concludedRegressions, concludeRegression, reportRegression } from "../failure/regressions";
 import { failsHealthCheck } from "../node/observe-health-checks";
@@ -12,9 +12,15 @@ import { retestRegression } from "../observation/observe-changes";
 import { wasHealthy } from "../observation/working-templates";
 import type { RunState } from "../run-state";
 import { problemOf } from "./outcomes";
+import { waitFor } from "../../verify/wait-for";
+import { templateKey } from "../../workloads/workload";
+import { steadyMsFor } from "../observation/pod-symptoms";
+import { workingMs } from "../observation/pod-history";
+import { describeDuration } from "../../model/text";
 
 /** Time for a probe, or for a scrape and the evaluation of an alert. What recovers later may have another cause. */
 export const promptRecoveryMs = 120_000;
+const maxSteadyMs = 300_000;
 const intervalMs = 10_000;
 
 /** What the signals have seen after a rollback that was a counter-test. */
@@ -77,12 +83,38 @@ export async function retestHealthChecks(run: RunState): Promise<UpgradeError | 
   return problem;
 }
 
-/** After a revert, the kubelet would keep them in their backoff for up to five minutes. */
-export async function restartCrashedPods(run: RunState): Promise<void> {
+/** After a revert, the kubelet would keep them in their backoff for up to five minutes. Returns these pods. */
+export async function restartCrashedPods(run: RunState): Promise<readonly PodFacts[]> {
   const pods = (await unlessPortError(run.ports.kubernetes.listPods({}))) ?? [];
   const isReplaced = (pod: PodFacts): boolean => pod.controller !== undefined && !pod.isMirror;
   const crashed = pods
     .filter((pod) => isActive(pod) && isReplaced(pod) && wasHealthy(run, pod))
     .filter((pod) => stallReason(pod) === "CrashLoopBackOff");
   if (crashed.length > 0) await moveFailingPods(run, crashed);
+  return crashed;
+}
+
+/** A pod that crashes some time after each start is ready until then. Returns the error if a replacement does that. */
+export async function awaitSteadyReplacements(
+  run: RunState,
+  crashed: readonly PodFacts[],
+): Promise<UpgradeError | undefined> {
+  if (crashed.length === 0) return undefined;
+  const steadyMs = Math.min(maxSteadyMs, Math.max(...crashed.map(steadyMsFor)));
+  const templates = new Set(crashed.map(templateKey));
+  const what = "the restarted pods to keep running";
+  const result = await waitFor(run.ports, {
+    what,
+    deadlineMs: steadyMs + promptRecoveryMs,
+    intervalMs,
+    poll: async () => {
+      const unsteady = (await run.ports.kubernetes.listPods({}, "watch"))
+        .filter((pod) => isActive(pod) && pod.node !== "" && templates.has(templateKey(pod)))
+        .find((pod) => wasHealthy(run, pod) && workingMs(run, pod) < steadyMs);
+      if (unsteady === undefined) return { kind: "passed", value: undefined };
+      const reason = `pod ${unsteady.namespace}/${unsteady.name} has not been ready for ${describeDuration(steadyMs)}`;
+      return { kind: "waiting", reason };
+    },
+  });
+  return result.kind === "passed" ? undefined : checksFailedError({ what }, result.lastReason, "");
 }

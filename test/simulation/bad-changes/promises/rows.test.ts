@@ -136,6 +136,12 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     fails,
     installs("kubelet", 1),
   ],
+  "a drained kubelet that breaks the network is found once it has pods again": [
+    drawRow(668),
+    installs("kubelet", 1),
+  ],
+  "the preview of a fixed release names the kube-proxy that it restores first": [drawRow(655)],
+  "a rollback is not verified by pods that are between two crashes": [drawRow(686)],
   "the only API server is restored by the printed remedy": [
     { culprit: "kube-apiserver", shape: "1+0", ...manual, next: "printed remedy" },
     fails,
