@@ -86,8 +86,12 @@ const revertedHop = z.object({
   kind: z.enum(components),
   failed: version,
   from: orAbsent(version),
-  nodes: validItems(z.object({ from: version })),
+  nodes: validItems(
+    z.object({ node: word, from: version, systemUuid: orAbsent(word), nodeId: orAbsent(word) }),
+  ),
 });
+
+export type RevertedHop = z.infer<typeof revertedHop>;
 
 const tag = z.string().regex(/^\w[\w.-]{0,127}(?:@sha\d{3}:[0-9a-f]{64,128})?$/);
 
@@ -160,7 +164,7 @@ export function readHop(
   return known ? { ...hop, failure: known } : hop;
 }
 
-function revertedUpgrades(hop: z.infer<typeof revertedHop>): BegunHop["upgrades"] {
+function revertedUpgrades(hop: RevertedHop): BegunHop["upgrades"] {
   const starts = new Set([hop, ...hop.nodes].flatMap(({ from }) => from ?? []));
   return [...starts].map((from) => ({ kind: hop.kind, from, to: hop.failed }));
 }

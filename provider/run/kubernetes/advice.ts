@@ -1,7 +1,7 @@
-import { joinMessages, type Message } from "../../errors/message";
+import { joinMessages, type Message, msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { imageEntries, patchStateOn, previousImages } from "../../model/changes/kubernetes-images";
+import { imageEntries, patchStateOn, previousImages, imageAt } from "../../model/changes/kubernetes-images";
 import { recordedPatch } from "../../model/changes/parts";
 import { controlPlaneNames, type KubernetesImages, type Node } from "../../model/node";
 import { imagePatch } from "../../model/configuration-patch";
@@ -15,10 +15,12 @@ import {
 } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { judgedNodes } from "../failure/regressions";
-import type { RunState } from "../run-state";
+import { type RunState, requireControlPlaneNode } from "../run-state";
 import { machineConfigCommand } from "../../model/lossy-talosctl";
 import { begunRollouts } from "../../model/changes/kubernetes-change";
 import { canReturnTo } from "../../plan/way-back";
+import { isOnlyApiServerFailing } from "../observation/only-api-server";
+import { cliCommand, placeholder } from "../../errors/commands";
 
 /** The way back from a Kubernetes hop that no edit of the stack can undo, and what keeps the new version. */
 export function kubernetesAdvice(run: RunState, { code }: UpgradeError): Message | undefined {
@@ -26,6 +28,8 @@ export function kubernetesAdvice(run: RunState, { code }: UpgradeError): Message
   // That error has its own commands, which need no observation of the cluster.
   if (hop?.kind !== "kubernetes" || !hop.isUpgrade || code === "COMPONENT_NOT_READY")
     return undefined;
+  if (isOnlyApiServerFailing(run) && !canReturnTo(run.snapshot, hop.from ?? hop.to))
+    return onlyApiServerAdvice(run, hop.to);
   const rollouts = begunRollouts(hop.kubernetes).filter(
     ({ isSuspect, before }) => isSuspect && before,
   );
@@ -43,6 +47,21 @@ export function kubernetesAdvice(run: RunState, { code }: UpgradeError): Message
   if (upgraded.length > 0)
     lines.push(`These components run Kubernetes ${hop.to}: ${upgraded.join(", ")}.`);
   return joinMessages(lines, "\n") || undefined;
+}
+
+/** No run can take the Lease, and the previous minor may not read what this one has stored. */
+function onlyApiServerAdvice(run: RunState, version: Version): Message {
+  const node = requireControlPlaneNode(run);
+  const image = imageAt(node, "kube-apiserver", version).replace(version, "<fixed version>");
+  const restore = cliCommand("restore-help", { words: [placeholder("snapshot")] });
+  return joinMessages(
+    [
+      "No run can start while the only API server is down. Give it a fixed release of its minor, and then request that release:",
+      patchCommand(node, { "kube-apiserver": image }),
+      msg`If there is none, restore the backup from before the upgrade, which loses all later changes: ${restore}`,
+    ],
+    "\n",
+  );
 }
 
 function undoCommand({ kind, namespace, name }: WorkloadRollout): string {

@@ -23,6 +23,7 @@ import type * as hooks from "../../../provider/run/notify/webhooks";
 import type * as nodeAnnotations from "../../../provider/run/node/fallback";
 import type { Check } from "../../../provider/verify/check";
 import type { LegacyVerdicts } from "../../../provider/state/recorded-regressions";
+import type { RevertedHop } from "../../../provider/state/recorded-hop";
 
 // The compiler API reads these tuples by position. Labels are string literals, so no rename changes them.
 
@@ -44,7 +45,7 @@ export type PublicData = [
   ["stored durations", typeof durationsFile],
   ["stored lease-progress", typeof progressText],
   ["stored lease-record", typeof leaseRecord],
-  ["stored lease-record", { hop: { nodes: LegacyVerdicts[] } }],
+  ["stored lease-record", { hop: { nodes: LegacyVerdicts[]; reverts: RevertedHop } }],
   ["stored lease-stop-request", typeof withStopRequest],
   ["stored manifest", typeof manifestText],
   ["stored node-annotations", typeof nodeAnnotations],

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import semver from "semver";
 import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
 import { ownedBy } from "../../../../simulator/cluster/kubernetes/owners";
 import { templateOf } from "../../../../simulator/cluster/kubernetes/pods";
@@ -11,6 +12,7 @@ import { withConfigCommands } from "../../runner/config-commands";
 import { type ApplicationStack, minuteMs } from "../applications";
 import { byHand } from "../operator";
 
+const fixedVersion = "<fixed version>";
 const changingCommand =
   /pulumi config set|talosctl (?:patch|rollback|apply-config|reboot)|kubectl [^:]*?rollout undo/;
 
@@ -39,6 +41,11 @@ export async function applyRemedy(
   request: Properties,
   commands: readonly string[],
 ): Promise<Properties> {
+  if (commands.some((each) => each.includes(fixedVersion))) {
+    const kubernetesVersion = semver.inc(String(request["kubernetesVersion"]), "patch") ?? "";
+    const completed = commands.map((each) => each.replace(fixedVersion, kubernetesVersion));
+    return applyRemedy(stack, { ...request, kubernetesVersion }, completed);
+  }
   for (const command of commands.filter((each) => !each.startsWith("pulumi"))) {
     if (command.startsWith("kubectl")) undoRollout(stack, command);
     else await runTalosctl(stack, command);

@@ -156,6 +156,10 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     fails,
     endsWithin(15),
   ],
+  "the only API server of a new minor gets a fixed release from the printed remedy": [
+    { ...crashingApiServer, ...manual, step: "minor", next: "printed remedy" },
+    fails,
+  ],
   "the user's own broken rollout reverts nothing": [
     { culprit: "coincidence with Kubernetes", onsetSeconds: 150, outageMinutes: 15, shape: "3+3" },
     revertsNothing,

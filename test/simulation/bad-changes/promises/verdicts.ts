@@ -31,15 +31,14 @@ export function falseSuccess(jobs: readonly Job[]): string | undefined {
   return wrong && `job ${jobs.indexOf(wrong) + 1} ends as ${wrong.code}`;
 }
 
-/** A preview need not name an `initial` image that a failure restores, or that a repair only passes through. */
+/** A preview cannot know that a failure will restore one of the `initial` images. */
 export function unreportedImages(jobs: readonly Job[], initial: Images): string | undefined {
   const restorable = new Set(
     [...initial.values()].map(({ name, version }) => `${name} ${version}`),
   );
   for (const [index, { hasSucceeded, installed, changed, preview, text }] of jobs.entries()) {
-    const lasting = hasSucceeded ? unmentioned(changed, preview) : [];
     const unplanned = unmentioned(installed, preview).filter(
-      (image) => lasting.includes(image) || !restorable.has(image),
+      (image) => hasSucceeded || !restorable.has(image),
     );
     if (unplanned.length > 0) return `preview ${index + 1} omits ${unplanned.join(", ")}`;
     const reported = /^Changed so far: (.*)/m.exec(text)?.[1]?.split("; ") ?? [];

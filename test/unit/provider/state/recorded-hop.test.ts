@@ -3,6 +3,7 @@ import { parseRecord, recordText } from "../../../../provider/state/run-record";
 import type { BegunHop } from "../../../../provider/model/unresolved";
 import { buildRecord } from "./build-record";
 import { convertVerdicts } from "../../../../provider/state/recorded-regressions";
+import { findWayBack } from "../../../../provider/state/way-back";
 
 const node = {
   node: "worker-1",
@@ -41,6 +42,16 @@ describe("the hop in a run record", () => {
       isBackingUp: true,
     });
     assert.deepEqual(parseRecord(recordText(record)), record);
+  });
+
+  it("keeps the way back of a rollback that 0.6.0 has begun", () => {
+    const nodes = [{ node: "worker-1", from: "1.13.2", systemUuid: "ab" }];
+    const reverts = { kind: "talos", failed: "1.13.9", from: "1.13.4", nodes };
+    const stored = { ...hop, to: "1.13.4", isUpgrade: false, failure: null, reverts };
+    assert.deepEqual(findWayBack(read(stored), { urn: undefined })?.upgrades, [
+      { kind: "talos", from: "1.13.4", to: "1.13.9" },
+      { kind: "talos", from: "1.13.2", to: "1.13.9" },
+    ]);
   });
 
   it("drops the baselines of old healthy nodes before it drops a node", () => {
