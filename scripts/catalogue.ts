@@ -154,34 +154,33 @@ function goBuild(version: string): Tool["builds"][number] {
 
 /** The etcd server of this version, which is built from `module` if it cannot be downloaded. */
 export function etcdRelease(version: string, module = `etcd-${version}`): Tool {
- return {
-  name: "etcd",
-  version,
-  wanted: version,
-  accepts: (found) => found === version,
-  versionCommand: { arguments: ["--version"], pattern: /^etcd Version: (\S+)/m },
-  companions: [],
-  variables: [],
-  release: {
-    addressVariable: "PULUMI_TALOS_UPGRADE_ETCD_RELEASES",
-    address: "https://github.com/etcd-io/etcd/releases/download",
-    file: (platform) =>
-      `v${version}/etcd-v${version}-${platform.system}-${goProcessor(platform)}.tar.gz`,
-    checksums: `v${version}/SHA256SUMS`,
-    form: "tar.gz",
-  },
-  builds: [
-    {
-      module,
-      package: "go.etcd.io/etcd/server/v3",
-      program: "etcd",
-      tags: "",
-      linkerFlags: "-w -s",
+  return {
+    name: "etcd",
+    version,
+    wanted: version,
+    accepts: (found) => found === version,
+    versionCommand: { arguments: ["--version"], pattern: /^etcd Version: (\S+)/m },
+    companions: [],
+    variables: [],
+    release: {
+      addressVariable: "PULUMI_TALOS_UPGRADE_ETCD_RELEASES",
+      address: "https://github.com/etcd-io/etcd/releases/download",
+      file: (platform) =>
+        `v${version}/etcd-v${version}-${platform.system}-${goProcessor(platform)}.tar.gz`,
+      checksums: `v${version}/SHA256SUMS`,
+      form: "tar.gz",
     },
-  ],
-  packageFiles: [],
-};
-
+    builds: [
+      {
+        module,
+        package: "go.etcd.io/etcd/server/v3",
+        program: "etcd",
+        tags: "",
+        linkerFlags: "-w -s",
+      },
+    ],
+    packageFiles: [],
+  };
 }
 
 /** The etcd server, for tests with real members. */

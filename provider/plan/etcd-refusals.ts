@@ -12,7 +12,10 @@ export function etcdRefusals(
   const controlPlane = changes.filter(isControlPlane);
   if (controlPlane.length === 0) return [];
   const failedMember = controlPlane.find(({ hasFailedMember }) => hasFailedMember)?.node;
-  return [...unhealthyRefusal(snapshot, failedMember), ...twoMembersRefusal(snapshot, controlPlane)];
+  return [
+    ...unhealthyRefusal(snapshot, failedMember),
+    ...twoMembersRefusal(snapshot, controlPlane),
+  ];
 }
 
 /** Whether the changes cause control-plane downtime: with one or two voters, a reboot loses quorum. */
@@ -58,7 +61,9 @@ export const permanentProblems: ReadonlySet<EtcdFact> = new Set<EtcdFact>([
 ]);
 
 function unhealthyRefusal(snapshot: ClusterSnapshot, failedMember: string | undefined): Refusal[] {
-  const problems = findOtherEtcdProblems(snapshot, failedMember).filter(({ fact }) => permanentProblems.has(fact));
+  const problems = findOtherEtcdProblems(snapshot, failedMember).filter(({ fact }) =>
+    permanentProblems.has(fact),
+  );
   if (problems.length === 0) return [];
   const { remedy } = mergeObstacles(problems);
   const known = membersOf(snapshot.etcd).filter(({ isLearner }) => !isLearner).length;

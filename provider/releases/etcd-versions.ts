@@ -107,7 +107,10 @@ export function isEtcdReversible({ from, to }: EtcdChange, members: readonly Ver
 }
 
 /** The versions that the members of all other nodes report. */
-export function otherEtcdVersions(views: ClusterSnapshot["etcd"], node: string): readonly Version[] {
+export function otherEtcdVersions(
+  views: ClusterSnapshot["etcd"],
+  node: string,
+): readonly Version[] {
   return views
     .filter((view) => view.node !== node && !view.isLearner)
     .flatMap(({ version }) => parseEtcdVersion(version ?? "") ?? []);

@@ -80,7 +80,8 @@ function readPatchedNodes({
 function describeRollouts(run: RunState): readonly string[] {
   rememberRollouts(run);
   const earlier = begunRollouts(run.unresolved.hop?.kubernetes).map(describeRollout);
-  return [...rolloutsByHop(run).values()].flat()
+  return [...rolloutsByHop(run).values()]
+    .flat()
     .filter((rollout) => !isKubeProxy(rollout))
     .map(describeRollout)
     .filter((text) => !earlier.includes(text));
@@ -98,4 +99,3 @@ function describeBegun(change: UpgradeKubernetes | UpgradeNode): string {
   const what = "node" in change ? `${change.node} to Talos` : "Kubernetes to";
   return `the upgrade of ${what} ${change.to} was started`;
 }
-

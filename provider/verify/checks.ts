@@ -1,4 +1,9 @@
-import { type EtcdProblem, findEtcdProblems, findOtherEtcdProblems, mergeObstacles } from "../model/etcd-health";
+import {
+  type EtcdProblem,
+  findEtcdProblems,
+  findOtherEtcdProblems,
+  mergeObstacles,
+} from "../model/etcd-health";
 import { type ControlPlaneComponent, disables, type Node, controlPlaneNames } from "../model/node";
 import { extensionsWithout } from "../model/images";
 import { bootRemedy, describeStage } from "../ports/pending-services";
@@ -101,7 +106,8 @@ function podProblems(
   { name, node, version, ready }: ComponentPod,
   { kubernetesVersion: wanted = version, damage }: Expectation,
 ): readonly string[] {
-  if (!ready && !damage?.includesComponent(node, version)) return [`${name} on ${node} is not ready`];
+  if (!ready && !damage?.includesComponent(node, version))
+    return [`${name} on ${node} is not ready`];
   return version === wanted ? [] : [`${name} on ${node} runs ${version}, not ${wanted}`];
 }
 
@@ -118,9 +124,7 @@ export const kubeProxy: Check = {
     return failedBy(
       snapshot.kubeProxy
         .filter(({ node }) => !expected.inFlight.has(node))
-        .flatMap((pod) =>
-          podProblems({ ...pod, name: "kube-proxy" }, expected),
-        ),
+        .flatMap((pod) => podProblems({ ...pod, name: "kube-proxy" }, expected)),
     );
   },
 };
@@ -275,7 +279,9 @@ export const servicesHealthy: Check = {
 
 /** The machine status of a settled worker, which is read before each drain and reboot, also covers its services. */
 function unsettledNodes(subject: CheckSubject): readonly Node[] {
-  return nodesRequiredHealthy(subject).filter(({ name }) => !subject.snapshot.settledWorkers?.has(name));
+  return nodesRequiredHealthy(subject).filter(
+    ({ name }) => !subject.snapshot.settledWorkers?.has(name),
+  );
 }
 
 function serviceProblems(node: string, { id, running, healthy }: ServiceFacts): readonly string[] {

@@ -156,7 +156,12 @@ function downgrade(context: RequestContext): Refusal | undefined {
     "Talos goes down one minor at a time, and on the control plane never across an etcd minor that every member has reached";
   return refuse({
     code: "TALOS_DOWNGRADE",
-    values: { ...ahead, advice, keep: keepTalosAdvice(request, matrix), ...unlessFailed(request, ahead.running, advice) },
+    values: {
+      ...ahead,
+      advice,
+      keep: keepTalosAdvice(request, matrix),
+      ...unlessFailed(request, ahead.running, advice),
+    },
     nearest: adviceFor(request, matrix, "").nearest,
   });
 }

@@ -92,7 +92,8 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
     message: `${describeBlockingPdb(blocking)}.`,
   };
   if (outlook === "degraded" && opensAfterRepair(blocking, node, facts)) {
-    const remedy = "The nodes of the failing pods are repaired first. This drain then waits for them.";
+    const remedy =
+      "The nodes of the failing pods are repaired first. This drain then waits for them.";
     return { ...finding, severity: "warning", remedy };
   }
   if (outlook === "never" || outlook === "operator" || outlook === "degraded") {

@@ -39,7 +39,10 @@ export async function requireExcusedPdbs(run: RunState): Promise<void> {
       const violated = (await run.ports.kubernetes.pdbs()).filter(isViolated).map(nameOf);
       const names = violated.filter((name) => excused(run).has(name));
       if (names.length === 0) return { kind: "passed", value: undefined };
-      return { kind: "waiting", reason: `these PodDisruptionBudgets lack ready pods: ${listed(names)}` };
+      return {
+        kind: "waiting",
+        reason: `these PodDisruptionBudgets lack ready pods: ${listed(names)}`,
+      };
     },
   });
   if (result.kind !== "passed") throw checksFailedError({ what }, result.lastReason, "");

@@ -14,8 +14,12 @@ export async function findEtcdObstacle(
   { node, etcd }: ChangedNode,
 ): Promise<string | undefined> {
   if (etcd === undefined) return undefined;
-  const others = snapshot.nodes.filter(({ name, role }) => role === "controlplane" && name !== node);
-  const views = await Promise.all(others.map((each) => unlessPortError(readEtcd(ports.talos, [each]))));
+  const others = snapshot.nodes.filter(
+    ({ name, role }) => role === "controlplane" && name !== node,
+  );
+  const views = await Promise.all(
+    others.map((each) => unlessPortError(readEtcd(ports.talos, [each]))),
+  );
   const responses = views.flatMap((view) => view ?? []);
   return whyEtcdStays(etcd, otherEtcdVersions(responses, node));
 }

@@ -180,7 +180,10 @@ function obstaclesTo(run: RunState, seen: ObservedEtcd, node: string): readonly 
 }
 
 /** The member that need not be healthy while this node goes down: its own, if its change may have broken it. */
-function failedMember({ direction, planned }: RunState, node: string | undefined): string | undefined {
+function failedMember(
+  { direction, planned }: RunState,
+  node: string | undefined,
+): string | undefined {
   if (direction.kind === "revert") return direction.node;
   return failedMemberOf(planned.plan.hops) === node ? node : undefined;
 }
@@ -210,7 +213,10 @@ interface ControlPlaneStatus extends ObservedEtcd {
  * Reads every member at its last known address. If one is unreachable or unknown, observes the cluster and reads all of
  * them again.
  */
-function memberReader(run: RunState, leaving: string | undefined): () => Promise<ControlPlaneStatus> {
+function memberReader(
+  run: RunState,
+  leaving: string | undefined,
+): () => Promise<ControlPlaneStatus> {
   const { talos, clock } = run.ports;
   const { unreadable } = run.snapshot;
   const failed = failedMember(run, leaving);

@@ -1,7 +1,12 @@
 import { joinMessages, type Message, msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { imageEntries, patchStateOn, previousImages, imageAt } from "../../model/changes/kubernetes-images";
+import {
+  imageEntries,
+  patchStateOn,
+  previousImages,
+  imageAt,
+} from "../../model/changes/kubernetes-images";
 import { recordedPatch } from "../../model/changes/parts";
 import { controlPlaneNames, type KubernetesImages, type Node } from "../../model/node";
 import { imagePatch } from "../../model/configuration-patch";

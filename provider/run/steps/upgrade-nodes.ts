@@ -52,7 +52,9 @@ async function chooseNext(
   changes: readonly [UpgradeNode, ...UpgradeNode[]],
 ): Promise<UpgradeNode> {
   const [first] = changes;
-  const isBroken = run.snapshot.nodes.some((node) => node.name === first.node && !isHealthyNode(node));
+  const isBroken = run.snapshot.nodes.some(
+    (node) => node.name === first.node && !isHealthyNode(node),
+  );
   if (first.hasFailedMember ?? (isBroken && isRepairing(run))) return first;
   const contained = changes.find(({ node }) => run.progress.nodes.outOfService.has(node));
   if (contained !== undefined) return contained;

@@ -125,7 +125,11 @@ describe("after a commit that has raised both versions", () => {
       stack.assertHealthyOn(before);
     });
 
-  for (const title of ["kube-proxy crashes", "the scheduler crashes", "the scheduler crashes after a kubelet"] as const)
+  for (const title of [
+    "kube-proxy crashes",
+    "the scheduler crashes",
+    "the scheduler crashes after a kubelet",
+  ] as const)
     it(`the reverted commit also follows rollbackOnFailure on 1+1 nodes, if ${title}`, async () => {
       const settings = { allow: ["control-plane-downtime"], rollbackOnFailure: true };
       const stack = await repairStack({ controlPlanes: 1, workers: 1 }, settings);

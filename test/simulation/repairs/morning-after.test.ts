@@ -5,7 +5,10 @@ import { bad, before, fixed, type RepairStack, repairStack } from "./repair-stac
 import { byHand } from "../bad-changes/operator";
 
 /** The upgrade has succeeded, and every pod of `web` has been crashing since, by default only on its Talos. */
-async function withDeadApplication(upgrade: Properties, only: { talosVersion?: string } = { talosVersion: bad.talosVersion }): Promise<RepairStack> {
+async function withDeadApplication(
+  upgrade: Properties,
+  only: { talosVersion?: string } = { talosVersion: bad.talosVersion },
+): Promise<RepairStack> {
   const stack = await repairStack();
   await stack.ends(upgrade, "done");
   stack.inject({ kind: "pods-crash", app: "web", ...only });

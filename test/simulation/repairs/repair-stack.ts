@@ -63,7 +63,10 @@ export async function repairStack(cluster: CreateClusterOptions = {}, own: Prope
           assert.equal(imageVersion(image), kubernetesVersion, `${image} on ${name}`);
       }
       const unready = pods().filter((pod) => !isPodReady(pod) && !isFinished(pod));
-      assert.deepEqual([...unready.map(({ metadata }) => metadata.name), ...cordonedNodes(stack)], []);
+      assert.deepEqual(
+        [...unready.map(({ metadata }) => metadata.name), ...cordonedNodes(stack)],
+        [],
+      );
       assert.deepEqual(safety.finish(), []);
     },
   };

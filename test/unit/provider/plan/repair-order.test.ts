@@ -37,11 +37,18 @@ describe("withBrokenNodesFirst", () => {
     ["next to another", withoutMembers(cluster, second, third), "1.13.4"],
     ["of two", withoutMembers(pair, second), "1.13.4"],
     ["on a node that does not change", withoutMembers(mixed, third), "1.13.4"],
-    ["on the legacy path", withoutMembers(buildSnapshot({ talosVersion: "1.12.6" }), third), "1.12.4"],
+    [
+      "on the legacy path",
+      withoutMembers(buildSnapshot({ talosVersion: "1.12.6" }), third),
+      "1.12.4",
+    ],
   ] as const)
     it(`excuses no failed member ${title}`, () => {
       const planned = plan(snapshot, version);
       assert.ok(planned.kind === "refused");
-      assert.deepEqual(planned.refusals.map(({ code }) => code), ["ETCD_NOT_WHOLE"]);
+      assert.deepEqual(
+        planned.refusals.map(({ code }) => code),
+        ["ETCD_NOT_WHOLE"],
+      );
     });
 });

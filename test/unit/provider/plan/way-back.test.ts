@@ -21,15 +21,24 @@ describe("the plan after a failed update", () => {
     ["refuses an older Talos", [talos], "1.13.2 1.35.4", "TALOS_DOWNGRADE"],
     ["refuses what an earlier update installed", [talos], "1.13.6 1.35.1", "KUBERNETES_DOWNGRADE"],
     ["refuses it along with the way back", [talos], "1.13.4 1.35.1", "TALOS_DOWNGRADE"],
-    ["refuses a later manual upgrade", [{ ...talos, to: "1.13.5" }], "1.13.4 1.35.4", "TALOS_DOWNGRADE"],
+    [
+      "refuses a later manual upgrade",
+      [{ ...talos, to: "1.13.5" }],
+      "1.13.4 1.35.4",
+      "TALOS_DOWNGRADE",
+    ],
   ];
   for (const [title, upgrades, requested, expected] of rows)
     it(title, () => {
       const [talosVersion, kubernetesVersion] = requested.split(" ");
       const wayBack = { kind: upgrades.at(-1)?.kind ?? assert.fail(), upgrades };
-      const planned = makePlan(snapshot, buildRequest({ talosVersion, kubernetesVersion }), { wayBack });
+      const planned = makePlan(snapshot, buildRequest({ talosVersion, kubernetesVersion }), {
+        wayBack,
+      });
       const result =
-        planned.kind === "plan" ? planned.plan.hops.map(({ to }) => to) : planned.refusals.map(({ code }) => code);
+        planned.kind === "plan"
+          ? planned.plan.hops.map(({ to }) => to)
+          : planned.refusals.map(({ code }) => code);
       assert.equal(result.join(" "), expected);
     });
 });
@@ -38,9 +47,12 @@ describe("canReturnTo", () => {
   const [old, next] = ["1.34.1", "1.35.0"];
 
   function upgraded(count: number, ...names: readonly string[]): ClusterSnapshot {
-    const components = buildComponents(old).map((pod) => (names.includes(pod.name) ? { ...pod, version: next } : pod));
+    const components = buildComponents(old).map((pod) =>
+      names.includes(pod.name) ? { ...pod, version: next } : pod,
+    );
     let snapshot = buildSnapshot();
-    for (const { name } of snapshot.nodes.slice(0, count)) snapshot = withNode(snapshot, name, { components });
+    for (const { name } of snapshot.nodes.slice(0, count))
+      snapshot = withNode(snapshot, name, { components });
     return snapshot;
   }
 
@@ -50,7 +62,11 @@ describe("canReturnTo", () => {
     ["one old API server", upgraded(2, "kube-apiserver"), true],
     ["no old API server", upgraded(3, "kube-apiserver"), false],
     ["a new scheduler", upgraded(1, "kube-apiserver", "kube-scheduler"), false],
-    ["a new kubelet", withNode(upgraded(1, "kube-apiserver"), "demo-worker-1", { kubeletVersion: next }), false],
+    [
+      "a new kubelet",
+      withNode(upgraded(1, "kube-apiserver"), "demo-worker-1", { kubeletVersion: next }),
+      false,
+    ],
   ] as const)
     it(`is ${expected} with ${title}`, () => {
       assert.equal(canReturnTo(snapshot, old), expected);
