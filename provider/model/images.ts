@@ -272,3 +272,20 @@ export function imageFlags(repositories: KubernetesImages = {}): readonly string
 
 /** SHA-256 of `customization: {}` and a newline: the schematic of an image without any customization. */
 export const vanillaSchematic = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
+
+/**
+ * The name under which Talos stores a pulled image, and which the lifecycle API looks up literally: with its registry,
+ * and without its tag if it has a digest (v1.13.0 internal/pkg/containers/image/image.go, Pull).
+ */
+export function storedName(image: string): string {
+  const name = image.replace(/:[^:/@]+@/, "@");
+  const [first = "", ...path] = name.split("/");
+  if (path.length === 0) return `docker.io/library/${name}`;
+  const hasRegistry = /[.:]/.test(first) || first === "localhost";
+  return hasRegistry ? name : `docker.io/${name}`;
+}
+
+/** Whether one of the names refers to the image. For a pinned image, the same tag is not enough. */
+export function namesImage(names: readonly string[], image: string): boolean {
+  return names.includes(storedName(image));
+}

@@ -36,8 +36,8 @@ import { changedSoFar, observeAfterFailure, rememberRollouts } from "./changed-s
 import { begunRollouts } from "../model/changes/kubernetes-change";
 import { isRollback } from "../state/repair";
 import { hasKind } from "./failure/error-kinds";
-import { withCorrectedManifests } from "../state/corrected-manifests";
-import { isOnlyApiServerFailing } from "./observation/only-api-server";
+import { withCorrectedManifests } from "../workloads/corrected-manifests";
+import { isOnlyApiServerFailing } from "./failure/only-api-server";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and

@@ -9,7 +9,7 @@ import { joinMessages, type Message, msg } from "../message";
 import { render } from "../render";
 import { optional, optionalMessage } from "../error-entry";
 import { bootMenuAdvice } from "./node-errors";
-import { machineConfigCommand } from "../../model/lossy-talosctl";
+import { clientCheck } from "../client-check";
 
 const onlyTalos = configSetCommand("upgradeType", "os");
 
@@ -216,7 +216,7 @@ export const planErrors = {
       `Talos is reachable on ${node} (${address}), but ${reason}.`,
     next: ({ address = "<address>", cause = "" }) =>
       cause === "never-registers"
-        ? msg`Its machine configuration has skipNodeRegistration: true. Remove that (${machineConfigCommand("edit", [undefined])} -n ${address}), then run ${pulumiPreview}; or upgrade this cluster manually.`
+        ? msg`Its machine configuration has skipNodeRegistration: true. Remove that (${clientCheck} && talosctl edit machineconfig -n ${address}), then run ${pulumiPreview}; or upgrade this cluster manually.`
         : msg`A node that has just booted registers within minutes. If it does not, check with: talosctl logs kubelet -n ${address}. Then run ${pulumiPreview}.`,
   },
   NODE_LEFT_BEHIND: {

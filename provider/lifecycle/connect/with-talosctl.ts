@@ -17,8 +17,9 @@ import { readMatrix } from "./matrix-file";
 import { chooseHopClients } from "./hop-clients";
 import { readTalosconfig } from "./read-access";
 import { desiredVersions } from "../../model/desired-system";
-import { documentLossFixedIn, mayLoseDocuments } from "../../model/lossy-talosctl";
+import { mayLoseDocuments } from "../../model/lossy-talosctl";
 import { configuredVersion, imageEntries } from "../../model/changes/kubernetes-images";
+import { documentLossFixedIn } from "../../errors/client-check";
 
 interface TalosctlPorts {
   readonly files: Files;

@@ -24,7 +24,7 @@ import { type RunState, requireControlPlaneNode } from "../run-state";
 import { machineConfigCommand } from "../../model/lossy-talosctl";
 import { begunRollouts } from "../../model/changes/kubernetes-change";
 import { canReturnTo } from "../../plan/way-back";
-import { isOnlyApiServerFailing } from "../observation/only-api-server";
+import { isOnlyApiServerFailing } from "../failure/only-api-server";
 import { cliCommand, placeholder } from "../../errors/commands";
 
 /** The way back from a Kubernetes hop that no edit of the stack can undo, and what keeps the new version. */

@@ -2,7 +2,7 @@ import { describeFields, type KubernetesImages, lockAnnotation, type Node } from
 import { type CommandOptions, unlessPortError } from "../../ports";
 import { callFailedError } from "../../verify/wait-for";
 import { setImages } from "./patch-images";
-import { namesImage } from "../node/pull-image";
+import { namesImage } from "../../model/images";
 import type { RunState } from "../run-state";
 import { describeOutcome } from "../talosctl-command";
 

@@ -8,9 +8,10 @@ import { throwIfDeleted } from "../drain/cordon";
 import { recordAttempt, recordFallback } from "./fallback";
 import { bootIdWithRetry, followNode } from "../follow-node";
 import { installsWithReboot, needsInstaller, type NodeTurn } from "./node-turn";
-import { pullIntoMemory, requireImage, storedName } from "./pull-image";
+import { pullIntoMemory, requireImage } from "./pull-image";
 import { awaitSafe } from "./boot-image";
 import { isSafeNow } from "../etcd/quorum";
+import { storedName } from "../../model/images";
 
 /**
  * Records the attempt, and installs the image on a drained node. No installer runs if one may have run in this boot,

@@ -7,6 +7,7 @@ import { describeDuration, groupBy } from "../../model/text";
 import { throwIfStopped } from "../stopping";
 import { withRetry } from "../../verify/wait-for";
 import { readNode } from "../drain/cordon";
+import { namesImage } from "../../model/images";
 
 /** An image, and the node that pulls it. */
 export type ImagePull = Pick<UpgradeNode, "node" | "address" | "image">;
@@ -87,23 +88,6 @@ async function imageStatus(
   const images = await unlessPortError(talos.systemImages(address));
   if (images === undefined) return "unknown";
   return namesImage(images, image) ? "present" : "missing";
-}
-
-/**
- * The name under which Talos stores a pulled image, and which the lifecycle API looks up literally: with its registry,
- * and without its tag if it has a digest (v1.13.0 internal/pkg/containers/image/image.go, Pull).
- */
-export function storedName(image: string): string {
-  const name = image.replace(/:[^:/@]+@/, "@");
-  const [first = "", ...path] = name.split("/");
-  if (path.length === 0) return `docker.io/library/${name}`;
-  const hasRegistry = /[.:]/.test(first) || first === "localhost";
-  return hasRegistry ? name : `docker.io/${name}`;
-}
-
-/** Whether one of the names refers to the image. For a pinned image, the same tag is not enough. */
-export function namesImage(names: readonly string[], image: string): boolean {
-  return names.includes(storedName(image));
 }
 
 /** The addresses and durations by which the same failure differs between nodes. */

@@ -19,7 +19,7 @@ import {
 import { historyOf, unchangedMs } from "./pod-history";
 import { pollPods } from "./pod-regressions";
 import type { Selection } from "./signal";
-import { isOnlyApiServer } from "./only-api-server";
+import { isOnlyApiServer } from "../failure/only-api-server";
 
 const intervalMs = 2_000;
 /** Just over the kubelet's longest backoff. A pod that was waiting for another has been started again by then. */

@@ -13,7 +13,6 @@ import {
 import { configurationReader } from "../../../../provider/observe/configuration-reader";
 import { documentReader } from "../../../../provider/observe/read-documents";
 import { readExtensions, readSchematic } from "../../../../provider/observe/build-node";
-import { namesImage } from "../../../../provider/run/node/pull-image";
 import {
   readKubeconfigArchive,
   type TalosClient,
@@ -32,6 +31,7 @@ import { talosApi, talosInspection } from "../../../../provider/adapters/talos/t
 import { decode, type Fields } from "../../../../provider/adapters/talos/wire-format";
 import { systemClock } from "../../../../provider/adapters/system/clock";
 import { type Parser, readsBytes, readsText, readsValue, readsYaml, type Samples } from "../parser";
+import { namesImage } from "../../../../provider/model/images";
 
 const now = Date.parse("2026-11-23T10:00:00Z");
 

@@ -1,5 +1,5 @@
-import { needsRollbackTest } from "../failure/judge";
-import { concludedRegressions } from "../failure/regressions";
+import { needsRollbackTest } from "./judge";
+import { concludedRegressions } from "./regressions";
 import type { RunState } from "../run-state";
 
 /** `workload` is a name as `workloadName` returns it. */
