@@ -277,7 +277,8 @@ describe("a bad control plane", () => {
           patchImages(sim, nodes.find((node) => node.address === address) ?? assert.fail(), images);
         await stack.wait(120_000);
 
-        const [, kubernetesVersion] = /config set kubernetesVersion (\S+)/.exec(text) ?? [];
+        // Without an API server, the only printed commands are those of talosctl.
+        const [, kubernetesVersion = old] = /config set kubernetesVersion (\S+)/.exec(text) ?? [];
         await assertEnds(stack, { kubernetesVersion }, "done");
         assertRuns(sim, { talosVersion: "1.13.4", kubernetesVersion: old });
       });
@@ -299,7 +300,7 @@ describe("a bad control plane", () => {
       stack.onApplied(
         "kube-apiserver",
         old,
-        3,
+        1,
         injectDefect(stack.sim, { kind: "pods-crash", app: "shop" }),
       ),
     );
