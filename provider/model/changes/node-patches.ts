@@ -3,7 +3,7 @@ import type { PendingChange } from "../plan";
 import type { Request } from "../request";
 import type { ClusterSnapshot } from "../snapshot";
 import { lowestVersion, minorDistance, type Version } from "../version";
-import { imageAt, runningTag } from "./kubernetes-images";
+import { imageAt, runningTag, configuredVersion } from "./kubernetes-images";
 import type { NodePatch, PatchPart } from "./parts";
 import { patchTraits } from "./patch-traits";
 
@@ -14,13 +14,18 @@ interface Cluster {
 
 /** The kubelets that do not run the version yet. */
 export function kubeletPatches(to: Version, cluster: Cluster): readonly NodePatch[] {
-  const pending = cluster.snapshot.nodes.filter(({ kubeletVersion }) => kubeletVersion !== to);
-  return pending.map((node) => {
-    const from = node.kubeletVersion;
+  return cluster.snapshot.nodes.flatMap((node) => {
+    const from = node.kubeletVersion === to ? failedKubeletVersion(node) : node.kubeletVersion;
+    if (from === undefined || from === to) return [];
     const previousTags = { kubelet: runningTag(node, "kubelet", from) };
     const patch = patchOf(node, { kind: "kubelet", from, to, previousTags });
     return { ...patch, isDrained: needsDrain(from, to, cluster) };
   });
+}
+
+/** A kubelet that does not start leaves the version of its predecessor in the Node. */
+function failedKubeletVersion(node: Node): Version | undefined {
+  return node.kubernetesReady ? undefined : configuredVersion(node, "kubelet");
 }
 
 function needsDrain(from: Version, to: Version, { snapshot, request }: Cluster): boolean {

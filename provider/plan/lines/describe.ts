@@ -221,5 +221,7 @@ function moveOf(hops: readonly Hop[], kind: Hop["kind"]): string[] {
   const to = ofKind.at(-1)?.to;
   if (from === undefined || to === undefined) return [];
   const name = kind === "talos" ? "Talos" : "Kubernetes";
-  return [from === to ? `new image of ${name} ${to}` : `${name} ${from} → ${to}`];
+  if (from !== to) return [`${name} ${from} → ${to}`];
+  // A Kubernetes hop starts from the lowest running version.
+  return [kind === "talos" ? `new image of Talos ${to}` : `Kubernetes back to ${to}`];
 }

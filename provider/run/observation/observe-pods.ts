@@ -357,7 +357,8 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   if (regression.signal !== "pods") return undefined;
   const { subject, steadyMs = minSteadyMs } = regression;
   const hosts = nodesWithChange(run);
-  const pods = (await listPods(run)).filter((pod) => isActive(pod) && templateKey(pod) === subject);
+  const isOfTemplate = (pod: PodFacts): boolean => isActive(pod) && templateKey(pod) === subject;
+  const pods = (await listPods(run)).filter(isOfTemplate);
   // A rollback of Kubernetes concerns all nodes.
   const isEverywhere = run.progress.hop?.kind === "kubernetes" || regression.nodes.length === 0;
   const [witness] = pods
@@ -378,5 +379,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   let result: TestResult = { outcome: "untested", detail: "no such pod runs without the change" };
   if (witness !== undefined) result = await watchInPlace(run, witness, steadyMs);
   else if (canMove(run, test)) result = await tryOnUnchangedNode(run, test);
+  if (result.outcome === "untested" && !(await listPods(run)).some(isOfTemplate))
+    result = { outcome: "recovers-late", detail: "its pod template was replaced during the test" };
   return report({ withoutChange: result.outcome }, result.detail);
 }

@@ -122,7 +122,7 @@ function requiredWorkingMs(run: RunState, pod: PodFacts): number {
   const known = findRegression(run, { signal: "pods", subject: templateKey(pod) });
   const steadyMs = Math.max(known?.steadyMs ?? 0, mayFailToSync(run, pod) ? cacheSyncMs : 0);
   const hasExited =
-    countsExits(run, pod) && restartCount(pod) > historyOf(run, pod).expectedRestarts;
+    restartCount(pod) > historyOf(run, pod).expectedRestarts + explainedExits(run, pod);
   const lastRunMs = lastRunMsOf(pod);
   if (!hasExited || lastRunMs > maxShortRunMs) return steadyMs;
   return Math.max(steadyMs, 1.2 * lastRunMs + minSteadyMs);
@@ -139,12 +139,13 @@ function mayFailToSync(run: RunState, pod: PodFacts): boolean {
 }
 
 /** The control plane's components also exit during a reboot of etcd's leader, and under a kubelet of another minor. */
-function countsExits({ progress: { hop }, snapshot }: RunState, pod: PodFacts): boolean {
-  if (!pod.isMirror) return true;
-  if (hop?.kind !== "kubernetes") return false;
+function explainedExits({ progress: { hop }, snapshot }: RunState, pod: PodFacts): number {
+  if (!pod.isMirror) return 0;
+  if (hop?.kind !== "kubernetes") return Infinity;
   const isMinor = minorDistance(hop.from ?? hop.to, hop.to) !== 0;
   const kubelet = snapshot.nodes.find(({ name }) => name === pod.node)?.kubeletVersion;
-  return !isMinor || (kubelet !== hop.to && hop.nodes.every(({ node }) => node !== pod.node));
+  const hasNewKubelet = kubelet === hop.to || hop.nodes.some(({ node }) => node === pod.node);
+  return isMinor && hasNewKubelet ? 1 : 0;
 }
 
 /** For a pod whose kubelet reports an error. */

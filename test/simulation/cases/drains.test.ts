@@ -275,10 +275,10 @@ describe("a single node", () => {
         installCloudNativePg(sim, { instances: 1 });
       });
       assert.deepEqual(await upgradeUnattended({ cluster, request: { ...request, ...more } }), []);
-      assert.deepEqual(
-        cluster.sim.log.filter(({ action }) => /^(?:cordon|evict)$/.test(action)),
-        [],
-      );
+      const actions = cluster.sim.log.map(({ action }) => action);
+      assert.ok(!actions.includes("cordon"));
+      // The pods that the reboot has terminated are removed afterwards.
+      assert.ok(!actions.slice(0, actions.indexOf("down")).includes("evict"));
       assert.deepEqual(cordonedNodes(cluster.sim), []);
       assert.ok(cluster.clock.now() < 5 * minute);
     });

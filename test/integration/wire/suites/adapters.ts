@@ -138,7 +138,8 @@ function talosReads(cluster: () => WireCluster, api: () => TalosApi): void {
     const { address } = nodeAt(cluster().controlPlanes, 0);
     const { stdout } = await cluster().succeeds("containers -k", "-n", address);
     const containers = await api().containers(address);
-    assert.equal(containers.length, 3);
+    // The static pods and kube-proxy.
+    assert.equal(containers.length, 4);
     for (const { id, image, state } of containers) {
       assert.match(stdout, new RegExp(`${id} +${image} .*CONTAINER_${state.toUpperCase()}`));
       const log = await cluster().succeeds(`logs -k ${id}`, "-n", address);

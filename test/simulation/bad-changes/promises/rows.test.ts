@@ -141,6 +141,10 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     installs("kubelet", 1),
   ],
   "the preview of a fixed release names the kube-proxy that it restores first": [drawRow(655)],
+  "a worker's kubelet that never starts is undone by a reverted commit": [drawRow(771), fails],
+  "a control-plane node's kubelet that never starts is undone too": [drawRow(794), fails],
+  "a component that keeps exiting under a new kubelet minor is no success": [drawRow(757), fails],
+  "a template that its owner replaces during a rollback holds no version": [drawRow(900)],
   "a rollback is not verified by pods that are between two crashes": [drawRow(686)],
   "the only API server is restored by the printed remedy": [
     { culprit: "kube-apiserver", shape: "1+0", ...manual, next: "printed remedy" },

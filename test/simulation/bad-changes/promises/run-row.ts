@@ -54,8 +54,10 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
   return { jobs, verdicts };
 }
 
-/** The operator has moved on to another version, or has rejected this one by reverting a node with talosctl. */
-function isAbandoned({ row, stack }: OpenRow): boolean {
+/** The operator has moved on to another version, or has rejected this one with talosctl or kubectl. */
+function isAbandoned({ row, stack, jobs }: OpenRow): boolean {
+  const remedy = row.next === "printed remedy" ? firstRemedy(jobs[0]?.text ?? "") : [];
+  if (remedy.some((command) => command.startsWith("kubectl"))) return true;
   return row.next === "fixed release" || stack.sim.log.some(({ by }) => by === "operator");
 }
 
@@ -82,7 +84,7 @@ async function takeWayOut(
   const job = await open.runJob(edited);
   // After a success, one refusal guards against a stale branch.
   if (first.hasSucceeded && job.code?.endsWith("_DOWNGRADE") === true)
-    return followRemedy(open, job.text.match(/pulumi config set allow .*/) ?? [], edited);
+    return followRemedy(open, job.text.match(/pulumi config set .*?(?= &&|$)/gm) ?? [], edited);
   return (await remainingDamage(open)) ?? (job.hasSucceeded ? undefined : "the job fails");
 }
 
