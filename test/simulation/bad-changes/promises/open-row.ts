@@ -106,6 +106,9 @@ async function observeJob(
   });
   const result = await stack.up({ ...request, __run: { isPreview: false } });
   sampling.cancel();
+  // Only a running Talos serves its manifests. The preview must say so, and the run must announce their changes.
+  if (preview.some((line) => line.includes("(manifest-changes-unknown)")))
+    preview.push(...lines.filter((line) => line.includes("upgrade-k8s changes")));
   const distances = endedAt.flatMap((end) => revertedAt.map((at) => Math.abs(end - at)));
   return {
     ...result,
