@@ -23,6 +23,7 @@ import { findNetworkFailure, findSyncFailure } from "./data-path";
 import { readObject, recordedRollouts } from "./record-rollouts";
 import { findRolloutProblem, type RolloutProblem } from "./rollout-status";
 import { revisionOf, templateOf } from "../../workloads/templates";
+import { unlessPortError } from "../../ports";
 
 const intervalMs = 3_000;
 /** Longer than kube-proxy's retry of a sync, and than the backoff of a container's first two crashes. */
@@ -33,7 +34,7 @@ const addOnSteadyMs = 45_000;
 export interface RolloutFailure extends RolloutProblem {
   /** The rollouts that may be the cause. */
   readonly suspects: readonly WorkloadRollout[];
-  readonly affects: "pods" | "image-pull" | "pod-network";
+  readonly affects: "pods" | "image-pull" | "termination" | "pod-network";
 }
 
 /** One observation of the rollouts, and of the pod network once they are complete. Throws PortError. */
@@ -138,8 +139,21 @@ export async function awaitRollouts(
     poll,
   });
   if (result.kind === "passed") return result.value;
-  if (failures.length === 0) throw callFailedError(result.lastReason);
-  return failures.find(({ kind }) => kind === "failing") ?? failures[0];
+  const [first] = failures;
+  if (first === undefined) throw callFailedError(result.lastReason);
+  return failures.find(({ kind }) => kind === "failing") ?? withTerminatingPod(run, first);
+}
+
+/** A pod that does not stop blocks its replacement, whatever the new template is. */
+async function withTerminatingPod(run: RunState, failure: RolloutFailure): Promise<RolloutFailure> {
+  const pods = (await unlessPortError(run.ports.kubernetes.listPods({}, "watch"))) ?? [];
+  const stuck = pods.find(
+    (pod) =>
+      pod.terminating && failure.suspects.some((each) => isSameWorkload(workloadOf(pod), each)),
+  );
+  if (stuck === undefined) return failure;
+  const reason = `${failure.reason}, and pod ${stuck.name} is still terminating on ${stuck.node}`;
+  return { ...failure, reason, affects: "termination" };
 }
 
 export function describeFailure({ suspects, reason, affects }: RolloutFailure): string {
@@ -179,7 +193,7 @@ export function concludeRollout(
       symptom: reason,
       impact: "cluster",
       evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
-      mayBeTransient: affects === "image-pull",
+      mayBeTransient: affects === "image-pull" || affects === "termination",
     });
   const entries = isOfNetwork
     ? [acceptLossEntry("pod-network", run.progress.hop?.to ?? "")]

@@ -74,6 +74,16 @@ describe("the turns of the control plane", () => {
   });
 });
 
+describe("an old kube-proxy that does not terminate", () => {
+  it("is named, and keeps every kubelet from changing", async () => {
+    const stack = await kubeletStack({ controlPlanes: 1, workers: 1 });
+    armFault(stack.sim, { kind: "pod-stuck-terminating", node: "demo-worker-1" });
+    const text = await assertEnds(stack, { rollbackOnFailure: false }, "ROLLOUT_FAILED");
+    assert.match(text, /terminating on demo-worker-1/);
+    assert.deepEqual(stack.applied("kubelet", patch), []);
+  });
+});
+
 describe("a CoreDNS that crashes", () => {
   async function afterRollback() {
     const stack = await kubeletStack({ workers: 0 });

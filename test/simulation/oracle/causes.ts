@@ -145,6 +145,7 @@ export const causesOf = {
       ...others,
     ],
   },
+  ROLLOUT_FAILED: { anywhere: boot, onNode: ["pod-stuck-terminating"] },
   STILL_PENDING: {
     anywhere: [...others, ...connectivity, ...kubernetesWork, "operator-adds-worker"],
     onNode: [],
@@ -215,7 +216,6 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   CHANGED_NODE_DEGRADED: "the same, without evidence against the release",
   CHANGE_BREAKS_PODS: "a release that breaks pods, which has its own seeds in bad-changes",
   CHANGED_NODE_UNHEALTHY: "the same, without an unchanged node to compare with",
-  ROLLOUT_FAILED: "an add-on that fails after its rollout, which has its own seeds in bad-changes",
   // Invalid inputs are never generated: the tests of provider/inputs and test/integration/engine cover them.
   INPUTS_WRONG: "a malformed argument",
   INPUTS_UNKNOWN: "an argument that depends on an unresolved output",

@@ -75,6 +75,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
     sim.log.some(
       ({ action, by, at }) => action === "apply-configuration" && by === "owner" && at >= startedAt,
     ),
+  ROLLOUT_FAILED: isCaused,
   STILL_PENDING: isCaused,
   CLUSTER_KEEPS_CHANGING: isCaused,
   CORDON_NOT_RESTORED: wasUnhealthyOrCaused,
