@@ -32,10 +32,12 @@ function proxyContainers(sim: SimulatedCluster, node: SimulatedNode): readonly C
         id: `kube-system/${name}:kube-proxy:${uid.slice(-12)}`,
         image: imagesOf(pod)[0] ?? "",
         isRunning: true,
-        log: sync.failedAt.map(syncFailureLog).join(""),
+        log: [proxyStartLog, ...sync.failedAt.map(syncFailureLog)].join(""),
       };
     });
 }
+
+const proxyStartLog = `${new Date(simulationEpoch).toISOString()} stderr F I0101 00:00:00.000000       1 config.go:200] "Starting service config controller"\n`;
 
 /** As kube-proxy 1.35 logged it on a real node whose `nft` failed. */
 function syncFailureLog(at: number): string {
