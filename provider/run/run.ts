@@ -36,7 +36,7 @@ import { changedSoFar, observeAfterFailure, rememberRollouts } from "./changed-s
 import { begunRollouts } from "../model/changes/kubernetes-change";
 import { isRollback } from "../state/repair";
 import { hasKind } from "./failure/error-kinds";
-import { withCorrectedManifests } from "../workloads/corrected-manifests";
+import { withCorrectedManifests } from "../observe/corrected-manifests";
 import { isOnlyApiServerFailing } from "./failure/only-api-server";
 
 /**

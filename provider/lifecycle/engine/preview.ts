@@ -33,7 +33,7 @@ import { installationFindings } from "../../plan/pending-installations";
 import { containmentFindings } from "../../plan/recovery";
 import { irreversibleFindings } from "../../plan/irreversible";
 import { keptKubernetesFindings } from "../../plan/way-back";
-import { withCorrectedManifests } from "../../workloads/corrected-manifests";
+import { withCorrectedManifests } from "../../observe/corrected-manifests";
 
 /** The live cluster, its pending changes, and the findings of the preflight checks. */
 export interface Preview {

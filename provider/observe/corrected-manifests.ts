@@ -2,7 +2,7 @@ import { isKubeProxy } from "../model/changes/kubernetes-change";
 import type { Unresolved } from "../model/unresolved";
 import { unlessPortError } from "../ports";
 import type { TalosInspection } from "../ports/inspection";
-import { areShipped, shippedWorkloads } from "./shipped-workloads";
+import { areShipped, shippedWorkloads } from "../workloads/shipped-workloads";
 
 /** Adds whether the manifest of a rollout that has failed has been changed since. One that cannot be read has not. */
 export async function withCorrectedManifests(
