@@ -160,7 +160,7 @@ function whyUnsafe(
 }
 
 /**
- * A list of arguments is one value, whoever has edited it. It suits a new image only if it has all that the manifest
+ * A list of arguments is atomic, regardless of its field manager. It suits a new image only if it has all that the manifest
  * has. kube-proxy's arguments do not depend on its version.
  */
 function dropsNewArguments(
@@ -240,7 +240,7 @@ type ComparedObjects = Readonly<Record<"live" | "manifest", Fields>>;
 
 /**
  * An object that was created without any field, such as a plain ServiceAccount, has no managers, and updates add none.
- * Its `spec` is left out, because additions cannot be told from defaults there.
+ * Its `spec` is omitted, because additions are indistinguishable from defaults there.
  */
 function untrackedAdditions(objects: ComparedObjects): readonly Edit[] {
   const { metadata, data, binaryData, imagePullSecrets, automountServiceAccountToken } =
