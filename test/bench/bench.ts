@@ -16,6 +16,7 @@ import { measureTraffic } from "./measure-traffic";
 import { describeTable, type Table } from "./table";
 import { measurePlainLoop, measureRequests } from "./measure-requests";
 import { measureKubernetesHop } from "./measure-kubernetes-hop";
+import { measureKubernetes } from "./measure-kubernetes";
 
 interface BenchOptions {
   /** Size of the measured backup. */
@@ -44,11 +45,12 @@ const measurements = {
   requests: measureRequests,
   "plain-loop": measurePlainLoop,
   "bad-release": measureBadRelease,
+  kubernetes: measureKubernetes,
   hop: measureKubernetesHop,
 } satisfies Record<string, (options: BenchOptions) => Promise<readonly Table[]>>;
 
 /** These need root. */
-const onRealNodes = ["real", "requests", "plain-loop", "bad-release", "hop"];
+const onRealNodes = ["real", "requests", "plain-loop", "bad-release", "kubernetes", "hop"];
 
 /** Skipped by default: all are slow, and `backups` needs 10 GiB of disk. */
 const onlyByName: readonly string[] = ["large", "rolls", "backups", ...onRealNodes];

@@ -7,6 +7,7 @@ import { installServices, resetPlacement } from "./requests/install-services";
 import { runShellLoop } from "./requests/shell-loop";
 import { startClient } from "./requests/start-client";
 import type { Table } from "./table";
+import { kubernetesReleases, templateSettings } from "../e2e/real/defaults";
 
 /** Upgrades to the bad release. Rejects if it reports a failure. */
 type Procedure = (cluster: ApplicationCluster) => Promise<void>;
@@ -26,8 +27,7 @@ interface Measured {
 const aftermathMs = 15_000;
 
 const pulumiUp: Procedure = async ({ upgrades }) => {
-  const settings = { rollbackOnFailure: true, drain: { surge: true } };
-  upgrades.request({ talos: badVersion, kubernetes: "1.35.0" }, settings);
+  upgrades.request({ talos: badVersion, kubernetes: kubernetesReleases.running }, templateSettings);
   succeed(await upgrades.up().ended);
 };
 
@@ -39,7 +39,8 @@ const procedures: Readonly<Record<string, Procedure>> = {
 
 /** Counts the failed requests and the affected nodes when the new Talos drops pod traffic between nodes. */
 export function measureBadRelease(): Promise<readonly Table[]> {
-  return onRealNodes(["--talos", `1.13.0,${badVersion}`, "--traffic"], async (cluster) => {
+  const versions = ["--talos", `1.13.0,${badVersion}`, "--kubernetes", kubernetesReleases.running];
+  return onRealNodes([...versions, "--traffic"], async (cluster) => {
     await installServices(cluster);
     const results: Measured[] = [];
     for (const [name, procedure] of Object.entries(procedures)) {

@@ -1,4 +1,4 @@
-import { type ApplicationCluster, otherTalos } from "../e2e/real/install-database";
+import type { ApplicationCluster } from "../e2e/real/install-database";
 import { succeed } from "../integration/engine/support/engine";
 import { median, onRealNodes } from "./real-nodes";
 import { type Phase, phases, timePhases } from "./real-phases";
@@ -8,6 +8,8 @@ import { nodeNames } from "./requests/services";
 import { runShellLoop } from "./requests/shell-loop";
 import { startClient } from "./requests/start-client";
 import { ratio, type Table } from "./table";
+import { kubernetesReleases, templateSettings } from "../e2e/real/defaults";
+import { readKubelets } from "../e2e/real/bad-kubelets";
 
 /** Upgrades all nodes to this version of Talos. */
 type Procedure = (cluster: ApplicationCluster, talos: string) => Promise<void>;
@@ -25,10 +27,8 @@ interface Options {
 }
 
 const pulumiUp: Procedure = async ({ upgrades }, talos) => {
-  upgrades.request(
-    { talos, kubernetes: "1.35.0" },
-    { allow: ["downgrade"], drain: { surge: true } },
-  );
+  const [kubernetes = ""] = (await readKubelets(await upgrades.inNamespace("default"))).values();
+  upgrades.request({ talos, kubernetes }, templateSettings);
   succeed(await upgrades.up().ended);
 };
 
@@ -51,18 +51,28 @@ export async function measurePlainLoop({ rounds }: Options): Promise<readonly Ta
   return [tabulate(await runRounds({ "plain loop": plainLoop }, rounds), rounds)];
 }
 
-/** Upgrades real nodes back and forth. The order is reversed in every second round, so that each procedure goes both ways. */
+/** Each measurement upgrades the same nodes to the next patch. Every second round has the reverse order. */
 function runRounds(
   procedures: Readonly<Record<string, Procedure>>,
   rounds: number,
 ): Promise<Results> {
-  return onRealNodes(["--talos", "1.13.0,1.13.4", "--traffic"], async (cluster) => {
+  const entries = Object.entries(procedures);
+  const patches = Array.from(
+    { length: rounds * entries.length },
+    (_, index) => `1.13.${index + 1}`,
+  );
+  const versions = [
+    "--talos",
+    ["1.13.0", ...patches].join(),
+    "--kubernetes",
+    kubernetesReleases.running,
+  ];
+  return onRealNodes([...versions, "--traffic"], async (cluster) => {
     await installServices(cluster);
     const results = new Map<string, readonly Measured[]>();
-    const entries = Object.entries(procedures);
     for (let round = 1; round <= rounds; round += 1) {
       for (const [name, procedure] of round % 2 === 1 ? entries : entries.toReversed()) {
-        const measured = await measure(cluster, procedure);
+        const measured = await measure(cluster, procedure, patches.shift() ?? "");
         process.stdout.write(`Round ${round}, ${name}: ${describeMeasured(measured)}\n`);
         results.set(name, [...(results.get(name) ?? []), measured]);
       }
@@ -71,9 +81,12 @@ function runRounds(
   });
 }
 
-async function measure(cluster: ApplicationCluster, procedure: Procedure): Promise<Measured> {
+async function measure(
+  cluster: ApplicationCluster,
+  procedure: Procedure,
+  talos: string,
+): Promise<Measured> {
   await resetPlacement(cluster);
-  const talos = await otherTalos(cluster);
   const stopClient = await startClient(cluster.nodes);
   const logs = { directory: cluster.nodes.directory, nodes: nodeNames };
   const timing = timePhases(logs, () => procedure(cluster, talos));

@@ -1,13 +1,14 @@
 import { spawn } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
-import { Agent, get } from "node:https";
+import { type Agent, get } from "node:https";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { json, text } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
 import type { V1NodeList } from "@kubernetes/client-node";
 import { nodeAddress, nodeNames, type Service, servicePorts, services } from "./services";
+import { createAdminAgent } from "../../e2e/real/api-servers";
 
 const exclusionLabel = "node.kubernetes.io/exclude-from-external-load-balancers";
 const intervalMs = 1_000;
@@ -52,7 +53,7 @@ function listenSection(network: string, service: Service): readonly string[] {
 }
 
 async function followLabel(directory: string, network: string, socket: string): Promise<never> {
-  const agent = createAgent(readFileSync(join(directory, "kubeconfig"), "utf8"));
+  const agent = createAdminAgent(directory);
   const servers = nodeNames.filter((name) => name.startsWith("controlplane"));
   const states = new Map<string, string>();
   for (let failures = 0; ; await setTimeout(intervalMs)) {
@@ -67,18 +68,6 @@ async function followLabel(directory: string, network: string, socket: string): 
       states.set(name, state);
     }
   }
-}
-
-function createAgent(kubeconfig: string): Agent {
-  const read = (field: string): Buffer =>
-    Buffer.from(new RegExp(`${field}-data: (\\S+)`).exec(kubeconfig)?.[1] ?? "", "base64");
-  return new Agent({
-    keepAlive: true,
-    servername: "kubernetes",
-    ca: read("certificate-authority"),
-    cert: read("client-certificate"),
-    key: read("client-key"),
-  });
 }
 
 async function listNodes(agent: Agent, host: string): Promise<V1NodeList | undefined> {

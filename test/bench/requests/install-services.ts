@@ -4,6 +4,8 @@ import { resetDaemonSetBackoff } from "../../e2e/real/daemon-set-backoff";
 import type { ApplicationCluster } from "../../e2e/real/install-database";
 import type { RealCluster } from "../../e2e/real/real-cluster";
 import { addressPool, nodeNames, serviceObjects, services } from "./services";
+import { kubernetesReleases } from "../../e2e/real/defaults";
+import { deployment } from "../../e2e/real/workloads";
 
 const exclusionLabel = "node.kubernetes.io/exclude-from-external-load-balancers";
 
@@ -12,7 +14,7 @@ export function nodeNetwork({ registry }: RealCluster): string {
   return registry.split(".").slice(0, 3).join(".");
 }
 
-/** Lets the control-plane nodes carry workloads and traffic, and installs MetalLB and the services. */
+/** Lets the control-plane nodes carry workloads and traffic, and installs MetalLB, an operator and the services. */
 export async function installServices({ nodes, upgrades }: ApplicationCluster): Promise<void> {
   const metalLb = await upgrades.inNamespace("metallb-system");
   // Talos refuses to delete the label twice, as on nodes that were measured before.
@@ -40,7 +42,40 @@ export async function installServices({ nodes, upgrades }: ApplicationCluster): 
     "apply -f -",
     services.flatMap((service) => serviceObjects(network, service)),
   );
+  await installOperator({ nodes, upgrades });
   await kubectl("rollout status deployment,daemonset --timeout 5m");
+}
+
+/** A second kube-controller-manager. Like most operators, it exits when it cannot renew its leader election's Lease for 10 s. */
+export async function installOperator({ upgrades }: ApplicationCluster): Promise<void> {
+  const kubectl = await upgrades.inNamespace("default");
+  const name = "operator";
+  const container = {
+    name,
+    image: `registry.k8s.io/kube-controller-manager:v${kubernetesReleases.running}`,
+    args: [
+      "--controllers=ttl-after-finished-controller",
+      `--leader-elect-resource-name=${name}`,
+      "--secure-port=0",
+    ],
+    resources: { requests: { cpu: "50m" } },
+  };
+  await kubectl("apply -f -", [
+    { apiVersion: "v1", kind: "ServiceAccount", metadata: { name } },
+    {
+      apiVersion: "rbac.authorization.k8s.io/v1",
+      kind: "ClusterRoleBinding",
+      metadata: { name },
+      roleRef: {
+        apiGroup: "rbac.authorization.k8s.io",
+        kind: "ClusterRole",
+        name: "cluster-admin",
+      },
+      subjects: [{ kind: "ServiceAccount", namespace: "default", name }],
+    },
+    deployment(name, { replicas: 1 }, { serviceAccountName: name, containers: [container] }),
+  ]);
+  await kubectl(`rollout status deployment/${name} --timeout 5m`);
 }
 
 const placements = [
@@ -52,6 +87,13 @@ const placements = [
     name: "controller",
     selector: "component=controller",
     nodes: ["controlplane-2"],
+  },
+  { namespace: "default", name: "operator", selector: "app=operator", nodes: ["worker-1"] },
+  {
+    namespace: "kube-system",
+    name: "coredns",
+    selector: "k8s-app=kube-dns",
+    nodes: ["controlplane-1", "controlplane-3"],
   },
 ];
 
@@ -85,6 +127,6 @@ export async function resetPlacement({ upgrades }: ApplicationCluster): Promise<
     await scaleTo(nodeNames.slice(0, index + 1));
   }
   await kubectl(`uncordon ${nodeNames.join(" ")}`);
-  for (const namespace of ["default", "metallb-system"])
+  for (const namespace of ["default", "kube-system", "metallb-system"])
     await kubectl(`--namespace ${namespace} rollout status deployment,daemonset --timeout 5m`);
 }

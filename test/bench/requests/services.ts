@@ -2,6 +2,8 @@ export interface Service {
   readonly name: string;
   /** The node of each replica at the start of every measurement. A DaemonSet has none. */
   readonly nodes?: readonly string[];
+  /** Default: a web server that needs nothing else. */
+  readonly image?: string;
   readonly hasPdb?: boolean;
   readonly policy: "Cluster" | "Local";
 }
@@ -17,6 +19,8 @@ export const services: readonly Service[] = [
   },
   { name: "gateway", nodes: ["controlplane-3", "worker-1"], hasPdb: true, policy: "Local" },
   { name: "daemon", policy: "Local" },
+  // It resolves and calls `trio` for each request.
+  { name: "front", nodes: ["controlplane-2", "worker-1"], image: "front:1", policy: "Cluster" },
 ];
 
 /** In the order of their addresses, which start at 2. */
@@ -58,7 +62,7 @@ export function serviceObjects(network: string, service: Service): readonly obje
   const labels = { app: name };
   const selector = { matchLabels: labels };
   const ports = servicePorts(service);
-  const template = { metadata: { labels }, spec: podSpec(selector) };
+  const template = { metadata: { labels }, spec: podSpec(service, selector) };
   const objects: object[] = [
     {
       apiVersion: "apps/v1",
@@ -87,15 +91,21 @@ export function serviceObjects(network: string, service: Service): readonly obje
   return objects;
 }
 
-function podSpec(labelSelector: object): object {
+function podSpec({ image = "web:1" }: Service, labelSelector: object): object {
   const apart = {
     weight: 100,
     podAffinityTerm: { labelSelector, topologyKey: "kubernetes.io/hostname" },
   };
   const container = {
     name: "web",
-    image: "registry.k8s.io/web:1",
-    readinessProbe: { httpGet: { port: 8_080 }, periodSeconds: 2, timeoutSeconds: 5 },
+    image: `registry.k8s.io/${image}`,
+    // All nodes share two cores. A pod without a request can wait seconds for one while an API server starts.
+    resources: { requests: { cpu: "50m" } },
+    readinessProbe: {
+      httpGet: { port: 8_080, path: "/ready" },
+      periodSeconds: 2,
+      timeoutSeconds: 5,
+    },
     lifecycle: { preStop: { sleep: { seconds: 5 } } },
   };
   return {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
-import { installServices, nodeNetwork } from "../../bench/requests/install-services";
-import { nodeAddress } from "../../bench/requests/services";
+import { installServices } from "../../bench/requests/install-services";
 import { startClient } from "../../bench/requests/start-client";
 import { fail } from "../../integration/engine/support/engine";
 import {
@@ -11,10 +10,11 @@ import {
   nodesOnBadVersion,
   podNetwork,
 } from "./bad-releases";
-import { type Kubectl, openUpgrades, until, useRealNodes } from "./checked-upgrades";
-import { resetDaemonSetBackoff } from "./daemon-set-backoff";
-import type { ApplicationCluster } from "./install-database";
+import { type Kubectl, openUpgrades, useRealNodes } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
+import { kubernetesReleases, templateSettings } from "./defaults";
+import { forgetUpgrade } from "./forget-upgrade";
+import { onlyActivePods } from "./live-state";
 
 const maxOutageMs = 180_000;
 
@@ -29,7 +29,15 @@ const cases = [
 
 describe("a bad release on real Talos nodes, with default timeouts and no health checks", function () {
   this.timeout(longestMs);
-  const real = useRealNodes("--nodes", "3+1", "--talos", `1.13.0,${badVersion}`, "--traffic");
+  const real = useRealNodes(
+    "--nodes",
+    "3+1",
+    "--talos",
+    `1.13.0,${badVersion}`,
+    "--kubernetes",
+    kubernetesReleases.running,
+    "--traffic",
+  );
   before(() => installServices(real()));
   afterEach(() => forgetUpgrade(real()));
 
@@ -41,8 +49,8 @@ describe("a bad release on real Talos nodes, with default timeouts and no health
       const kubectl = await upgrades.inNamespace("kube-system");
       const repair = await fault({ nodes, upgrades });
       try {
-        const settings = { rollbackOnFailure: rollsBack, drain: { surge: true } };
-        upgrades.request({ talos: badVersion, kubernetes: "1.35.0" }, settings);
+        const settings = { ...templateSettings, rollbackOnFailure: rollsBack };
+        upgrades.request({ talos: badVersion, kubernetes: kubernetesReleases.running }, settings);
         const stopClient = await startClient(nodes);
         const { ended } = upgrades.up();
         const seen = await sampleUntil(ended, nodes.directory, kubectl);
@@ -70,15 +78,13 @@ describe("a bad release on real Talos nodes, with default timeouts and no health
         if (!rollsBack) return;
         assert.deepEqual(await nodesOnBadVersion(nodes.directory), []);
         assert.doesNotMatch(await kubectl("get nodes"), /Disabled|NotReady/);
-        assert.doesNotMatch(await kubectl(`get pods ${activePods}`), / 0\/\d/);
+        assert.doesNotMatch(await kubectl(`get pods --all-namespaces ${onlyActivePods}`), / 0\/\d/);
       } finally {
         await repair();
         upgrades.engine.remove();
       }
     });
 });
-
-const activePods = "--all-namespaces --field-selector status.phase!=Failed,status.phase!=Succeeded";
 
 /** Which nodes boot the bad version, and for how long the application of `movedPods` lacks a ready pod after its first crash. */
 async function sampleUntil(end: Promise<unknown>, directory: string, kubectl: Kubectl) {
@@ -98,27 +104,4 @@ async function sampleUntil(end: Promise<unknown>, directory: string, kubectl: Ku
     if (crashedAt !== undefined && pods.includes(" 0/1 ")) outageMs = Date.now() - crashedAt;
   }
   return { changed, bootedAfterFault, outageMs, runMs: Date.now() - startedAt };
-}
-
-/** Returns the cluster to how it was before any run, which is quicker than starting new nodes. */
-async function forgetUpgrade({ nodes, upgrades }: ApplicationCluster): Promise<void> {
-  const kubectl = await upgrades.inNamespace("kube-system");
-  for (const node of await nodesOnBadVersion(nodes.directory)) {
-    await upgrades.talosctl([nodeAddress(nodeNetwork(nodes), node)], "rollback");
-    await until(`${node} to be back`, async () =>
-      / Ready.*v1\.13\.0/.test(await kubectl(`get node ${node} --output wide`)),
-    );
-  }
-  const prefix = "talos-upgrade.pulumi.com";
-  const annotations = ["fallback", "upgrade-attempt", "belongings", "cordoned"];
-  await kubectl("delete lease pulumi-talos-upgrade --ignore-not-found");
-  await kubectl(`annotate nodes --all ${annotations.map((key) => `${prefix}/${key}-`).join(" ")}`);
-  await kubectl("label nodes --all node.kubernetes.io/exclude-from-external-load-balancers-");
-  await kubectl(`label nodes --all ${prefix}/excluded-`);
-  await kubectl(`taint nodes --all --overwrite ${prefix}/waiting:PreferNoSchedule`);
-  await kubectl(`taint nodes --all ${prefix}/waiting-`);
-  await kubectl("uncordon --selector kubernetes.io/os");
-  await resetDaemonSetBackoff(kubectl);
-  await upgrades.talosctl(nodes.controlPlanes.slice(0, 1), "health");
-  await until("all pods", async () => !/ 0\/\d/.test(await kubectl(`get pods ${activePods}`)));
 }

@@ -4,6 +4,7 @@ import { setTimeout } from "node:timers/promises";
 import { execa } from "execa";
 import { nodeNames } from "../../bench/requests/services";
 import type { ApplicationCluster } from "./install-database";
+import { shellImage } from "./defaults";
 
 export const badVersion = "1.13.4";
 
@@ -17,13 +18,27 @@ export async function nodesOnBadVersion(directory: string): Promise<readonly str
   return nodeNames.filter((_, index) => versions[index]?.trim() === badVersion);
 }
 
-const dropRules = `table ip overlay {
-  chain in { type filter hook prerouting priority -300; iifname "eth0" ip daddr 10.244.0.0/16 drop; }
-  chain out { type filter hook postrouting priority 300; oifname "eth0" ip daddr 10.244.0.0/16 drop; }
-}`;
+/** Pod traffic to and from other nodes is dropped. The node and its pods are ready. */
+export const podNetwork: BadRelease = ({ nodes }) =>
+  dropPackets(
+    nodes.directory,
+    `table ip overlay {
+      chain in { type filter hook prerouting priority -300; iifname "eth0" ip daddr 10.244.0.0/16 drop; }
+      chain out { type filter hook postrouting priority 300; oifname "eth0" ip daddr 10.244.0.0/16 drop; }
+    }`,
+  );
 
-/** Pod traffic to and from other nodes is dropped. The node and its pods are ready. A reboot removes the rules. */
-export const podNetwork: BadRelease = async ({ nodes: { directory } }) => {
+/** The UDP packets that the node's pods send to a Service are lost, as with a wrong checksum. TCP works. */
+export const losesDns: BadRelease = ({ nodes }) =>
+  dropPackets(
+    nodes.directory,
+    `table ip dns {
+      chain in { type filter hook prerouting priority -300; iifname "cni0" ip daddr 10.96.0.0/12 meta l4proto udp drop; }
+    }`,
+  );
+
+/** Adds the nftables rules to each node that boots `badVersion`. A reboot removes them. */
+async function dropPackets(directory: string, rules: string): ReturnType<BadRelease> {
   const name = (await readFile(join(directory, "name"), "utf8")).trim();
   const root = join(directory, `root-${badVersion}`);
   const nft = (node: string, command: string) =>
@@ -35,7 +50,7 @@ export const podNetwork: BadRelease = async ({ nodes: { directory } }) => {
     const broken = new Set<string>();
     while (!ended.signal.aborted) {
       for (const node of await nodesOnBadVersion(directory)) {
-        if (!broken.has(node) && !(await nft(node, dropRules)).failed) broken.add(node);
+        if (!broken.has(node) && !(await nft(node, rules)).failed) broken.add(node);
       }
       await setTimeout(1_000);
     }
@@ -45,14 +60,13 @@ export const podNetwork: BadRelease = async ({ nodes: { directory } }) => {
     ended.abort();
     return watching;
   };
-};
+}
 
 const labels = { app: "files" };
 const script = `if grep -q v${badVersion} /release; then echo cannot mount; exit 1; fi; touch /tmp/ready; exec sleep infinity`;
 const container = {
   name: "files",
-  // It has a shell.
-  image: "registry.k8s.io/kube-proxy:v1.35.0",
+  image: shellImage,
   command: ["sh", "-c", script],
   readinessProbe: { exec: { command: ["test", "-e", "/tmp/ready"] }, periodSeconds: 3 },
   volumeMounts: [{ name: "release", mountPath: "/release", readOnly: true }],

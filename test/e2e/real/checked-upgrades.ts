@@ -121,11 +121,9 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
   await engine.setSecret("dev", "talosconfig", await readFile(access.talosconfig, "utf8"));
   const up = (): StartedCommand => {
     const started = engine.start("dev", "up", "--yes", "--skip-preview");
-    const ended = started.ended.then((outcome) => {
-      console.error(outcome.output);
-      return outcome;
-    });
-    return { ...started, ended };
+    // In UTC, like the nodes' consoles.
+    started.onLine((line) => console.error(new Date().toISOString().slice(11, 19), line));
+    return started;
   };
   return {
     access,

@@ -20,11 +20,12 @@ import {
 import { longestMs } from "./real-cluster";
 import { underTraffic } from "./under-traffic";
 import { skipBecause } from "../../support/skip-because";
+import { kubernetesReleases } from "./defaults";
 
-const previousMinor = "1.34.0";
+const { running: previousMinor, nextPatch } = kubernetesReleases;
+/** Its kubelet restarts the static pods. It is built from source. */
 const minor = "1.35.0";
 
-// Nodes that are reused need images of the .0 and .1 releases of their minor.
 describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no health checks", function () {
   this.timeout(longestMs);
   const real = useRealNodes(
@@ -32,7 +33,7 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
     "3+1",
     "--traffic",
     "--kubernetes",
-    `${previousMinor},1.34.1,${minor}`,
+    `${previousMinor},${nextPatch},${minor}`,
   );
   let upgrades: CheckedUpgrades;
   let kubectl: Kubectl;
@@ -52,14 +53,13 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
 
   afterEach(() => upgrades.engine.remove());
 
-  /** Returns the nodes to the .0 release of their minor, and returns the .1 release. */
+  /** Returns the nodes to the .0 release of their minor, and returns the next patch. */
   async function prepareNextPatch(): Promise<string> {
-    running = running.replace(/\d+$/, "0");
-    const next = running.replace(/0$/, "1");
+    running = previousMinor;
     const images = await kubectl("get pods --output jsonpath={..image}");
-    if (images.includes(`kube-apiserver:v${next}`))
+    if (images.includes(`kube-apiserver:v${nextPatch}`))
       await talosctl(["upgrade-k8s", "--to", running]);
-    return next;
+    return nextPatch;
   }
 
   async function setKubelets(version: string): Promise<void> {
@@ -106,29 +106,12 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
     return [...durations.values()];
   }
 
-  // It also pulls the images, so that the next two tests can be compared.
   it("killed run: finishes after a kill between two kubelets", async () => {
     const version = await prepareNextPatch();
     request(version, "minor");
     await underTraffic(real().nodes, async () => {
       await upgrades.killUpAt(new RegExp(`: runs kubelet ${version}`));
       succeed(await upgrades.up().ended);
-    });
-    await assertKubelets(version);
-  });
-
-  // The way back is the same work, and saves the next test its preparation.
-  it("talosctl alone: installs the other patch release, for comparison", async () => {
-    const version = running.replace(/\d+$/, (patch) => (patch === "0" ? "1" : "0"));
-    const snapshot = `${upgrades.engine.directory}/etcd.snapshot`;
-    const commands = [
-      ["health"],
-      ["etcd", "snapshot", snapshot],
-      ["upgrade-k8s", "--to", version],
-      ["health"],
-    ];
-    await underTraffic(real().nodes, async () => {
-      for (const command of commands) await talosctl(command);
     });
     await assertKubelets(version);
   });

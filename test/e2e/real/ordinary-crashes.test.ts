@@ -6,6 +6,7 @@ import { readKubelets } from "./bad-kubelets";
 import { type Kubectl, useRealNodes } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
 import { underTraffic } from "./under-traffic";
+import { kubernetesReleases, shellImage, templateSettings } from "./defaults";
 
 const talos = "1.13.4";
 
@@ -32,8 +33,7 @@ async function installWorkloads(kubectl: Kubectl): Promise<void> {
     const labels = { app: name };
     const container = {
       name,
-      // It has a shell.
-      image: "registry.k8s.io/kube-proxy:v1.35.0",
+      image: shellImage,
       command: ["bash", "-c", script],
       readinessProbe: { tcpSocket: { port: 5432 }, periodSeconds: 3, timeoutSeconds: 5 },
     };
@@ -47,7 +47,15 @@ async function installWorkloads(kubectl: Kubectl): Promise<void> {
 
 describe("workloads that crash during any upgrade of real Talos nodes, and recover by themselves", function () {
   this.timeout(longestMs);
-  const real = useRealNodes("--nodes", "3+1", "--talos", `1.13.0,${talos}`, "--traffic");
+  const real = useRealNodes(
+    "--nodes",
+    "3+1",
+    "--talos",
+    `1.13.0,${talos}`,
+    "--kubernetes",
+    kubernetesReleases.running,
+    "--traffic",
+  );
 
   it("neither stop a healthy release nor roll it back", async () => {
     const { nodes, upgrades } = real();
@@ -56,7 +64,7 @@ describe("workloads that crash during any upgrade of real Talos nodes, and recov
     await installWorkloads(kubectl);
     const [kubernetes = ""] = (await readKubelets(kubectl)).values();
 
-    upgrades.request({ talos, kubernetes }, { rollbackOnFailure: true, drain: { surge: true } });
+    upgrades.request({ talos, kubernetes }, templateSettings);
     await underTraffic(nodes, async () => succeed(await upgrades.up().ended));
 
     const rows = (await kubectl("get nodes --no-headers --output wide")).trim().split("\n");

@@ -21,9 +21,10 @@ import {
 } from "../../support/surge-experiments";
 import { type Kubectl, useRealNodes } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
+import { kubernetesReleases } from "./defaults";
 
 const enforce = "pod-security.kubernetes.io/enforce";
-const versions = ["--talos", "1.13.0,1.13.4", "--kubernetes", "1.35.0"];
+const versions = ["--talos", "1.13.0,1.13.4", "--kubernetes", kubernetesReleases.running];
 
 /** Repeats the assertions until they hold. After a minute, throws their last error. */
 async function eventually(check: () => Promise<void>): Promise<void> {
@@ -51,7 +52,10 @@ describe("drain.surge and admission with the real controllers", function () {
   before(async () => {
     const { access, request } = real().upgrades;
     kubernetes = kubernetesApi(await readFile(access.kubeconfig, "utf8"), { clock });
-    request({ talos: "1.13.4", kubernetes: "1.35.0" }, { drain: { surge: true } });
+    request(
+      { talos: "1.13.4", kubernetes: kubernetesReleases.running },
+      { drain: { surge: true } },
+    );
   });
 
   async function printState(): Promise<void> {

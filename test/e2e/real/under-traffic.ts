@@ -4,10 +4,10 @@ import { startClient } from "../../bench/requests/start-client";
 import type { RealCluster } from "./real-cluster";
 
 /** Prints the duration and the failed requests, and requires that every service responds afterwards. */
-export async function underTraffic(
+export async function underTraffic<Result>(
   nodes: RealCluster,
-  work: () => Promise<unknown>,
-): Promise<void> {
+  work: () => Promise<Result>,
+): Promise<{ readonly result: Result; readonly failedRequests: number }> {
   const stopClient = await startClient(nodes);
   const startedAt = Date.now();
   const [result] = await Promise.allSettled([work()]);
@@ -16,16 +16,17 @@ export async function underTraffic(
   const routes = await stopClient();
   const failures = routes.flatMap((route) => route.failures);
   const sent = routes.reduce((sum, route) => sum + route.sent, 0);
-  const secondsAt = (at: number): number => Math.round((at - startedAt) / 1_000);
-  console.error(`${secondsAt(endedAt)} s; ${failures.length} of ${sent} requests failed`);
+  const seconds = Math.round((endedAt - startedAt) / 1_000);
+  console.error(`${seconds} s; ${failures.length} of ${sent} requests failed`);
   for (const route of routes.filter((each) => each.failures.length > 0))
     console.error(
       `${route.service} through ${route.balancer} failed at`,
-      [...new Set(route.failures.map(secondsAt))].join(),
+      [...new Set(route.failures.map((at) => new Date(at).toISOString().slice(11, 19)))].join(),
     );
   if (result.status === "rejected") throw result.reason;
   assert.deepEqual(
     failures.filter((at) => at > endedAt + 5_000),
     [],
   );
+  return { result: result.value, failedRequests: failures.length };
 }

@@ -50,8 +50,11 @@ build_talosctl() {
   go_build "$here/modules/talos" "talosctl-$1" github.com/siderolabs/talos/cmd/talosctl -tags grpcnotrace -ldflags "-s -w $(tag "$1")"
 }
 
+# Reads the output of `go mod download -json`.
+module_directory() { sed -n 's/.*"Dir": "\(.*\)",/\1/p'; }
+
 # talos_source MINOR MODULE: the directory of one of Talos' Go modules
-talos_source() { (cd "$here/modules/talos" && go mod download -modfile="$cache/talos-$1.released.mod" -json "github.com/siderolabs/$2" | sed -n 's/.*"Dir": "\(.*\)",/\1/p'); }
+talos_source() { (cd "$here/modules/talos" && go mod download -modfile="$cache/talos-$1.released.mod" -json "github.com/siderolabs/$2" | module_directory); }
 
 # Enables `upgrade`, `rollback` and `reboot`, which Talos refuses in containers. The installer gets a directory of slots instead of a disk.
 # patch_talos MINOR MODULE: the directory MODULE pins that minor's dependencies
@@ -154,8 +157,8 @@ build_etcd() {
 J
 }
 
-# default_etcd MINOR: the version of etcd that this Talos pulls
-default_etcd() { sed -n 's/.*DefaultEtcdVersion = "v\(.*\)"/\1/p' "$(talos_source "$1" talos/pkg/machinery)/constants/constants.go"; }
+# talos_constant MINOR NAME: a string from the source of this Talos, such as the version of an image
+talos_constant() { sed -n "s/.*\b$2 = \"\(.*\)\"/\1/p" "$(talos_source "$1" talos/pkg/machinery)/constants/constants.go"; }
 
 build_installer() {
   local layer=$cache/layers/installer-$1
@@ -176,6 +179,27 @@ build_kubernetes_images() {
  {"names":["kube-controller-manager:v$version"],"layers":["$layer"],"config":{"Entrypoint":["/usr/local/bin/kube-controller-manager"]}},
  {"names":["kube-scheduler:v$version"],"layers":["$layer"],"config":{"Entrypoint":["/usr/local/bin/kube-scheduler"]}},
  {"names":["kube-proxy:v$version"],"layers":["$cache/debian","$layer"],"config":{"Entrypoint":["/usr/local/bin/kube-proxy"]}},
+ {"names":["siderolabs/kubelet:v$version"],"layers":["$cache/debian","$layer"],"config":{"Entrypoint":["/usr/local/bin/kubelet"]}}]
+J
+}
+
+is_on_conda_forge() { [[ $1 =~ ^1\.(33\.4|34\.[03])$ ]] && command -v micromamba > /dev/null; }
+
+# Takes seconds, and its patches really differ. The binaries are large, so those of the control plane get their own layers.
+install_kubernetes_images() {
+  local version=$1 prefix=$cache/conda-$1 layer=$cache/layers/kubernetes-$1 name
+  rm -rf "$prefix" "$layer"
+  micromamba create --yes --prefix "$prefix" --override-channels --channel conda-forge kubernetes-{server,node,client}="$version"
+  for name in kube-{apiserver,controller-manager,scheduler}; do
+    install -D "$prefix/bin/$name" "$cache/layers/$name-$version/usr/local/bin/$name"
+    image <<< "[{\"names\":[\"$name:v$version\"],\"layers\":[\"$cache/layers/$name-$version\"],\"config\":{\"Entrypoint\":[\"/usr/local/bin/$name\"]}}]"
+  done
+  ln -f "$cache/layers/kube-apiserver-$version/usr/local/bin/kube-apiserver" "$cache/bin/kubernetes-$version"
+  install -D -t "$layer/usr/local/bin" "$prefix"/bin/{kube-proxy,kubectl} "$here/kubelet"
+  install -D -t "$layer/usr/local/lib/kubernetes" "$prefix/bin/kubelet"
+  rm -rf "$prefix"
+  image <<J
+[{"names":["kube-proxy:v$version"],"layers":["$cache/debian","$layer"],"config":{"Entrypoint":["/usr/local/bin/kube-proxy"]}},
  {"names":["siderolabs/kubelet:v$version"],"layers":["$cache/debian","$layer"],"config":{"Entrypoint":["/usr/local/bin/kubelet"]}}]
 J
 }
@@ -212,12 +236,18 @@ build() {
     step "machined-$version" "$done/talos-$minor" -- build_machined "$version"
     step "root-$version" "$here/runc" "$done"/{debian,containerd,containerd-shim-runc-v2,"machined-$version"} -- build_root "$version"
     step "installer-$version" "$here/image.mjs" "$modules/talos/installer/main.go" -- build_installer "$version"
-    etcds+=("$(default_etcd "$minor")")
+    etcds+=("$(talos_constant "$minor" DefaultEtcdVersion | tr -d v)")
   done
   # the last version, because the target's talosctl performs the upgrade
   step "talosctl-$version" "$modules"/talos/go.{mod,sum} -- build_talosctl "$version"
   for version in "${etcds[@]}"; do step "etcd-$version" "$here/image.mjs" "$modules"/etcd/* -- build_etcd "$version"; done
   for version in "${kubernetes[@]}"; do
+    if is_on_conda_forge "$version"; then
+      step "kubernetes-$version" "$here"/{image.mjs,kubelet} "$done/debian" -- install_kubernetes_images "$version"
+      # A later build from source must make its images again.
+      cp "$done/kubernetes-$version" "$done/images-$version"
+      continue
+    fi
     step "kubernetes-$version" "$modules"/kubernetes/* -- build_kubernetes "$version"
     step "images-$version" "$here"/{image.mjs,kubelet} "$done"/{debian,"kubernetes-$version"} -- build_kubernetes_images "$version"
   done

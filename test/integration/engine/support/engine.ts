@@ -2,6 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { randomBytes } from "node:crypto";
 import { delimiter, join } from "node:path";
+import { createInterface } from "node:readline";
 import { parse, stringify } from "yaml";
 import { cacheDirectory, currentPlatform } from "../../../../scripts/environment";
 import { findPulumi } from "../../../../scripts/find-tools";
@@ -23,6 +24,8 @@ export interface StartedCommand {
   signal(name: NodeJS.Signals): void;
   /** Resolves when the output matches. */
   waitForOutput(text: RegExp): Promise<void>;
+  /** Calls the listener with each further line of both streams. */
+  onLine(listener: (line: string) => void): void;
   readonly ended: Promise<CommandOutcome>;
 }
 
@@ -224,6 +227,10 @@ function startCommand(
   return {
     signal: (name) => child.kill(name),
     waitForOutput: (text) => waitForOutput(child, text),
+    onLine: (listener) => {
+      for (const input of [child.stdout, child.stderr])
+        createInterface({ input }).on("line", listener);
+    },
     ended: outcomeOf(child),
   };
 }

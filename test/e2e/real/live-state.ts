@@ -1,0 +1,41 @@
+// What real nodes run, read without the product.
+import assert from "node:assert/strict";
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { Versions } from "../accept/evaluate";
+import type { Kubectl } from "./checked-upgrades";
+import type { RealCluster } from "./real-cluster";
+
+export const onlyActivePods = "--field-selector status.phase!=Failed,status.phase!=Succeeded";
+
+/** All nodes are in service, and they, the control plane and kube-proxy have these versions. */
+export async function assertVersions(
+  kubectl: Kubectl,
+  { talos, kubernetes }: Versions,
+): Promise<void> {
+  const nodes = await kubectl("get nodes --no-headers --output wide");
+  for (const row of nodes.trim().split("\n"))
+    assert.match(row, new RegExp(` Ready .* v${kubernetes} .*Talos \\(v${talos}\\)`));
+  const images = await kubectl(
+    `get pods --namespace kube-system ${onlyActivePods} --output jsonpath={.items[*].spec.containers[*].image}`,
+  );
+  assert.deepEqual(new Set(images.match(/(?<=\/kube-[\w-]+:v)\S+/g)), new Set([kubernetes]));
+}
+
+export async function readPodUids(kubectl: Kubectl, namespace: string): Promise<readonly string[]> {
+  const uids = await kubectl(
+    `get pods --namespace ${namespace} ${onlyActivePods} --output jsonpath={.items[*].metadata.uid}`,
+  );
+  return uids.split(" ");
+}
+
+/** For each node, from its console. */
+export async function countKubeletStarts({ directory }: RealCluster): Promise<readonly number[]> {
+  const count = async (node: string): Promise<number> => {
+    const log = await readFile(join(directory, "log", node), "latin1");
+    return (
+      log.match(/Started task kubelet/g)?.length ?? assert.fail(`${node} has started no kubelet`)
+    );
+  };
+  return Promise.all((await readdir(join(directory, "nodes"))).map(count));
+}
