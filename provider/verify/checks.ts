@@ -198,7 +198,8 @@ function isReadyOrLagging(node: Node): boolean {
   if (stage !== "running" || machineReady) return stage === "running";
   const ready = components
     .filter(({ ready }) => ready)
-    .map(({ name }) => `kube-system/${name}-${node.name} not ready`);
+    .map(({ name }) => `kube-system/${name}-${node.name}`)
+    .flatMap((pod) => [`${pod} not ready`, `${pod} pending`]);
   const problems = unmetConditions.flatMap((text) => text.replace(/^staticPods: /, "").split(", "));
   return problems.length > 0 && problems.every((problem) => ready.includes(problem));
 }

@@ -246,6 +246,8 @@ export interface SimulatedStaticPod {
   isReady: boolean;
   /** Not ready because its configuration has changed. Its container keeps running meanwhile. */
   isRestarting?: boolean;
+  /** Its new container runs and has no readiness probe, so its mirror pod is Ready although `isReady` is false. */
+  isReportedEarly?: boolean;
   /** Present while it is in a crash loop. */
   runs?: ContainerRuns;
 }

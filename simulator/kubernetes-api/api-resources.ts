@@ -76,6 +76,7 @@ const table: Readonly<Record<string, readonly Row[]>> = {
       isNamespaced: false,
     },
   ],
+  "discovery.k8s.io/v1": [{ kind: "EndpointSlice", plural: "endpointslices" }],
   "storage.k8s.io/v1": [
     { kind: "CSIDriver", plural: "csidrivers", isNamespaced: false },
     { kind: "StorageClass", plural: "storageclasses", isNamespaced: false, shortNames: ["sc"] },

@@ -11,7 +11,7 @@ import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { ApiError, statusOf, toApiError } from "./api-error";
 import { type ApiResource, servedResources } from "./api-resources";
 import { accessReviewPath, callOf, discover, metricsOf, reviewAccess } from "./discovery";
-import { readableObjects } from "./kubelet-leases";
+import { readableObjects } from "./readable-objects";
 import { type Body, type ObjectRequest, parseObjectPath, readBody } from "./request";
 import { proxyPod } from "./proxy-pod";
 import { serveWatch } from "./serve-watch";

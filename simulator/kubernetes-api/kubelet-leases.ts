@@ -1,7 +1,6 @@
 import { clockSkewOf } from "../cluster/defects/passive-defects";
 import { internalsOf } from "../cluster/internals";
-import { silenceOf, withHeartbeat } from "../cluster/kubernetes/node-objects";
-import { requireQuorum } from "../cluster/kubernetes/recording-store";
+import { silenceOf } from "../cluster/kubernetes/node-objects";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 
@@ -11,38 +10,9 @@ export interface LeaseSetting {
   readonly calendar: (simulatedTime: number) => Date;
 }
 
-/** Read access to objects, without copying. */
-export interface ReadableObjects {
-  readonly resourceVersion: number;
-  get(kind: string, namespace: string | undefined, name: string): KubernetesObject | undefined;
-  list(kind: string, namespace?: string): readonly KubernetesObject[];
-}
-
-/** The stored objects and the kubelets' leases. @throws ClusterError while etcd is unavailable. */
-export function readableObjects(setting: LeaseSetting): ReadableObjects {
-  const { store } = internalsOf(setting.sim);
-  requireQuorum(setting.sim);
-  return {
-    resourceVersion: store.resourceVersion,
-    get: (kind, within, name) => {
-      const stored = store.peek(kind, within, name);
-      if (stored === undefined)
-        return leasesFor(setting, kind, within).find(({ metadata }) => metadata.name === name);
-      return kind === "Node" ? withHeartbeat(setting.sim, stored) : stored;
-    },
-    list: (kind, within) => {
-      if (kind === "Node")
-        return store.peekAll(kind).map((node) => withHeartbeat(setting.sim, node));
-      const leases = leasesFor(setting, kind, within);
-      const stored = store.peekAll(kind, within);
-      return leases.length === 0 ? stored : [...stored, ...leases];
-    },
-  };
-}
-
 const namespace = "kube-node-lease";
 
-function leasesFor(
+export function leasesFor(
   setting: LeaseSetting,
   kind: string,
   within: string | undefined,

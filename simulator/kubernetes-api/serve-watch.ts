@@ -4,7 +4,8 @@ import { requireCapacity, watchFailure } from "../cluster/faults/kubernetes-faul
 import type { SimulatedCluster } from "../cluster/types";
 import { ApiError, statusOf, toApiError } from "./api-error";
 import { groupVersionOf } from "./api-resources";
-import { type LeaseSetting, readableObjects } from "./kubelet-leases";
+import type { LeaseSetting } from "./kubelet-leases";
+import { readableObjects } from "./readable-objects";
 import type { ObjectRequest } from "./request";
 import { type EventHistory, watchObjects } from "./verbs/read-objects";
 

@@ -197,7 +197,7 @@ export interface ObjectKey {
 
 /** The kinds that are synchronized. The kubelets' leases are written by `renewLeases`. */
 export const mirroredResources: readonly ApiResource[] = apiResources.filter(
-  ({ kind }) => kind !== "Event" && kind !== "Endpoints",
+  ({ kind }) => !["Event", "Endpoints", "EndpointSlice"].includes(kind),
 );
 
 export function keyOf({ kind, metadata }: KubernetesObject): ObjectKey {

@@ -21,8 +21,8 @@ export function viewOfNodes(
   }));
 }
 
-export function namespacesOf(pods: readonly PodFacts[]): readonly string[] {
-  return [...new Set(pods.map(({ namespace }) => namespace))];
+export function namespacesOf(objects: readonly Pick<PodFacts, "namespace">[]): readonly string[] {
+  return [...new Set(objects.map(({ namespace }) => namespace))];
 }
 
 /** Assesses a node's pods against the current PDBs of their namespaces. Throws PortError. */

@@ -5,7 +5,7 @@ import type { SchedulingFacts } from "../../ports/scheduling";
 import { pendingTurns } from "../progress";
 import { perRun, type RunState } from "../run-state";
 import { describeOutcome } from "../talosctl-command";
-import { liveScheduler } from "./assess";
+import { liveScheduler, namespacesOf } from "./assess";
 import type { PlacedPodFacts } from "../../ports/inspection";
 import { missingImageCause, type StartObstacle } from "../../disruption/startup/start-obstacles";
 import { refuseObstacles } from "../workloads/pods-can-restart";
@@ -17,12 +17,14 @@ import {
   workloadOf,
   type WorkloadRef,
 } from "../../workloads/workload";
+import { findLastReplicas } from "./last-replicas";
+import type { UpgradeNode } from "../../model/plan";
 
 /** The scheduler prefers a node that has the image, but may still choose another. Each further node costs a download. */
 const maxNodesPerPod = 3;
 
 /** Talos keeps retrying a registry that refuses it. */
-const pullTimeoutMs = 120_000;
+const pullOptions = { namespace: "cri", deadlineMs: 120_000 } as const;
 
 interface Pull {
   readonly node: string;
@@ -54,7 +56,7 @@ export async function pullReplicaImages(
   let facts: SchedulingFacts<PodFacts>;
   try {
     // Pods in other namespaces are not read, so a node may turn out to be full. That only wastes a pull.
-    facts = await kubernetes.scheduling([...new Set(workloads.map(({ namespace }) => namespace))]);
+    facts = await kubernetes.scheduling(namespacesOf(workloads));
   } catch (error) {
     if (!(error instanceof PortError)) throw error;
     reporter.info(`${node}: not pulling the images of its last replicas: ${error.message}`);
@@ -62,18 +64,9 @@ export async function pullReplicaImages(
   }
   const deadline = clock.now() + run.request.drain.timeoutMs;
   const needed = choosePulls(run, { node, workloads, facts });
-  const byNode = groupBy(
-    needed.flatMap(({ pulls }) => pulls),
-    (pull) => pull.node,
-  );
-  // A lost Lease must not leave a pull running behind the caller's back.
-  const results = await Promise.allSettled(
-    [...byNode.values()].map(async (pulls) => {
-      for (const pull of pulls)
-        if (clock.now() < deadline && !run.stopping.signal.aborted) await pullOnce(run, pull);
-    }),
-  );
-  for (const result of results) if (result.status === "rejected") throw result.reason;
+  await onEachNode(needed, async (pull) => {
+    if (clock.now() < deadline && !run.stopping.signal.aborted) await pullOnce(run, pull);
+  });
   const obstacles: StartObstacle[] = [];
   for (const each of needed) {
     const { pod, image } = each;
@@ -82,6 +75,77 @@ export async function pullReplicaImages(
       obstacles.push({ ...missingImageCause(image), node, workload: workloadOf(pod) });
   }
   refuseObstacles(run, node, obstacles);
+}
+
+/**
+ * Pulls for the last replicas of the node that may come next, while `verify` waits for a rebooted control-plane node.
+ * Only a pull that succeeds counts, so `pullReplicaImages` repeats and evaluates any other.
+ */
+export async function pullingAhead(
+  run: RunState,
+  rebooted: string,
+  verify: () => Promise<void>,
+): Promise<void> {
+  const cancellation = new AbortController();
+  const signal = AbortSignal.any([cancellation.signal, run.stopping.signal]);
+  const pulls = Promise.allSettled([pullForNextNodes(run, rebooted, signal)]);
+  try {
+    await verify();
+  } catch (error) {
+    // A slow registry must not hold up a rollback.
+    cancellation.abort();
+    throw error;
+  } finally {
+    await pulls;
+  }
+}
+
+async function pullForNextNodes(
+  run: RunState,
+  rebooted: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const { kubernetes, talosctl, clock } = run.ports;
+  // A registry that hangs costs the time of one pull.
+  const deadline = clock.now() + pullOptions.deadlineMs;
+  for (const node of nextNodes(run, rebooted)) {
+    const workloads = await findLastReplicas(run, node, []);
+    if (workloads.length === 0) continue;
+    const facts = await kubernetes.scheduling(namespacesOf(workloads));
+    const needed = choosePulls(run, { node, workloads, facts, rebooted });
+    await onEachNode(needed, async ({ node: name, address, image }) => {
+      if (signal.aborted || clock.now() >= deadline) return;
+      if (pulledImages(run).has(`${name} ${image}`)) return;
+      const { exitCode } = await talosctl.pullImage(address, image, { ...pullOptions, signal });
+      if (exitCode === 0) pulledImages(run).add(`${name} ${image}`);
+    });
+  }
+}
+
+/** The order of the control-plane nodes is not known yet. */
+function nextNodes(run: RunState, rebooted: string): readonly string[] {
+  const waiting = (kind: UpgradeNode["kind"]): readonly string[] =>
+    pendingTurns(run, kind).flatMap(({ node }) => (node === rebooted ? [] : node));
+  const controlPlane = waiting("upgrade-control-plane-node");
+  return controlPlane.length > 0 ? controlPlane : waiting("upgrade-worker").slice(0, 1);
+}
+
+/** The nodes pull at the same time, each one image after another. */
+async function onEachNode(
+  needed: readonly NeededImage[],
+  pull: (each: Pull) => Promise<void>,
+): Promise<void> {
+  const byNode = groupBy(
+    needed.flatMap(({ pulls }) => pulls),
+    ({ node }) => node,
+  );
+  // A lost Lease must not leave a pull running behind the caller's back.
+  const results = await Promise.allSettled(
+    [...byNode.values()].map(async (pulls) => {
+      for (const each of pulls) await pull(each);
+    }),
+  );
+  for (const result of results) if (result.status === "rejected") throw result.reason;
 }
 
 /** A node that has a copy reports success without asking the registry (Talos v1.13.0 internal/app/images/images.go). */
@@ -101,21 +165,28 @@ async function findsOwnCopy(
   return !notFound(run).has(`${node} ${image}`);
 }
 
+interface LastReplicas {
+  readonly node: string;
+  readonly workloads: readonly WorkloadRef[];
+  readonly facts: SchedulingFacts<PodFacts>;
+  /** A node in flight that will be back in service before this one is drained. */
+  readonly rebooted?: string;
+}
+
 function choosePulls(
   run: RunState,
-  given: { node: string; workloads: readonly WorkloadRef[]; facts: SchedulingFacts<PodFacts> },
+  { node, workloads, facts, rebooted }: LastReplicas,
 ): readonly NeededImage[] {
-  const { node, workloads, facts } = given;
   const { schedulableNodes } = liveScheduler({ ...facts, addOns: run.request.addOns });
   const names = new Set(workloads.map(describeWorkload));
   const pending = [
     ...pendingTurns(run, "upgrade-worker"),
     ...pendingTurns(run, "upgrade-control-plane-node"),
-  ];
+  ].filter((change) => change.node !== rebooted);
   // The nodes that have yet to reboot are tainted, so the scheduler takes them last.
   const rank = (name: string): number => Number(pending.some((change) => change.node === name));
   const usable = run.snapshot.nodes
-    .filter(({ name }) => !run.progress.nodes.inFlight.has(name))
+    .filter(({ name }) => name === rebooted || !run.progress.nodes.inFlight.has(name))
     .toSorted((left, right) => rank(left.name) - rank(right.name));
   return facts.pods
     .filter((pod) => pod.node === node && pod.ready && names.has(workloadName(pod)))
@@ -148,8 +219,7 @@ async function pullOnce(run: RunState, { node, address, image }: Pull): Promise<
   pulledImages(run).add(`${node} ${image}`);
   ports.reporter.emit({ kind: "status", node, text: `pulling ${image} for a last replica` });
   const result = await ports.talosctl.pullImage(address, image, {
-    namespace: "cri",
-    deadlineMs: pullTimeoutMs,
+    ...pullOptions,
     signal: stopping.signal,
   });
   if (result.exitCode === 0) return;

@@ -6,6 +6,7 @@ import { type ComponentAt, readContainers } from "./component-containers";
 import { imageAt } from "../../model/changes/kubernetes-images";
 import type { PatchPart } from "../../model/changes/parts";
 import { minorDistance } from "../../model/version";
+import { checkApiServer } from "./serving-api-servers";
 
 interface AwaitedComponents {
   readonly images: KubernetesImages;
@@ -47,7 +48,8 @@ export async function awaitComponents(
     if (ids.join() !== running.ids) running = { ids: ids.join(), since: clock.now() };
     if (clock.now() - running.since < steadyMs)
       return { kind: "waiting", reason: "its containers must keep running" };
-    return checkPods(run, node.name, wanted);
+    const server = await checkApiServer(run, node);
+    return server.kind === "passed" ? checkPods(run, node.name, wanted) : server;
   };
   const result = await waitFor(run.ports, {
     node: node.name,

@@ -15,6 +15,7 @@ import { describeOutcome } from "../talosctl-command";
 import { whyPatchIsIrreversible } from "../../plan/irreversible";
 import { type ChangedNode, type RecordedPatch, changedNodes } from "../../model/unresolved";
 import { guardedPatch } from "./guarded-patch";
+import { countServingApiServers } from "./serving-api-servers";
 
 const patchMs = 60_000;
 const maxAttempts = 3;
@@ -119,6 +120,8 @@ export async function setImages(
   options: Pick<CommandOptions, "withoutLease"> = {},
 ): Promise<string | undefined> {
   const { clock } = run.ports;
+  // Without the Lease, the Kubernetes API is down.
+  if (options.withoutLease !== true) await countServingApiServers(run, known);
   let node = known;
   for (let attempt = 1; ; attempt += 1) {
     const result = await guardedPatch(run, node, images, { ...options, deadlineMs: patchMs });

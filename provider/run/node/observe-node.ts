@@ -21,10 +21,11 @@ import { followNode } from "../follow-node";
 import { wasHealthy } from "../observation/working-templates";
 import { awaitOwnPods } from "../workloads/own-pods";
 import { mayBeSlow } from "../workloads/start-times";
+import { checkApiServer } from "../kubernetes/serving-api-servers";
 
 /** Whether something that fails was seen on the node itself. A request that fails counts for nothing. */
 export async function showsFault(turn: NodeTurn): Promise<boolean> {
-  for (const probe of [isUnready, hasFailingPods, failsOwnChecks]) {
+  for (const probe of [isUnready, hasFailingPods, failsOwnChecks, lacksApiServer]) {
     const hasFault = await probe(turn).catch((error: unknown) => void asWaiting(error));
     if (hasFault === true) return true;
   }
@@ -33,6 +34,10 @@ export async function showsFault(turn: NodeTurn): Promise<boolean> {
 
 async function isUnready({ run, change, bootId }: NodeTurn): Promise<boolean> {
   return (await checkReady(run.ports, change, bootId)).kind !== "passed";
+}
+
+async function lacksApiServer({ run, node, change }: NodeTurn): Promise<boolean> {
+  return (await checkApiServer(run, { ...node, address: change.address })).kind !== "passed";
 }
 
 /** Pods that have moved here from other nodes are no evidence until they are tested: see `podSignal`. */

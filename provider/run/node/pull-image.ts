@@ -10,7 +10,10 @@ import { readNode } from "../drain/cordon";
 import { namesImage } from "../../model/images";
 
 /** An image, and the node that pulls it. */
-export type ImagePull = Pick<UpgradeNode, "node" | "address" | "image">;
+export interface ImagePull extends Pick<UpgradeNode, "node" | "address" | "image"> {
+  /** `cri` for the image of a pod, which the kubelet would otherwise pull again. */
+  readonly namespace?: "cri";
+}
 
 /** An installer is a few hundred megabytes and takes minutes. A pull without output for this long has stalled. */
 const stalledMs = 600_000;
@@ -62,18 +65,22 @@ export async function pullIntoMemory(
 /** Returns why the pull failed; undefined if the node has the image, whatever talosctl's exit code. */
 export async function pullImage(
   { ports, stopping }: Pick<RunState, "ports" | "stopping">,
-  { node, address, image }: ImagePull,
+  { node, address, image, namespace }: ImagePull,
   deadlineMs: number,
 ): Promise<string | undefined> {
   ports.reporter.emit({ kind: "status", node, text: "pulling its image" });
   const result = await endWhenStalled(ports.clock, { deadlineMs, stalledMs }, (options) => {
     const signal = AbortSignal.any([stopping.signal, ...(options.signal ? [options.signal] : [])]);
-    return ports.talosctl.pullImage(address, image, { ...options, signal });
+    return ports.talosctl.pullImage(address, image, {
+      ...options,
+      signal,
+      ...(namespace && { namespace }),
+    });
   });
   if (result.kind === "stalled") {
     return `talosctl made no progress for ${describeDuration(stalledMs)} and was stopped`;
   }
-  const found = await imageStatus(image, ports.talos, address);
+  const found = namespace === "cri" ? "unknown" : await imageStatus(image, ports.talos, address);
   if (found === "present") return undefined;
   if (result.result.exitCode !== 0) return describeOutcome(result.result);
   if (found === "unknown") return undefined;

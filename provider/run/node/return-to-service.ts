@@ -6,7 +6,7 @@ import { pendingNodes } from "../progress";
 import { type RunState, isReverting } from "../run-state";
 import type { NodeTurn } from "./node-turn";
 import { awaitOwnPods, requireOwnPods } from "../workloads/own-pods";
-import { awaitNodeReady, verifyClusterAfterNode } from "./verify-node";
+import { awaitNodeReady, verifyClusterAfterNode, awaitApiServer } from "./verify-node";
 import { confirmRecovery, probeRecovery } from "../workloads/workload-baseline";
 import { unlessPortError } from "../../ports";
 import { staysObserved } from "../observation/changed-nodes";
@@ -26,7 +26,8 @@ export interface Verification {
  *
  * @throws UpgradeError CHECKS_FAILED, NODE_HAS_LESS, RUN_STOPPED.
  */
-export async function verify({ run, change, bootId }: NodeTurn): Promise<Verification> {
+export async function verify(turn: NodeTurn): Promise<Verification> {
+  const { run, change, bootId } = turn;
   const { node } = change;
   await awaitNodeReady(run, change, bootId);
   run.progress.nodes.startVerification(node);
@@ -36,6 +37,7 @@ export async function verify({ run, change, bootId }: NodeTurn): Promise<Verific
     recoveredAt = await probeRecovery(run, node);
   };
   const results = await verifyClusterAfterNode(run, change, probe);
+  await awaitApiServer(turn);
   const hasCoreDns = results.every(
     ({ result }) => result.kind !== "skipped" || !result.isPostponed,
   );

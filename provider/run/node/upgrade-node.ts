@@ -1,7 +1,7 @@
 import { hasCode, UpgradeError, reasonOf } from "../../errors/upgrade-error";
 import type { UpgradeNode } from "../../model/plan";
 import { warnOfRemainingWork } from "../drain/await-work";
-import { pullReplicaImages } from "../drain/pull-replica-images";
+import { pullReplicaImages, pullingAhead } from "../drain/pull-replica-images";
 import { cordon } from "../drain/cordon";
 import { requireNoCoveredPod } from "../drain/drain-guards";
 import { awaitOtherReplicas, namesOf, unavailableWorkloads } from "../drain/last-replicas";
@@ -55,6 +55,7 @@ import { leavePodsWithoutKubelet, leavingStrandedPods } from "../drain/stranded-
 import { listed, nameOf } from "../../model/text";
 import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
 import { removeTerminatedPods } from "../workloads/terminated-pods";
+import { countServingApiServers } from "../kubernetes/serving-api-servers";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -179,6 +180,13 @@ async function changeSystem(turn: NodeTurn): Promise<void> {
   await takeOutOfService(turn);
   await install(turn);
   await reboot(turn);
+  if (turn.node.role === "worker") return verifyAndReturn(turn);
+  // It can pull once it is ready, and its static pods take a while longer.
+  await awaitNodeReady(turn.run, turn.change, turn.bootId);
+  await pullingAhead(turn.run, turn.node.name, () => verifyAndReturn(turn));
+}
+
+async function verifyAndReturn(turn: NodeTurn): Promise<void> {
   const verification = await verify(turn);
   // Until its own pods are ready, its network agent may not be. It is then compared once it is in service.
   if (verification.hasOwnPods) await requireNoLoss(turn.run, turn.node.name, turn.change.address);
@@ -216,6 +224,7 @@ async function check(turn: NodeTurn): Promise<void> {
   if (isPatch(change)) return;
   await keepPreviousConfiguration(turn);
   await recordNodeBaseline(run, node);
+  await countServingApiServers(run, node);
 }
 
 async function takeOutOfService(turn: NodeTurn): Promise<void> {

@@ -9,6 +9,9 @@ import type { RunState } from "../run-state";
 import type { NamedResult } from "../../verify/check";
 import type { PodFacts } from "../../workloads/pod";
 import { failedDaemonPodRemover, removeFailedDaemonPods } from "../workloads/failed-daemon-pods";
+import { isTalosLagging } from "../workloads/static-pods";
+import { checkApiServer } from "../kubernetes/serving-api-servers";
+import type { NodeTurn } from "./node-turn";
 
 const intervalMs = 2_000;
 
@@ -29,7 +32,8 @@ export async function awaitNodeReady(
     deadlineMs: run.request.timeouts.verifyMs,
     intervalMs,
     whileWaiting: failedDaemonPodRemover(run.ports, change.node),
-    poll: () => checkReady(run.ports, change, previousBootId),
+    poll: () =>
+      checkReady(run.ports, change, previousBootId, () => isTalosLagging(run, change.node)),
   });
   if (result.kind === "passed") return removeFailedDaemonPods(run.ports, result.value);
   throw checksFailedError(
@@ -62,15 +66,29 @@ export function verifyClusterAfterNode(
   });
 }
 
+/** Waits until a control-plane node's API server serves again. Throws UpgradeError CHECKS_FAILED. */
+export async function awaitApiServer({ run, node, change }: NodeTurn): Promise<void> {
+  if (node.role !== "controlplane") return;
+  const wait = { node: node.name, what: "its API server to serve" };
+  const result = await waitFor(run.ports, {
+    ...wait,
+    deadlineMs: run.request.timeouts.verifyMs,
+    intervalMs,
+    poll: () => checkApiServer(run, { ...node, address: change.address }),
+  });
+  if (result.kind !== "passed") throw checksFailedError(wait, result.lastReason, result.remedy);
+}
+
 function describeGoal(change: UpgradeNode): string {
   return `the cluster to be healthy after its ${isRebootOnly(change) ? "reboot" : "upgrade"}`;
 }
 
-/** Passes with the pods of the node. */
+/** Passes with the pods of the node. `isLagging` says whether to trust Kubernetes over Talos on its static pods. */
 export async function checkReady(
   { talos, kubernetes }: Ports,
   change: UpgradeNode,
   previousBootId: string,
+  isLagging?: () => Promise<boolean>,
 ): Promise<PollResult<readonly PodFacts[]>> {
   const { node, address } = change;
   const { stage, ready, unmetConditions } = await talos
@@ -84,7 +102,9 @@ export async function checkReady(
     const seen = { name: node, address, stage, pendingServices };
     return { kind: "waiting", reason: describeStage(seen), remedy: bootRemedy([seen]) };
   }
-  if (!ready) {
+  const lacksOnlyStaticPods =
+    unmetConditions.length === 1 && unmetConditions[0]?.startsWith("staticPods:") === true;
+  if (!ready && !(lacksOnlyStaticPods && (await isLagging?.()))) {
     return {
       kind: "waiting",
       reason: `${node} has unmet conditions: ${unmetConditions.join(", ") || "readiness"}`,

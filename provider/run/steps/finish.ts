@@ -27,7 +27,7 @@ import {
 } from "../begun-hop";
 import { requireHealthChecks, waitForChecks } from "../checks";
 import { clearBaselines } from "../workloads/stored-baselines";
-import { requireRecovery } from "../workloads/workload-baseline";
+import { requireRecovery, probeRecovery } from "../workloads/workload-baseline";
 import { pendingHop, pendingKubelets } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { throwIfStopped } from "../stopping";
@@ -122,6 +122,9 @@ export const verifyKubernetes: Step = {
     const isReached = !leavesKubelets && pending.every(({ to }) => to !== hop?.to);
     if (isReached) progress.kubernetesVersion = hop?.to;
     await endObservation(run);
+    const nodes = [...progress.workloadBaselines.keys()];
+    // Probed early, so that the workloads are confirmed in the same period as the checks.
+    const recoveredAt = await probeRecovery(run, nodes);
     await requirePodNetwork(run);
     await requireRollouts(run, begunRollouts(progress.hop?.kubernetes));
     await waitForChecks(run, {
@@ -142,8 +145,7 @@ export const verifyKubernetes: Step = {
     // The kubelets have restarted, so every device plugin has to register again.
     // If a repair follows, the baselines stay stored and are required after it.
     if (!isRepairing(run)) {
-      const nodes = [...run.progress.workloadBaselines.keys()];
-      await requireRecovery(run, nodes);
+      await requireRecovery(run, nodes, "NODE_HAS_LESS", { recoveredAt });
       await clearBaselines(run, nodes);
     }
     // From now on, the kubelets can go back only together with the control plane.

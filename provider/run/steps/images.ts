@@ -54,7 +54,12 @@ function kubernetesPulls(version: Version, snapshot: ClusterSnapshot): readonly 
     const node = snapshot.nodes.find((each) => each.name === name);
     if (node === undefined || disables(node, component)) return [];
     if (component === "kube-proxy" && snapshot.kubeProxy.length === 0) return [];
-    return { node: node.name, address: node.address, image: imageAt(node, component, version) };
+    const pull = {
+      node: node.name,
+      address: node.address,
+      image: imageAt(node, component, version),
+    };
+    return component === "kubelet" ? pull : { ...pull, namespace: "cri" as const };
   });
 }
 

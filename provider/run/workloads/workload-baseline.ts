@@ -262,13 +262,13 @@ async function awaitBaseline(
   return { losses, reason: result.lastReason, waitedMs, isRecovering };
 }
 
-/** The current time if the node is back at its baseline; undefined if it is not, or cannot be read. */
+/** The current time if the nodes are back at their baselines; undefined if they are not, or cannot be read. */
 export async function probeRecovery(
   run: RunState,
-  node: string,
+  nodes: string | readonly string[],
   scope: RecoveryOptions = {},
 ): Promise<number | undefined> {
-  const losses = await unlessPortError(findLosses(run, [node], scope));
+  const losses = await unlessPortError(findLosses(run, [nodes].flat(), scope));
   return losses?.length === 0 ? run.ports.clock.now() : undefined;
 }
 

@@ -60,14 +60,24 @@ function reconcileStaticPod(sim: SimulatedCluster, identity: StaticPodIdentity):
     if (existing !== undefined) reportReadiness(sim, existing, false);
     return;
   }
+  const isReady = isReportedReady(pod);
   if (existing !== undefined && isFromSameManifest(existing, pod)) {
-    if (pod.runs === undefined) reportReadiness(sim, existing, pod.isReady);
-    else store.write(withRuns(withPodReadiness(sim, existing, pod.isReady), pod.runs));
+    if (pod.runs === undefined) reportReadiness(sim, existing, isReady);
+    else store.write(withRuns(withPodReadiness(sim, existing, isReady), pod.runs));
     return;
   }
   // When the manifest changes, the kubelet replaces the mirror pod, which gets a new uid.
   if (existing !== undefined) store.delete("Pod", "kube-system", name);
-  store.create(withPodReadiness(sim, mirrorPod(sim, identity), pod.isReady));
+  store.create(withPodReadiness(sim, mirrorPod(sim, identity), isReady));
+}
+
+/** What the kubelet says, as opposed to whether the component works. */
+export function isReportedReady({
+  isReady,
+  isRestarting,
+  isReportedEarly,
+}: SimulatedStaticPod): boolean {
+  return isReady || (isRestarting === true && isReportedEarly === true);
 }
 
 const names = new WeakMap<SimulatedStaticPod, string>();

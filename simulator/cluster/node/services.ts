@@ -11,6 +11,7 @@ import type {
   SimulatedNode,
   SimulatedService,
 } from "../types";
+import { isReportedReady } from "../kubernetes/static-pods";
 
 /** Services of every node, in the order in which they start. */
 const servicesOfEveryNode = ["machined", "apid", "containerd", "udevd", "syslogd", "auditd", "cri"];
@@ -191,7 +192,7 @@ function staticPodProblems(node: SimulatedNode): string {
   const problems: string[] = [];
   if (!node.reportsStaticPods) return "";
   for (const [name, pod] of node.staticPods)
-    if (!pod.isReady) problems.push(`kube-system/${name}-${node.name} not ready`);
+    if (!isReportedReady(pod)) problems.push(`kube-system/${name}-${node.name} not ready`);
   return problems.join(", ");
 }
 

@@ -171,13 +171,19 @@ export function* restartStaticPod(
   const version = node.componentVersions[component];
   yield staticPodRestart / 3;
   const stopped = node.staticPods.get(component);
-  if (stopped !== undefined) stopped.isRestarting = true;
+  if (stopped !== undefined) Object.assign(stopped, { isRestarting: true, isReportedEarly: false });
   setReady(sim, node, component, false);
-  yield (staticPodRestart * 2) / 3 + (component === "kube-apiserver" ? apiServerStart : 0);
+  yield (staticPodRestart * 2) / 3;
   const pod = node.staticPods.get(component);
   if (pod === undefined || node.componentVersions[component] !== version) return;
   pod.image = effectiveImage(node, component);
   pod.configVersion = version;
+  if (component === "kube-apiserver" && apiServerStart > 0) {
+    pod.isReportedEarly = !isAtLeastMinor(node.running.talosVersion, 14);
+    setReady(sim, node, component, false);
+    yield apiServerStart;
+    if (node.componentVersions[component] !== version) return;
+  }
   delete pod.isRestarting;
   setReady(sim, node, component, startContainer(sim, node, component));
 }

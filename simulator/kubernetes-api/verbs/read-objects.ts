@@ -1,7 +1,7 @@
 import type { KubernetesObject, ObjectEvent, ObjectStore } from "../../cluster/object-store";
 import { ApiError } from "../api-error";
 import { apiResources, groupVersionOf } from "../api-resources";
-import type { ReadableObjects } from "../kubelet-leases";
+import type { ReadableObjects } from "../readable-objects";
 import { filterOf, type ObjectFilter, type ObjectRequest } from "../request";
 
 /** GET of a collection, paginated if there is a limit. Later pages reflect the current state. */

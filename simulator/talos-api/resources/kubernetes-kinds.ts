@@ -22,6 +22,7 @@ import {
 } from "../../cluster/types";
 import { ClusterError } from "../../cluster/cluster-error";
 import { type NodeResource, resourceKind, type ResourceKind } from "./resource-kind";
+import { isReportedReady } from "../../cluster/kubernetes/static-pods";
 
 export const kubeletSpecs = resourceKind({
   type: "KubeletSpecs.kubernetes.talos.dev",
@@ -160,13 +161,13 @@ function staticPodStatus(
 ): NodeResource | undefined {
   const pod = node.staticPods.get(component);
   if (pod === undefined) return undefined;
-  const ready = pod.isReady ? "True" : "False";
+  const ready = isReportedReady(pod) ? "True" : "False";
   const podStatus = {
     phase: "Running",
     hostIP: node.address,
     podIP: node.address,
     conditions: [{ type: "Ready", status: ready }],
-    containerStatuses: [{ name: component, image: pod.image, ready: pod.isReady }],
+    containerStatuses: [{ name: component, image: pod.image, ready: isReportedReady(pod) }],
   };
   return {
     id: `kube-system/${component}-${node.name}`,

@@ -261,6 +261,22 @@ describe("a last replica", () => {
     assert.deepEqual(await pullsBeforeEviction({}), ["demo-worker-2"]);
   });
 
+  it("has it pulled while the last control-plane node is verified", async () => {
+    const cluster = clusterWith({ workers: 2 }, (sim) =>
+      installObjects(sim, [
+        workloadObject("Deployment", { namespace: "default", name: "resolver", image }),
+      ]),
+    );
+    await upgradeUnattended({ cluster, request });
+    const { log } = cluster.sim;
+    const pulled = log.find(
+      ({ action, detail }) => action === "pull-image" && detail.includes(image),
+    );
+    const returned = log.find(({ action }) => action === "uncordon");
+    // A pull takes 20 s, and is logged at its end.
+    assert.ok((pulled?.at ?? NaN) - 20_000 < (returned?.at ?? NaN));
+  });
+
   it("has no image pulled that needs the pod's credentials", async () => {
     assert.deepEqual(await pullsBeforeEviction({ imagePullSecrets: [{ name: "registry" }] }), []);
   });

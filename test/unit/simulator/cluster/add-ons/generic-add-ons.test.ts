@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readableObjects } from "../../../../../simulator/kubernetes-api/kubelet-leases";
+import { readableObjects } from "../../../../../simulator/kubernetes-api/readable-objects";
 import {
   installClusterAutoscaler,
   installKarpenter,

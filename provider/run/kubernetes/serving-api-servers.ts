@@ -1,0 +1,50 @@
+// Before Talos 1.14, kube-apiserver has no readiness probe, so its pod is Ready long before it serves. It joins the
+// Service `kubernetes` only once its /readyz passes, and leaves it when it stops or starts (Kubernetes:
+// pkg/controlplane/controller/kubernetesservice/controller.go). Reading that needs no access to the node's port 6443.
+import { listOf } from "../../model/fields";
+import type { Node } from "../../model/node";
+import { unlessPortError } from "../../ports";
+import type { PollResult } from "../../verify/wait-for";
+import { perRun, type RunState } from "../run-state";
+
+type Target = Pick<Node, "name" | "address" | "role">;
+
+/** The most endpoints that the Service has had before a restart. */
+const baseline = perRun(() => ({ count: 0 }));
+
+/** Call before a change that may restart the node's API server. */
+export async function countServingApiServers(run: RunState, { role }: Target): Promise<void> {
+  if (role !== "controlplane" || countControlPlane(run) < 2) return;
+  const addresses = (await unlessPortError(readAddresses(run))) ?? [];
+  baseline(run).count = Math.max(baseline(run).count, addresses.length);
+}
+
+/** Passes once the node's API server is back in the Service. Throws PortError. */
+export async function checkApiServer(
+  run: RunState,
+  { name, address, role }: Target,
+): Promise<PollResult<undefined>> {
+  const expected =
+    role === "controlplane" ? Math.min(baseline(run).count, countControlPlane(run)) : 0;
+  const addresses = expected > 1 ? await readAddresses(run) : undefined;
+  // An API server may advertise another address than the one that reaches Talos.
+  if (addresses === undefined || addresses.includes(address) || addresses.length >= expected)
+    return { kind: "passed", value: undefined };
+  return { kind: "waiting", reason: `kube-apiserver on ${name} is not serving yet` };
+}
+
+function countControlPlane({ snapshot }: RunState): number {
+  return snapshot.nodes.filter(({ role }) => role === "controlplane").length;
+}
+
+/** Undefined if the EndpointSlice does not exist, or may not be read. */
+async function readAddresses({ ports }: RunState): Promise<readonly unknown[] | undefined> {
+  const request = ports.kubernetes.objects({
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    namespace: "default",
+    name: "kubernetes",
+  });
+  const [slice] = (await unlessPortError(request, "not-permitted")) ?? [];
+  return slice && listOf(slice["endpoints"]).flatMap(({ addresses }) => addresses);
+}
