@@ -43,6 +43,7 @@ import { allowEntries } from "../../model/allow";
 import { refusalError } from "../../plan/refusal";
 import { fallbackRefusals } from "../../plan/fallbacks";
 import type { WorkloadRollout } from "../../model/unresolved";
+import { tryNewProxy } from "./proxy-canary";
 
 const maxAttempts = 3;
 const retryDelayMs = 5_000;
@@ -88,6 +89,7 @@ export async function applyManifests(
   deadlineMs: number,
 ): Promise<void> {
   await recordRevisions(run, await readShippedWorkloads(run));
+  await tryNewProxy(run, change);
   if (isHeld) await setOnlyKubeProxy(run, change.to);
   else
     await keepingEdits(run, change, (prune) =>

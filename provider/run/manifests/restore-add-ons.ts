@@ -16,6 +16,7 @@ import {
   withImage,
   withTemplate,
 } from "../../workloads/templates";
+import { isPausedByRun, resumed } from "./paused-rollout";
 
 /** A rollout that a run may undo. */
 export interface RestorableRollout extends WorkloadRollout {
@@ -50,7 +51,7 @@ export async function restoreAddOn(run: RunState, rollout: RestorableRollout): P
     if (previous === undefined) throw callFailedError(`${name} has no previous revision`);
     for (const configMap of saved?.configMaps ?? []) await restoreConfigMap(run, configMap);
     const template = await withoutPrunedVolumes(run, previous, templateOf(live));
-    await write(run, rollout, withTemplate(live, template));
+    await writeAsTalos(run, rollout, resumed(withTemplate(live, template)));
     run.ports.reporter.warn(`Rolling back ${describeRestored(rollout)}`);
     run.progress.notes.push(`${name} was rolled back to ${listed(rollout.before.images)}`);
   };
@@ -63,13 +64,23 @@ export function setKubeProxyImage(run: RunState, image: string): Promise<void> {
     const live = await readObject(run, kubeProxyWorkload);
     if (live === undefined) return;
     const template = withImage(templateOf(live), "kube-proxy", image);
-    await write(run, kubeProxyWorkload, withTemplate(live, template));
+    await writeAsTalos(run, kubeProxyWorkload, resumed(withTemplate(live, template)));
   };
   return withRetry(run.ports, { what: "the image of kube-proxy to be set", request });
 }
 
+/** Ends a pause that this run or an earlier one has set. Throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST. */
+export function resumeKubeProxy(run: RunState): Promise<void> {
+  const request = async (): Promise<void> => {
+    const live = await readObject(run, kubeProxyWorkload);
+    if (live !== undefined && isPausedByRun(live))
+      await writeAsTalos(run, kubeProxyWorkload, resumed(live));
+  };
+  return withRetry(run.ports, { what: "the rollout of kube-proxy to be resumed", request });
+}
+
 /** Under any other field manager, the next upgrade would keep the change as a user's edit. */
-function write(
+export function writeAsTalos(
   { ports }: RunState,
   { apiVersion = "apps/v1", kind }: WorkloadRef,
   object: Fields,
@@ -121,7 +132,7 @@ async function restoreConfigMap(run: RunState, previous: Fields): Promise<void> 
   const reference = configMapReference(metadataOf(previous, "name"));
   const live = await readObject(run, reference);
   if (live === undefined || isDeepStrictEqual(live["data"], previous["data"])) return;
-  await write(run, reference, { ...live, data: previous["data"] });
+  await writeAsTalos(run, reference, { ...live, data: previous["data"] });
 }
 
 /** Talos 1.14 names kube-proxy's ConfigMap after its content, so pruning may have deleted the previous one. */

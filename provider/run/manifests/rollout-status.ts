@@ -10,6 +10,7 @@ import {
 import { type PodFacts, restartCount } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
 import { lastRunMsOf, minSteadyMs } from "../observation/pod-symptoms";
+import { resumed } from "./paused-rollout";
 
 export interface RolloutFacts extends Pick<WorkloadRollout, "kind" | "unavailable"> {
   readonly object: Fields;
@@ -34,7 +35,7 @@ export function findRolloutProblem(facts: RolloutFacts): RolloutProblem | undefi
   const { kind, object, unavailable } = facts;
   const { desired, ready } = replicaCounts(kind, object);
   const status = fieldsOf(object["status"]);
-  if (isManual(object) || (unavailable > 0 && unavailable >= desired)) return undefined;
+  if (isManual(resumed(object)) || (unavailable > 0 && unavailable >= desired)) return undefined;
   if (
     Number(status["observedGeneration"] ?? 0) < Number(fieldsOf(object["metadata"])["generation"])
   )

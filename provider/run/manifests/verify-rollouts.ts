@@ -24,6 +24,7 @@ import { readObject, recordedRollouts } from "./record-rollouts";
 import { findRolloutProblem, type RolloutProblem } from "./rollout-status";
 import { revisionOf, templateOf } from "../../workloads/templates";
 import { unlessPortError } from "../../ports";
+import { resumeKubeProxy } from "./restore-add-ons";
 
 const intervalMs = 3_000;
 /** Longer than kube-proxy's retry of a sync, and than the backoff of a container's first two crashes. */
@@ -117,6 +118,7 @@ export async function awaitRollouts(
   rollouts: readonly WorkloadRollout[],
 ): Promise<RolloutFailure | undefined> {
   if (rollouts.length === 0) return undefined;
+  if (rollouts.some(isKubeProxy)) await resumeKubeProxy(run);
   const findLasting = lastingFailureFinder(run);
   let failures: readonly RolloutFailure[] = [];
   const poll = async (): Promise<PollResult<RolloutFailure | undefined>> => {

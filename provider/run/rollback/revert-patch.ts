@@ -44,6 +44,7 @@ export async function revertPatch(
     }
     run.progress.patched.set(name, "revert");
     run.progress.notes.push(`${name} was rolled back to ${target}`);
+    reporter.emit({ kind: "phase-started", of: "node", name, does: "settles" });
     const reason = await patchEffects[part.kind].awaitReverted(run, node, part);
     if (reason !== undefined)
       return checksFailedError({ what: `${target} to run`, node: name }, reason, "");

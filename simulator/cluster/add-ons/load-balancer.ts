@@ -3,6 +3,7 @@ import { nodeNameOf } from "../kubernetes/read-objects";
 import type { SimulatedCluster } from "../types";
 import { installObjects, serviceObject, withSpec } from "./install-objects";
 import { isRunning } from "./stateful-operators";
+import { proxySyncOf } from "../kubernetes/kube-proxy";
 
 export interface LoadBalancerOptions {
   readonly namespace: string;
@@ -22,6 +23,8 @@ const healthLag = 6;
 interface Sample {
   readonly included: readonly string[];
   readonly serving: readonly string[];
+  /** Those of them that pass the health check. */
+  readonly healthy: readonly string[];
 }
 
 /**
@@ -47,7 +50,7 @@ export function installLoadBalancer(
     // A node that is added again must first pass the health checks.
     const checked = samples[healthLag] ?? first;
     const targets = included.filter(
-      (node) => checked.included.includes(node) && checked.serving.includes(node),
+      (node) => checked.included.includes(node) && checked.healthy.includes(node),
     );
     if (targets.length === 0 || targets.some((node) => !current.serving.includes(node)))
       failedSeconds += 1;
@@ -74,7 +77,13 @@ function takeSample(
     .filter(({ metadata: { labels = {} } }) =>
       needsTrue ? labels[label] !== "true" : !(label in labels),
     );
+  // On real nodes, kube-proxy opens a Service's health-check port only after a sync.
+  const unsynced = store
+    .peekAll("Pod", "kube-system")
+    .filter((pod) => policy === "Local" && (proxySyncOf(sim, pod)?.failedAt.length ?? 0) > 0)
+    .map(nodeNameOf);
   return {
+    healthy: serving.map((node) => node.name).filter((node) => !unsynced.includes(node)),
     included: included.map(({ metadata }) => metadata.name),
     serving: serving.map((node) => node.name),
   };

@@ -68,6 +68,8 @@ function createMissing(sim: SimulatedCluster, set: KubernetesObject): void {
  * while all pods are ready (Kubernetes: pkg/controller/daemon/update.go).
  */
 function replaceOutdated(sim: SimulatedCluster, set: KubernetesObject): void {
+  const { updateStrategy } = set.spec as { readonly updateStrategy?: { readonly type?: string } };
+  if (updateStrategy?.type === "OnDelete") return;
   const pods = podsOf(sim, set);
   const outdated = pods.filter((pod) => !isUpdated(set, pod) && !isTerminating(pod));
   const areAllAvailable = pods.every((pod) => isPodReady(pod) && !isTerminating(pod));

@@ -1,0 +1,37 @@
+// A DaemonSet cannot be paused, so the run sets its strategy to OnDelete. An annotation distinguishes that from a user's
+// own setting, also after a kill.
+import { type Fields, fieldsOf } from "../../model/fields";
+
+const annotation = "talos-upgrade.pulumi.com/paused-rollout";
+
+export function isPausedByRun({ metadata }: Fields): boolean {
+  return annotation in fieldsOf(fieldsOf(metadata)["annotations"]);
+}
+
+/** False if the user decides when its pods are replaced. */
+export function canPause(daemonSet: Fields): boolean {
+  return isPausedByRun(daemonSet) || strategyOf(daemonSet)["type"] === "RollingUpdate";
+}
+
+export function paused(daemonSet: Fields): Fields {
+  return withStrategy(daemonSet, "OnDelete", { [annotation]: "true" });
+}
+
+/** Any workload that a run has not paused stays as it is. */
+export function resumed(workload: Fields): Fields {
+  return isPausedByRun(workload) ? withStrategy(workload, "RollingUpdate", {}) : workload;
+}
+
+function strategyOf({ spec }: Fields): Fields {
+  return fieldsOf(fieldsOf(spec)["updateStrategy"]);
+}
+
+function withStrategy(daemonSet: Fields, type: string, added: Fields): Fields {
+  const metadata = fieldsOf(daemonSet["metadata"]);
+  const { [annotation]: _removed, ...others } = fieldsOf(metadata["annotations"]);
+  return {
+    ...daemonSet,
+    metadata: { ...metadata, annotations: { ...others, ...added } },
+    spec: { ...fieldsOf(daemonSet["spec"]), updateStrategy: { ...strategyOf(daemonSet), type } },
+  };
+}
