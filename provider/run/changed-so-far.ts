@@ -11,6 +11,7 @@ import { evictionCounts } from "./drain/pods";
 import { changeKey } from "./progress";
 import { describeChanges, describeEvictions, toUpgradeError } from "./run-result";
 import { perRun, type RunState } from "./run-state";
+import { describeReverts } from "./rollback/revert-patch";
 
 /** By the version of their Kubernetes hop. */
 const rolloutsByHop = perRun(() => new Map<Version, readonly WorkloadRollout[]>());
@@ -29,6 +30,7 @@ export function changedSoFar(run: RunState): readonly string[] {
     ...describeRollouts(run),
     ...describeEvictions(evictionCounts(run)),
     ...progress.notes,
+    ...describeReverts(run),
   ];
 }
 

@@ -28,6 +28,7 @@ import {
   type RolloutFailure,
 } from "./verify-rollouts";
 import { stopError } from "../stopping";
+import { isUnobserved } from "./rollout-status";
 
 /** After this time, a pod that has neither worked nor failed is left to the verification of the whole rollout. */
 const deadlineMs = 180_000;
@@ -149,8 +150,7 @@ async function replacePod(
 
 /** Until then, the controller would replace the pod with one of the old template. */
 async function isTemplateObserved(run: RunState): Promise<boolean> {
-  const { metadata, status } = (await readObject(run, kubeProxyWorkload)) ?? {};
-  return fieldsOf(status)["observedGeneration"] === fieldsOf(metadata)["generation"];
+  return !isUnobserved((await readObject(run, kubeProxyWorkload)) ?? {});
 }
 
 async function readPod({ ports }: RunState, node: string): Promise<PodFacts | undefined> {

@@ -36,9 +36,7 @@ export function findRolloutProblem(facts: RolloutFacts): RolloutProblem | undefi
   const { desired, ready } = replicaCounts(kind, object);
   const status = fieldsOf(object["status"]);
   if (isManual(resumed(object)) || (unavailable > 0 && unavailable >= desired)) return undefined;
-  if (
-    Number(status["observedGeneration"] ?? 0) < Number(fieldsOf(object["metadata"])["generation"])
-  )
+  if (isUnobserved(object))
     return { kind: "progressing", reason: "its controller has not seen it yet", missing: Infinity };
 
   const pods = newestPods(facts.pods);
@@ -59,6 +57,13 @@ export function findRolloutProblem(facts: RolloutFacts): RolloutProblem | undefi
   return isSteady(pods, facts)
     ? undefined
     : { kind: "progressing", reason: "its new pods must stay ready", missing };
+}
+
+/** Whether the controller has yet to see the workload's latest change. */
+export function isUnobserved({ metadata, status }: Fields): boolean {
+  return (
+    Number(fieldsOf(status)["observedGeneration"] ?? 0) < Number(fieldsOf(metadata)["generation"])
+  );
 }
 
 /** With these settings, the user decides when pods are replaced. */

@@ -8,14 +8,26 @@ import { callFailedError } from "../../verify/wait-for";
 import { checksFailedError } from "../checks";
 import { patchEffects } from "../kubernetes/patch-effects";
 import { readConfigured } from "../kubernetes/patch-images";
-import type { RunState } from "../run-state";
+import { type RunState, perRun } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { replaceImages } from "../kubernetes/replace-images";
+import { getOrCreate } from "../../model/memoize";
 
 /** A node, and the part of a Kubernetes hop that it has got. */
 export interface PatchedNode {
   readonly node: Node;
   readonly part: PatchPart;
+}
+
+/** By what they have returned to. */
+const revertedNodes = perRun(() => new Map<string, Set<string>>());
+
+/** Such as `3 nodes were rolled back to kubelet 1.34.0`. */
+export function describeReverts(run: RunState): readonly string[] {
+  return [...revertedNodes(run)].map(([target, nodes]) => {
+    const subject = nodes.size === 1 ? `${[...nodes].join()} was` : `${nodes.size} nodes were`;
+    return `${subject} rolled back to ${target}`;
+  });
 }
 
 /**
@@ -43,7 +55,7 @@ export async function revertPatch(
       await replaceImages(run, node, previousImages(part, node));
     }
     run.progress.patched.set(name, "revert");
-    run.progress.notes.push(`${name} was rolled back to ${target}`);
+    getOrCreate(revertedNodes(run), target, () => new Set()).add(name);
     reporter.emit({ kind: "phase-started", of: "node", name, does: "settles" });
     const reason = await patchEffects[part.kind].awaitReverted(run, node, part);
     if (reason !== undefined)

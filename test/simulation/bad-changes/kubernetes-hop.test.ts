@@ -61,6 +61,15 @@ describe("the turns of the control plane", () => {
       assert.deepEqual(versionsOf(stack, "kube-apiserver"), [apiServer]);
     });
 
+  it("are counted, not listed, among the changes of a rollback", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    injectDefect(stack.sim, { kind: "proxy-cannot-sync", kubernetesVersion: patch });
+    const [changes = ""] =
+      /Changed so far:.*/.exec(await assertEnds(stack, {}, "ROLLED_BACK")) ?? [];
+    assert.match(changes, /3 nodes/);
+    assert.doesNotMatch(changes, /demo-control-plane/);
+  });
+
   it("are undone if an operator exits two minutes after each start", async () => {
     const stack = await kubeletStack({ controlPlanes: 1, workers: 0, replicas: 1 });
     const restart = programContainers(stack.sim, {

@@ -11,6 +11,7 @@ import { simulate } from "../../../../simulation/simulate";
 import { awaitNodeConditions } from "../../../../../provider/run/conditions/node-conditions";
 import type { PodFacts } from "../../../../../provider/workloads/pod";
 import { withContainer } from "../../../../support/pods";
+import { checkReady } from "../../../../../provider/run/node/verify-node";
 
 type Pods = readonly Partial<PodFacts>[] | "unreadable";
 
@@ -61,6 +62,34 @@ describe("isTalosLagging", () => {
     for (state.now of [100_000, 130_000, 130_001]) results.push(await isTalosLagging(run, "cp"));
     assert.deepEqual(results, [true, true, false]);
   });
+});
+
+describe("a rebooted node whose static pods are ready for Kubernetes", () => {
+  const pending = "staticPods: kube-system/kube-scheduler pending";
+  for (const [unmetConditions, isLagging, expected] of [
+    [[pending], true, "passed"],
+    [[pending], false, "waiting"],
+    [[pending, "services: etcd not healthy"], true, "waiting"],
+    [["nodeReady: not ready"], true, "waiting"],
+  ] as const)
+    it(`is ${expected} with ${unmetConditions.join()} if Talos ${isLagging ? "lags" : "does not lag"}`, async () => {
+      const { start, settle } = simulate();
+      const { ports, planned } = await start().begin();
+      const change = planned.plan.changes.find(
+        (each) => each.kind === "upgrade-control-plane-node",
+      );
+      assert.ok(change?.kind === "upgrade-control-plane-node");
+      const { machineStatus } = ports.talos;
+      ports.talos.machineStatus = async (address) => ({
+        ...(await machineStatus(address)),
+        ready: false,
+        unmetConditions,
+      });
+      const result = await settle(
+        checkReady(ports, change, "earlier", () => Promise.resolve(isLagging)),
+      );
+      assert.equal(result.kind, expected);
+    });
 });
 
 describe("an upgrade in which Talos reports static pods 25 s late", () => {
