@@ -185,14 +185,14 @@ J
 
 is_on_conda_forge() { [[ $1 =~ ^1\.(33\.4|34\.[03])$ ]] && command -v micromamba > /dev/null; }
 
-# Takes seconds, and its patches really differ. The binaries are large, so those of the control plane get their own layers.
+# Takes seconds, and its patches really differ. The binaries are large, so those of the control plane get their own layers. All need glibc.
 install_kubernetes_images() {
   local version=$1 prefix=$cache/conda-$1 layer=$cache/layers/kubernetes-$1 name
   rm -rf "$prefix" "$layer"
   micromamba create --yes --prefix "$prefix" --override-channels --channel conda-forge kubernetes-{server,node,client}="$version"
   for name in kube-{apiserver,controller-manager,scheduler}; do
     install -D "$prefix/bin/$name" "$cache/layers/$name-$version/usr/local/bin/$name"
-    image <<< "[{\"names\":[\"$name:v$version\"],\"layers\":[\"$cache/layers/$name-$version\"],\"config\":{\"Entrypoint\":[\"/usr/local/bin/$name\"]}}]"
+    image <<< "[{\"names\":[\"$name:v$version\"],\"layers\":[\"$cache/debian\",\"$cache/layers/$name-$version\"],\"config\":{\"Entrypoint\":[\"/usr/local/bin/$name\"]}}]"
   done
   ln -f "$cache/layers/kube-apiserver-$version/usr/local/bin/kube-apiserver" "$cache/bin/kubernetes-$version"
   install -D -t "$layer/usr/local/bin" "$prefix"/bin/{kube-proxy,kubectl} "$here/kubelet"

@@ -16,8 +16,8 @@ build_traffic_images() {
 build_add_on_images() {
   local module=$here/modules/traffic dns=$cache/layers/traffic-coredns flannel=$cache/layers/flannel
   go_build "$module" traffic-coredns ./coredns -ldflags "-s -w"
-  # Without the backend for Tencent's cloud, which would need its SDK.
-  checked_sed 's|.*/backend/tencentvpc"||' "$(go mod download -json github.com/flannel-io/flannel | module_directory)/main.go" > "$cache/flanneld.go"
+  # Without the two backends that need Tencent's SDK and a C compiler.
+  checked_sed 's,.*/backend/\(tencentvpc\|udp\)",,' "$(go mod download -json github.com/flannel-io/flannel | module_directory)/main.go" > "$cache/flanneld.go"
   go_build "$module" flanneld "$cache/flanneld.go" -ldflags "-s -w"
   install -D "$cache/bin/traffic-coredns" "$dns/coredns"
   install -D "$cache/bin/flanneld" "$flannel/opt/bin/flanneld"
