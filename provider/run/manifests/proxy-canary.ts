@@ -29,6 +29,7 @@ import {
 } from "./verify-rollouts";
 import { stopError } from "../stopping";
 import { isUnobserved } from "./rollout-status";
+import type { UpgradeError } from "../../errors/upgrade-error";
 
 /** After this time, a pod that has neither worked nor failed is left to the verification of the whole rollout. */
 const deadlineMs = 180_000;
@@ -136,7 +137,7 @@ async function replacePod(
     return { kind: "passed", value: undefined };
   };
   const what = `the new kube-proxy to work on ${node}`;
-  const interruption = () =>
+  const interruption = (): UpgradeError | undefined =>
     run.stopping.signal.aborted ? stopError(run, "while it tried the new kube-proxy") : undefined;
   const result = await waitFor(run.ports, {
     what,

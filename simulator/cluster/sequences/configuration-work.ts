@@ -171,7 +171,10 @@ export function* restartStaticPod(
   const version = node.componentVersions[component];
   yield staticPodRestart / 3;
   const stopped = node.staticPods.get(component);
-  if (stopped !== undefined) Object.assign(stopped, { isRestarting: true, isReportedEarly: false });
+  if (stopped !== undefined) {
+    stopped.isRestarting = true;
+    delete stopped.isReportedEarly;
+  }
   setReady(sim, node, component, false);
   yield (staticPodRestart * 2) / 3;
   const pod = node.staticPods.get(component);
