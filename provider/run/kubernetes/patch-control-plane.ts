@@ -11,12 +11,18 @@ import { describeOutcome } from "../talosctl-command";
 import { awaitComponents, withApiServer } from "./await-components";
 import { requireComponentsReady } from "./broken-components";
 import { applyPatch, preparePatch } from "./patch-images";
+import { pullingKubeProxy } from "../manifests/pull-proxy";
 
 /** After this time, the wait looks for a crash loop. */
 const usualRestartMs = 90_000;
 /** The first node shows whether the version starts at all. */
 const firstSteadyMs = 10_000;
 const laterSteadyMs = 5_000;
+
+interface Turn {
+  readonly node: Node;
+  readonly change: NodePatch;
+}
 
 interface TurnHooks {
   /** Throws if the node must not change. */
@@ -44,6 +50,10 @@ export async function patchControlPlane(
     turns.map(({ node, change }) => pullImages(run, node, change)),
   );
   for (const pull of pulls) if (pull.status === "rejected") throw pull.reason;
+  await pullingKubeProxy(run, version, () => takeTurns(run, turns, hooks));
+}
+
+async function takeTurns(run: RunState, turns: readonly Turn[], hooks: TurnHooks): Promise<void> {
   for (const [index, { node, change }] of turns.entries()) {
     await awaitEtcdHealth(run);
     await hooks.before(node);
