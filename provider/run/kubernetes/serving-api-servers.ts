@@ -4,7 +4,7 @@
 import { listOf } from "../../model/fields";
 import type { Node } from "../../model/node";
 import { unlessPortError } from "../../ports";
-import type { PollResult } from "../../verify/wait-for";
+import { type PollResult, waitFor } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 
 type Target = Pick<Node, "name" | "address" | "role">;
@@ -15,8 +15,17 @@ const baseline = perRun(() => ({ count: 0 }));
 /** Call before a change that may restart the node's API server. */
 export async function countServingApiServers(run: RunState, { role }: Target): Promise<void> {
   if (role !== "controlplane" || countControlPlane(run) < 2) return;
-  const addresses = (await unlessPortError(readAddresses(run))) ?? [];
-  baseline(run).count = Math.max(baseline(run).count, addresses.length);
+  // An API that stays down must not prevent its repair.
+  await waitFor(run.ports, {
+    what: "the serving API servers to be counted",
+    deadlineMs: 10_000,
+    intervalMs: 2_000,
+    poll: async () => {
+      const addresses = (await readAddresses(run)) ?? [];
+      baseline(run).count = Math.max(baseline(run).count, addresses.length);
+      return { kind: "passed", value: undefined };
+    },
+  });
 }
 
 /** Passes once the node's API server is back in the Service. Throws PortError. */

@@ -33,6 +33,9 @@ import type { UpgradeError } from "../../errors/upgrade-error";
 
 /** After this time, a pod that has neither worked nor failed is left to the verification of the whole rollout. */
 const deadlineMs = 180_000;
+/** How long a failed request is retried. The last API server has only just restarted. */
+const pauseMs = 30_000;
+const intervalMs = 2_000;
 
 /**
  * Tries the new kube-proxy on one node before the others get it. It has no readiness probe, so Kubernetes would roll a
@@ -43,14 +46,37 @@ const deadlineMs = 180_000;
  */
 export async function tryNewProxy(run: RunState, change: UpgradeKubernetes): Promise<void> {
   if (!wouldBeRolledBack(run, change)) return;
-  const node = await unlessPortError(chooseNode(run, change));
-  if (node === undefined || !(await unlessPortError(pauseWithNewImage(run, change)))) return;
-  // A first sync can fail by chance, and is not always retried, so a second pod must fail too.
-  if ((await replacePod(run, node, (failures) => failures[0])) !== undefined) {
-    const failure = await replacePod(run, node, lastingFailureFinder(run));
-    if (failure !== undefined) throw concludeRollout(run, failure);
-  }
+  const node = await startTrial(run, change);
+  if (node === undefined) return;
+  const failure = await findFailure(run, node).catch((error: unknown) => {
+    // Resuming it here would give the untried version to every node.
+    run.progress.notes.push("the rollout of kube-proxy is paused (OnDelete) until the next run");
+    throw error;
+  });
+  if (failure !== undefined) throw concludeRollout(run, failure);
   await resumeKubeProxy(run);
+}
+
+/** Returns the node to try, once the DaemonSet is paused with the new image. */
+async function startTrial(run: RunState, change: UpgradeKubernetes): Promise<string | undefined> {
+  const poll = async (): Promise<PollResult<string | undefined>> => {
+    const node = await chooseNode(run, change);
+    const isPaused = node !== undefined && (await pauseWithNewImage(run, change));
+    return { kind: "passed", value: isPaused ? node : undefined };
+  };
+  const what = "the rollout of kube-proxy to be paused";
+  const result = await waitFor(run.ports, { what, deadlineMs: pauseMs, intervalMs, poll });
+  if (result.kind === "passed") return result.value;
+  run.ports.reporter.warn(
+    `The new kube-proxy is not tried on one node first: ${result.lastReason}`,
+  );
+  return undefined;
+}
+
+/** A first sync can fail by chance, and is not always retried, so a second pod must fail too. */
+async function findFailure(run: RunState, node: string): Promise<RolloutFailure | undefined> {
+  const first = await replacePod(run, node, (failures) => failures[0]);
+  return first && replacePod(run, node, lastingFailureFinder(run));
 }
 
 /** Otherwise a failure would leave the DaemonSet paused, and `kubectl rollout undo` would replace no pod. */
@@ -142,7 +168,7 @@ async function replacePod(
   const result = await waitFor(run.ports, {
     what,
     deadlineMs,
-    intervalMs: 2_000,
+    intervalMs,
     interruption,
     poll,
   });

@@ -6,6 +6,7 @@ import { talosconfig } from "../runner/fixture";
 import { preview } from "../runner/pulumi";
 import { simulatedStack } from "../simulated-stack";
 import type { ReportedLine } from "../../../simulator/in-process";
+import type { StopReason } from "../../../provider/ports/external";
 
 export const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 export const settings = { ...versions, lease: { waitSeconds: 600 }, __urn: "urn:one" };
@@ -28,12 +29,17 @@ export async function existingStack(
   const commands: string[] = [];
   const outcomes: string[] = [];
   const posts: string[] = [];
+  const stopListeners = new Set<(reason: StopReason) => void>();
   const stack = simulatedStack(
     { ...versions, workers: 1, workloads: [], ...options },
     {
       onLine: (line) => {
         lines.push(line.text);
         onLine?.(line);
+      },
+      stopSource: (listener) => {
+        stopListeners.add(listener);
+        return () => void stopListeners.delete(listener);
       },
       external: {
         send: ({ body }) => {
@@ -66,6 +72,11 @@ export async function existingStack(
     names,
     up,
     logged,
+    /** Like Ctrl-C. */
+    interrupt: () => {
+      for (const stop of stopListeners)
+        stop({ cause: "cancelled", reason: "Pulumi was interrupted" });
+    },
     node: (name: string) => sim.nodes.get(name) ?? assert.fail(name),
     /** How often each node went down. */
     boots: () => names.map((name) => logged("down").filter(({ node }) => node === name).length),

@@ -9,7 +9,7 @@ import { newProgress, type RunState } from "../../../../../provider/run/run-stat
 const node = { name: "first", address: "a", role: "controlplane" } as const;
 
 /** Each read has the addresses of the Service, separated by spaces. The last is the one after the restart. */
-async function check(reads: readonly string[]) {
+async function check(reads: readonly string[], retried?: string) {
   let current = "";
   const objects = () => {
     if (current === "not-permitted" || current === "unreachable")
@@ -17,8 +17,15 @@ async function check(reads: readonly string[]) {
     const endpoints = current.split(" ").map((address) => ({ addresses: [address] }));
     return Promise.resolve(current === "missing" ? [] : [{ endpoints }]);
   };
+  let now = 0;
+  const sleep = (ms: number) => {
+    now += ms;
+    current = retried ?? current;
+    return Promise.resolve();
+  };
+  const reporter = { emit: () => undefined };
   const run = {
-    ports: { kubernetes: { objects } },
+    ports: { kubernetes: { objects }, clock: { now: () => now, sleep }, reporter },
     snapshot: { nodes: [node, node, node] },
     progress: newProgress(),
   } as unknown as RunState;
@@ -38,9 +45,13 @@ describe("checkApiServer", () => {
     ["a removed node was still listed", ["w x y z", "x y z"], "passed"],
     ["all advertise one address", ["vip", "vip"], "passed"],
     ["nothing maintains the endpoints", ["missing", "missing"], "passed"],
+    ["the API was down before its repair", ["unreachable", "b"], "passed"],
     ["the permission is missing", ["not-permitted", "not-permitted"], "passed"],
   ] as const)
     it(`is ${expected} if ${title}`, async () => assert.equal(await check(reads), expected));
+
+  it("is waiting if the first count had to be retried", async () =>
+    assert.equal(await check(["unreachable", "b c"], "a b c"), "waiting"));
 
   it("does not pass on a failed request", () =>
     assert.rejects(check(["a b c", "unreachable"]), PortError));

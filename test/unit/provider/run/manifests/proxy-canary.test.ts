@@ -10,17 +10,29 @@ import {
   old,
   patch,
 } from "../../../../simulation/kubelets/kubelet-stack";
+import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
 
 const request = { kubernetesVersion: patch, rollbackOnFailure: true };
 const cannotSync = { kind: "proxy-cannot-sync", kubernetesVersion: patch } as const;
+const cannotUpdate = {
+  kind: "missing-permission",
+  verb: "update",
+  resource: "daemonsets",
+} as const;
+
+function onNewProxy({ sim }: KubeletStack, listener: (pod: KubernetesObject) => void): void {
+  internalsOf(sim).store.onChange((kind, { object }) => {
+    if (kind === "Pod" && imagesOf(object).join().endsWith(`kube-proxy:v${patch}`))
+      listener(object);
+  });
+}
 
 /** The nodes that have ever had a pod of the new kube-proxy. */
-function trackNewProxies({ sim }: KubeletStack, onFirst?: () => void): ReadonlySet<unknown> {
+function trackNewProxies(stack: KubeletStack, onFirst?: () => void): ReadonlySet<unknown> {
   const nodes = new Set();
-  internalsOf(sim).store.onChange((kind, { object }) => {
-    if (kind !== "Pod" || !imagesOf(object).join().endsWith(`kube-proxy:v${patch}`)) return;
-    if (nodes.size === 0 && onFirst) sim.clock.after(0, onFirst);
-    nodes.add(nodeNameOf(object));
+  onNewProxy(stack, (pod) => {
+    if (nodes.size === 0 && onFirst) stack.sim.clock.after(0, onFirst);
+    nodes.add(nodeNameOf(pod));
   });
   return nodes;
 }
@@ -74,10 +86,47 @@ describe("the first pod of a new kube-proxy", () => {
       assertRolledOut(stack, version);
     });
 
-  it("does not stop an upgrade that may not update DaemonSets", async () => {
+  it("is left by Ctrl-C, and the error says that the rollout is paused", async () => {
     const stack = await kubeletStack({ workers: 0 });
-    injectDefect(stack.sim, { kind: "missing-permission", verb: "update", resource: "daemonsets" });
+    trackNewProxies(stack, stack.interrupt);
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "RUN_STOPPED");
+    assert.match(text, /Changed so far:.*OnDelete/);
     assert.equal((await stack.up(request)).code, "done");
+    assertRolledOut(stack, patch);
+  });
+
+  it("is replaced if its first sync fails by chance, and the upgrade finishes", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    const repair = injectDefect(stack.sim, cannotSync);
+    const pods = new Set();
+    onNewProxy(stack, ({ metadata }) => {
+      if (pods.add(metadata.uid).size === 2) repair();
+    });
+    assert.equal((await stack.up(request)).code, "done");
+    assert.equal(pods.size, stack.nodes.length + 1);
+    assertRolledOut(stack, patch);
+  });
+
+  it("is tried although the first update of the DaemonSet is refused", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    injectDefect(stack.sim, cannotSync);
+    const permit = injectDefect(stack.sim, cannotUpdate);
+    const permitAfterRefusal = (): void => {
+      if (stack.lines.some((line) => line.includes("to be paused"))) permit();
+      else stack.sim.clock.after(5_000, permitAfterRefusal);
+    };
+    permitAfterRefusal();
+    const reached = trackNewProxies(stack);
+    assert.equal((await stack.up(request)).code, "ROLLED_BACK");
+    assert.equal(reached.size, 1);
+  });
+
+  it("is skipped with a warning in an upgrade that may not update DaemonSets", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    injectDefect(stack.sim, cannotUpdate);
+    assert.equal((await stack.up(request)).code, "done");
+    assert.match(stack.lines.join("\n"), /kube-proxy is not tried.*daemonsets/);
     assertRolledOut(stack, patch);
   });
 });
