@@ -16,20 +16,38 @@ const needBinaries = [
   "unit/scripts/demo",
 ];
 
-// Quick specs that need no binary, but would take `npm test` beyond three minutes on two cores.
+// Quick specs that need no binary, but would take `npm test` beyond four minutes on two slow cores.
 const longSimulations = [
-  "integration/compatibility/commit-3503989.test.ts",
+  "integration/compatibility",
+  "simulation/backup-defects.test.ts",
   "simulation/bad-changes",
   "simulation/cases",
   "simulation/conditions.test.ts",
+  "simulation/fallback.test.ts",
   "simulation/fixed-seeds.test.ts",
   "simulation/fleet/seeds.test.ts",
   "simulation/gate",
+  "simulation/hazards.test.ts",
+  "simulation/hooks.test.ts",
   "simulation/interrupts",
+  "simulation/kubelets",
   "simulation/planted-faults.test.ts",
   "simulation/record.test.ts",
   "simulation/reference-clusters",
+  "simulation/repairs",
   "simulation/retries.test.ts",
+  "simulation/scenario",
+  "simulation/seeds.test.ts",
+  "simulation/traffic.test.ts",
+  "simulation/two-upgraders.test.ts",
+  "simulation/watches.test.ts",
+  "unit/cli/lease-commands.test.ts",
+  "unit/cli/rehearse/calibrate.test.ts",
+  "unit/provider/run/checks.test.ts",
+  "unit/provider/run/hooks.test.ts",
+  "unit/provider/run/run.test.ts",
+  "unit/provider/run/steps",
+  "unit/provider/run/workloads",
 ];
 
 // Too slow even for --all. Each has its own command in package.json.
@@ -38,7 +56,6 @@ const onlyWhenNamed = ["integration/matrix", "integration/interrupt", "e2e/real"
 // In `npm test`, but not in `test:unit`: these simulate whole upgrades, start processes, or compute for seconds.
 const heavyUnits = [
   "unit/cli/backup/restore",
-  "unit/cli/lease-commands.test.ts",
   "unit/cli/pulumi-talos-upgrade.test.ts",
   "unit/cli/rehearse",
   "unit/parsers",
@@ -66,6 +83,8 @@ const first = [
 // The longest of them start first, so that none of those runs alone at the end.
 const last = [
   "unit/parsers",
+  "simulation/repairs",
+  "simulation/kubelets",
   "simulation/gate",
   "simulation/retries.test.ts",
   "simulation/conditions.test.ts",

@@ -46,7 +46,7 @@ jobs:
       # A pull request that is opened with the workflow's token starts no other workflow.
       - name: Test
         if: steps.refresh.outputs.result == 'changed'
-        run: npm test
+        run: npm test && npm test -- test/simulation/hazards.test.ts test/simulation/seeds.test.ts
 
       - name: Open or update the pull request
         if: steps.refresh.outputs.result == 'changed'

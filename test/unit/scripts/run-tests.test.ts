@@ -7,7 +7,7 @@ import { parseTestRun, selectSpecs } from "../../../scripts/run-tests";
 const specs = [
   "test/integration/engine/up.test.ts",
   "test/integration/matrix/all.test.ts",
-  "test/simulation/seeds.test.ts",
+  "test/simulation/short.test.ts",
   "test/unit/tidy.test.ts",
   "test/unit/parsers/path.test.ts",
   "test/unit/every-pair.slow.test.ts",
