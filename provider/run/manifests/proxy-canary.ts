@@ -1,7 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
 import { readLoadBalancers, targetRole } from "../../disruption/load-balancers";
 import { isLossAccepted } from "../../disruption/startup/exemptions";
-import { isKubeProxy, kubeProxyWorkload } from "../../model/changes/kubernetes-change";
+import {
+  isKubeProxy,
+  kubeProxyWorkload,
+  isSameWorkload,
+} from "../../model/changes/kubernetes-change";
 import { imageAt } from "../../model/changes/kubernetes-images";
 import { type Fields, fieldsOf, listOf } from "../../model/fields";
 import type { UpgradeKubernetes } from "../../model/plan";
@@ -10,7 +14,7 @@ import { unlessPortError } from "../../ports";
 import { watched } from "../../ports/requests";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { isActive, type PodFacts, restartCount } from "../../workloads/pod";
-import { templateOf, withImage, withTemplate } from "../../workloads/templates";
+import { templateOf, withImage, withTemplate, revisionOf } from "../../workloads/templates";
 import { workloadOf } from "../../workloads/workload";
 import { isRepairing } from "../begun-hop";
 import { whyPatchStays } from "../kubernetes/patch-images";
@@ -26,6 +30,7 @@ import {
   lastingFailureFinder,
   observeRollouts,
   type RolloutFailure,
+  requireRollouts,
 } from "./verify-rollouts";
 import { stopError } from "../stopping";
 import { isUnobserved } from "./rollout-status";
@@ -55,6 +60,25 @@ export async function tryNewProxy(run: RunState, change: UpgradeKubernetes): Pro
   });
   if (failure !== undefined) throw concludeRollout(run, failure);
   await resumeKubeProxy(run);
+  if ((await unlessPortError(willOtherImagesChange(run))) ?? true) await finishRollout(run);
+}
+
+/** Throws PortError. */
+async function willOtherImagesChange(run: RunState): Promise<boolean> {
+  const manifests = (await run.manifestAccess?.talos.manifests()) ?? [];
+  return recordedRollouts(run).some((rollout) => {
+    const manifest = manifests.find((each) => isSameWorkload(each, rollout));
+    if (manifest === undefined || isKubeProxy(rollout)) return false;
+    const { images } = revisionOf(templateOf(manifest.object));
+    return !isDeepStrictEqual(images, rollout.before?.images);
+  });
+}
+
+/** A node keeps its old rules while its kube-proxy restarts, and would send queries to a CoreDNS that has been replaced. */
+async function finishRollout(run: RunState): Promise<void> {
+  await requireRollouts(run, recordedRollouts(run).filter(isKubeProxy));
+  // The last pod is ready before its first sync.
+  await run.ports.clock.sleep(minSteadyMs);
 }
 
 /** Returns the node to try, once the DaemonSet is paused with the new image. */

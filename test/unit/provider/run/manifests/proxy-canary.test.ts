@@ -11,6 +11,7 @@ import {
   patch,
 } from "../../../../simulation/kubelets/kubelet-stack";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
+import { shipAddOns } from "../../../../../simulator/cluster/kubernetes/shipped-add-ons";
 
 const request = { kubernetesVersion: patch, rollbackOnFailure: true };
 const cannotSync = { kind: "proxy-cannot-sync", kubernetesVersion: patch } as const;
@@ -94,6 +95,19 @@ describe("the first pod of a new kube-proxy", () => {
     assert.match(text, /Changed so far:.*OnDelete/);
     assert.equal((await stack.up(request)).code, "done");
     assertRolledOut(stack, patch);
+  });
+
+  it("is followed by the other nodes before CoreDNS changes", async () => {
+    const stack = await kubeletStack({ workers: 6 });
+    shipAddOns(stack.sim, () => ({ coredns: "v9.0.0" }));
+    const reached = trackNewProxies(stack);
+    let reachedBefore: number | undefined;
+    internalsOf(stack.sim).store.onChange((kind, { object }) => {
+      if (kind === "Pod" && imagesOf(object).join().endsWith("coredns:v9.0.0"))
+        reachedBefore ??= reached.size;
+    });
+    assert.equal((await stack.up(request)).code, "done");
+    assert.equal(reachedBefore, stack.nodes.length);
   });
 
   it("is replaced if its first sync fails by chance, and the upgrade finishes", async () => {
