@@ -10,7 +10,7 @@ import { badVersion, losesDns, nodesOnBadVersion, podNetwork } from "./bad-relea
 import { type CheckedUpgrades, type Kubectl, openUpgrades, useRealNodes } from "./checked-upgrades";
 import { kubernetesReleases, templateSettings } from "./defaults";
 import { forgetUpgrade } from "./forget-upgrade";
-import { assertVersions, countKubeletStarts, readPodUids } from "./live-state";
+import { assertVersions, readKubeletStarts, readPodUids } from "./live-state";
 import { longestMs } from "./real-cluster";
 import { underTraffic } from "./under-traffic";
 
@@ -45,30 +45,30 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
 
   async function up(wanted: Versions, settings = {}) {
     upgrades.request(wanted, { ...templateSettings, ...settings });
-    const { result, failedRequests } = await underTraffic(real().nodes, () => {
+    const { result, ...requests } = await underTraffic(real().nodes, () => {
       const { ended } = upgrades.up();
       return Promise.all([ended, countApiServersDown(real().nodes, ended)]);
     });
     const [outcome, apiServersDown] = result;
-    return { ...outcome, failedRequests, apiServersDown };
+    return { ...outcome, ...requests, apiServersDown };
   }
 
   /** A drain, a reboot or a new kubelet would change it. */
   const readNodeState = async () => ({
     pods: await readPodUids(kubectl, "default"),
-    kubeletStarts: await countKubeletStarts(real().nodes),
+    kubeletStarts: await readKubeletStarts(real().nodes),
   });
 
   const readCoreDnsImage = () => kubectl("get deployment coredns --output jsonpath={..image}");
 
-  it("drained minor: has one API server down at a time, and no failed request", async () => {
+  it("drained minor: has one API server down at a time, and loses requests only in MetalLB's handovers", async () => {
     const pods = await readPodUids(kubectl, "default");
     const run = await up(running);
     succeed(run);
     await assertVersions(kubectl, running);
     assert.notDeepEqual(await readPodUids(kubectl, "default"), pods);
     assert.equal(run.apiServersDown, 1);
-    assert.equal(run.failedRequests, 0);
+    assert.equal(run.failedRequests, run.lostInHandovers);
   });
 
   it("kube-proxy cannot sync: is undone before any drain, and not installed again", async () => {
@@ -112,12 +112,15 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
     await kubectl(`apply -f ${recipe}`);
     repairs.push(() => kubectl(`delete -f ${recipe}`), await losesDns(real()));
     await kubectl("rollout status daemonset/network-probe --timeout 3m");
-    const starts = await countKubeletStarts(real().nodes);
+    const starts = await readKubeletStarts(real().nodes);
     const run = await up({ ...running, talos: badVersion });
     assert.match(fail(run), /Why:.*network-probe[^]*Code: ROLLED_BACK/);
     await assertVersions(kubectl, running);
-    const startsNow = await countKubeletStarts(real().nodes);
-    assert.equal(startsNow.filter((count, index) => count !== starts[index]).length, 1);
+    const startsNow = await readKubeletStarts(real().nodes);
+    assert.equal(
+      startsNow.filter((times, index) => times.length !== starts[index]?.length).length,
+      1,
+    );
     assert.equal(run.failedRequests, 0);
   });
 

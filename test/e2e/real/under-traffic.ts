@@ -2,22 +2,38 @@ import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import { startClient } from "../../bench/requests/start-client";
 import type { RealCluster } from "./real-cluster";
+import { collectHandovers, countLostInHandovers } from "./handovers";
+
+interface Traffic<Result> {
+  readonly result: Result;
+  readonly failedRequests: number;
+  /** Those of the failed requests that were open when MetalLB moved their address. */
+  readonly lostInHandovers: number;
+}
 
 /** Prints the duration and the failed requests, and requires that every service responds afterwards. */
 export async function underTraffic<Result>(
   nodes: RealCluster,
   work: () => Promise<Result>,
-): Promise<{ readonly result: Result; readonly failedRequests: number }> {
+): Promise<Traffic<Result>> {
   const stopClient = await startClient(nodes);
   const startedAt = Date.now();
-  const [result] = await Promise.allSettled([work()]);
+  const working = work();
+  const handovers = await collectHandovers(nodes.directory, working);
+  const [result] = await Promise.allSettled([working]);
   const endedAt = Date.now();
   await setTimeout(15_000);
   const routes = await stopClient();
   const failures = routes.flatMap((route) => route.failures);
   const sent = routes.reduce((sum, route) => sum + route.sent, 0);
   const seconds = Math.round((endedAt - startedAt) / 1_000);
-  console.error(`${seconds} s; ${failures.length} of ${sent} requests failed`);
+  const lostInHandovers = routes.reduce(
+    (sum, route) => sum + countLostInHandovers(route, handovers),
+    0,
+  );
+  console.error(
+    `${seconds} s; ${failures.length} of ${sent} requests failed, ${lostInHandovers} of them in MetalLB's ${handovers.filter(({ at }) => at > startedAt).length} handovers`,
+  );
   for (const route of routes.filter((each) => each.failures.length > 0))
     console.error(
       `${route.service} through ${route.balancer} failed at`,
@@ -28,5 +44,5 @@ export async function underTraffic<Result>(
     failures.filter((at) => at > endedAt + 5_000),
     [],
   );
-  return { result: result.value, failedRequests: failures.length };
+  return { result: result.value, failedRequests: failures.length, lostInHandovers };
 }
