@@ -11,7 +11,7 @@ import { describeOutcome } from "../talosctl-command";
 import { awaitComponents, withApiServer } from "./await-components";
 import { requireComponentsReady } from "./broken-components";
 import { applyPatch, preparePatch } from "./patch-images";
-import { pullingKubeProxy } from "../manifests/pull-proxy";
+import { pullingKubeProxy } from "./pull-proxy";
 
 /** After this time, the wait looks for a crash loop. */
 const usualRestartMs = 90_000;
