@@ -39,7 +39,7 @@ import type { UpgradeError } from "../../errors/upgrade-error";
 /** After this time, a pod that has neither worked nor failed is left to the verification of the whole rollout. */
 const deadlineMs = 180_000;
 /** How long a failed request is retried. The last API server has only just restarted. */
-const pauseMs = 30_000;
+const retryMs = 30_000;
 const intervalMs = 2_000;
 
 /**
@@ -55,7 +55,9 @@ export async function tryNewProxy(run: RunState, change: UpgradeKubernetes): Pro
   if (node === undefined) return;
   const failure = await findFailure(run, node).catch((error: unknown) => {
     // Resuming it here would give the untried version to every node.
-    run.progress.notes.push("the rollout of kube-proxy is paused (OnDelete) until the next run");
+    run.progress.notes.push(
+      "the rollout of kube-proxy is paused (OnDelete) until a run finishes or reverts the hop",
+    );
     throw error;
   });
   if (failure !== undefined) throw concludeRollout(run, failure);
@@ -89,7 +91,13 @@ async function startTrial(run: RunState, change: UpgradeKubernetes): Promise<str
     return { kind: "passed", value: isPaused ? node : undefined };
   };
   const what = "the rollout of kube-proxy to be paused";
-  const result = await waitFor(run.ports, { what, deadlineMs: pauseMs, intervalMs, poll });
+  const result = await waitFor(run.ports, {
+    what,
+    deadlineMs: retryMs,
+    intervalMs,
+    interruption: () => interruptionOf(run),
+    poll,
+  });
   if (result.kind === "passed") return result.value;
   run.ports.reporter.warn(
     `The new kube-proxy is not tried on one node first: ${result.lastReason}`,
@@ -187,16 +195,20 @@ async function replacePod(
     return { kind: "passed", value: undefined };
   };
   const what = `the new kube-proxy to work on ${node}`;
-  const interruption = (): UpgradeError | undefined =>
-    run.stopping.signal.aborted ? stopError(run, "while it tried the new kube-proxy") : undefined;
   const result = await waitFor(run.ports, {
     what,
     deadlineMs,
     intervalMs,
-    interruption,
+    interruption: () => interruptionOf(run),
     poll,
   });
   return result.kind === "passed" ? result.value : undefined;
+}
+
+function interruptionOf(run: RunState): UpgradeError | undefined {
+  return run.stopping.signal.aborted
+    ? stopError(run, "while it tried the new kube-proxy")
+    : undefined;
 }
 
 /** Until then, the controller would replace the pod with one of the old template. */

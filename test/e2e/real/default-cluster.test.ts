@@ -10,7 +10,7 @@ import { badVersion, losesDns, nodesOnBadVersion, podNetwork } from "./bad-relea
 import { type CheckedUpgrades, type Kubectl, openUpgrades, useRealNodes } from "./checked-upgrades";
 import { kubernetesReleases, templateSettings } from "./defaults";
 import { forgetUpgrade } from "./forget-upgrade";
-import { assertVersions, readKubeletStarts, readPodUids } from "./live-state";
+import { assertVersions, countKubeletStarts, readPodUids } from "./live-state";
 import { longestMs } from "./real-cluster";
 import { underTraffic } from "./under-traffic";
 
@@ -56,7 +56,7 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
   /** A drain, a reboot or a new kubelet would change it. */
   const readNodeState = async () => ({
     pods: await readPodUids(kubectl, "default"),
-    kubeletStarts: await readKubeletStarts(real().nodes),
+    kubeletStarts: await countKubeletStarts(real().nodes),
   });
 
   const readCoreDnsImage = () => kubectl("get deployment coredns --output jsonpath={..image}");
@@ -112,15 +112,12 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
     await kubectl(`apply -f ${recipe}`);
     repairs.push(() => kubectl(`delete -f ${recipe}`), await losesDns(real()));
     await kubectl("rollout status daemonset/network-probe --timeout 3m");
-    const starts = await readKubeletStarts(real().nodes);
+    const starts = await countKubeletStarts(real().nodes);
     const run = await up({ ...running, talos: badVersion });
     assert.match(fail(run), /Why:.*network-probe[^]*Code: ROLLED_BACK/);
     await assertVersions(kubectl, running);
-    const startsNow = await readKubeletStarts(real().nodes);
-    assert.equal(
-      startsNow.filter((times, index) => times.length !== starts[index]?.length).length,
-      1,
-    );
+    const startsNow = await countKubeletStarts(real().nodes);
+    assert.equal(startsNow.filter((count, index) => count !== starts[index]).length, 1);
     assert.equal(run.failedRequests, 0);
   });
 

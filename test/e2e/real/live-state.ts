@@ -29,13 +29,13 @@ export async function readPodUids(kubectl: Kubectl, namespace: string): Promise<
   return uids.split(" ");
 }
 
-/** When each node has started a kubelet, in Unix milliseconds, from its console. */
-export async function readKubeletStarts({ directory }: RealCluster): Promise<readonly number[][]> {
-  const read = async (node: string): Promise<number[]> => {
+/** For each node, from its console. */
+export async function countKubeletStarts({ directory }: RealCluster): Promise<readonly number[]> {
+  const count = async (node: string): Promise<number> => {
     const log = await readFile(join(directory, "log", node), "latin1");
-    const times = log.match(/[\d/]{10} [\d:]{8}(?= \S+ Started task kubelet)/g);
-    assert.ok(times, `${node} has started no kubelet`);
-    return times.map((time) => Date.parse(`${time} UTC`));
+    return (
+      log.match(/Started task kubelet/g)?.length ?? assert.fail(`${node} has started no kubelet`)
+    );
   };
-  return Promise.all((await readdir(join(directory, "nodes"))).map(read));
+  return Promise.all((await readdir(join(directory, "nodes"))).map(count));
 }

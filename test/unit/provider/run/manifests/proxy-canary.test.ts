@@ -38,6 +38,11 @@ function trackNewProxies(stack: KubeletStack, onFirst?: () => void): ReadonlySet
   return nodes;
 }
 
+function onRefusedUpdate(stack: KubeletStack, act: () => void): void {
+  if (stack.lines.some((line) => line.includes("to be paused"))) act();
+  else stack.sim.clock.after(5_000, () => onRefusedUpdate(stack, act));
+}
+
 function assertRolledOut({ sim }: KubeletStack, version: string): void {
   const daemonSet = JSON.stringify(sim.kubernetes.get("DaemonSet", "kube-system", "kube-proxy"));
   assert.doesNotMatch(daemonSet, /OnDelete|paused-rollout":"true/);
@@ -126,14 +131,21 @@ describe("the first pod of a new kube-proxy", () => {
     const stack = await kubeletStack({ workers: 0 });
     injectDefect(stack.sim, cannotSync);
     const permit = injectDefect(stack.sim, cannotUpdate);
-    const permitAfterRefusal = (): void => {
-      if (stack.lines.some((line) => line.includes("to be paused"))) permit();
-      else stack.sim.clock.after(5_000, permitAfterRefusal);
-    };
-    permitAfterRefusal();
+    onRefusedUpdate(stack, permit);
     const reached = trackNewProxies(stack);
     assert.equal((await stack.up(request)).code, "ROLLED_BACK");
     assert.equal(reached.size, 1);
+  });
+
+  it("is not prepared after Ctrl-C during a retry", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    const permit = injectDefect(stack.sim, cannotUpdate);
+    onRefusedUpdate(stack, () => {
+      stack.interrupt();
+      stack.sim.clock.after(5_000, permit);
+    });
+    assert.equal((await stack.up(request)).code, "RUN_STOPPED");
+    assertRolledOut(stack, old);
   });
 
   it("is skipped with a warning in an upgrade that may not update DaemonSets", async () => {
