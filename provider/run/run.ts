@@ -15,7 +15,7 @@ import { throwIfStopped, isStop } from "./stopping";
 import { sharedObservations } from "./shared-observations";
 import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-state";
 import { steps, hopSteps } from "./steps";
-import { cancelInstallerPulls } from "./steps/images";
+import { cancelEarlyPulls } from "./steps/images";
 import { rollbackAdvice } from "./rollback-advice";
 import { withEvidence } from "./node/evidence";
 import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
@@ -78,7 +78,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     });
     return await failed(run, outcome, started);
   } finally {
-    await cancelInstallerPulls(run);
+    await cancelEarlyPulls(run);
     run.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: undefined });
     run.watch?.stop();
     await endSilence?.();

@@ -13,10 +13,10 @@ type Target = Pick<Node, "name" | "address" | "role">;
 const baseline = perRun(() => ({ count: 0 }));
 
 /** Call before a change that may restart the node's API server. */
-export async function countServingApiServers(run: RunState, { role }: Target): Promise<void> {
+export async function countServingApiServers(run: RunState, { name, role }: Target): Promise<void> {
   if (role !== "controlplane" || countControlPlane(run) < 2) return;
   // An API that stays down must not prevent its repair.
-  await waitFor(run.ports, {
+  const result = await waitFor(run.ports, {
     what: "the serving API servers to be counted",
     deadlineMs: 10_000,
     intervalMs: 2_000,
@@ -26,6 +26,10 @@ export async function countServingApiServers(run: RunState, { role }: Target): P
       return { kind: "passed", value: undefined };
     },
   });
+  if (result.kind !== "passed" && baseline(run).count === 0)
+    run.ports.reporter.warn(
+      `The run cannot check when kube-apiserver on ${name} serves again, and waits only for its pod: ${result.lastReason}`,
+    );
 }
 
 /** Passes once the node's API server is back in the Service. Throws PortError. */

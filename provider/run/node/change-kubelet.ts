@@ -13,11 +13,11 @@ import { awaitStaticPods } from "../kubernetes/await-components";
 import { requirePodNetwork } from "../manifests/data-path";
 
 /**
- * Gives the node its new kubelet, and waits until that runs.
+ * Gives the node its new kubelet, and waits until that runs. Returns the time from which it did.
  *
  * @throws UpgradeError KUBERNETES_NOT_UPGRADED, and those of `requireImage` and `preparePatch`.
  */
-export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
+export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise<number> {
   const { run } = turn;
   // The nodes that were drained before this one may have had no pod to probe until now.
   if (change.isDrained) await requirePodNetwork(run);
@@ -30,8 +30,9 @@ export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise
   await applyPatch(run, node, change);
   turn.hasBooted = true;
   const problem = await awaitKubelet(run, turn.change);
+  const startedAt = run.ports.clock.now();
   const missing = problem?.reason ?? (await awaitStaticPods(run, node, change.part));
-  if (missing === undefined) return;
+  if (missing === undefined) return startedAt;
   const outcome = `the machine configuration of ${node.name} was patched`;
   const values = { from: change.from, to: change.to, outcome, missing };
   throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values });
@@ -42,8 +43,11 @@ export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise
  *
  * @throws UpgradeError of `watchKubelet` and `requireRecovery`.
  */
-export async function verifyRemainingPods({ run, change }: NodeTurn): Promise<void> {
-  if (isOlder(change.from, change.to)) await watchKubelet(run, change.node);
+export async function verifyRemainingPods(
+  { run, change }: NodeTurn,
+  runningMs: number,
+): Promise<void> {
+  if (isOlder(change.from, change.to)) await watchKubelet(run, change.node, runningMs);
   // What a repair does not bring back at once is required at its end.
   if (isRepairing(run)) return;
   await requirePodNetwork(run, change.node);

@@ -199,9 +199,10 @@ async function changeKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
   const { run } = turn;
   const { node, to, isDrained } = change;
   if (isDrained) await takeOutOfService(turn);
-  await restartKubelet(turn, change);
+  const startedAt = await restartKubelet(turn, change);
   if (isDrained) await returnToService(turn, await verify(turn));
-  await verifyRemainingPods(turn);
+  // A drained node gets some of its pods only now.
+  await verifyRemainingPods(turn, isDrained ? 0 : run.ports.clock.now() - startedAt);
   if (isDrained) await requireEvictedWorkloads(run, node);
   else run.ports.reporter.emit({ kind: "node-upgraded", node, version: to, component: "kubelet" });
   await closeHooks(turn, successOutcome(to, "kubelet"));

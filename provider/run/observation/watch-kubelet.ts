@@ -16,15 +16,18 @@ const intervalMs = 2_000;
 const delayedFaultMs = 30_000;
 /** For the kubelet to report the result of a probe. */
 const reportMs = 3_000;
+/** A kubelet repeats a failed report after this time. Its API server may have restarted. */
+const resyncMs = 10_000;
 const maxProbeMs = 300_000;
 
 /** By Kubernetes version, the templates whose pods have kept working under its kubelet. */
 const provenTemplates = perRun(() => new Map<string, Set<string>>());
 
-/** How long a new kubelet must run until these pods would show a fault. `proven` is undefined for the first kubelet. */
+/** How much longer a new kubelet must run until these pods would show a fault. `proven` is undefined for the first kubelet. */
 export function watchDuration(
   pods: readonly PodFacts[],
   proven: ReadonlySet<string> | undefined,
+  runningMs = 0,
 ): number {
   const delayMs = proven === undefined ? delayedFaultMs : 0;
   const durations = pods
@@ -33,20 +36,22 @@ export function watchDuration(
       const probeMs = Math.min(pod.probeFailureMs ?? 0, maxProbeMs);
       return probeMs + reportMs + (isApplicationPod(pod) ? delayMs : 0);
     });
-  return Math.max(delayMs, ...durations);
+  const totalMs = Math.max(delayMs, ...durations);
+  return Math.max(totalMs - runningMs, Math.min(totalMs, resyncMs + reportMs));
 }
 
 /**
  * Observes the pods that have kept running through the restart of a node's kubelet. They stay ready until their probes
- * have failed several times, so a node that looks healthy right away proves nothing.
+ * have failed several times, so a node that looks healthy right away proves nothing. `runningMs` is how long they have
+ * already run under it.
  *
  * @throws UpgradeError RUN_STOPPED, and those of `requireChangedNodesHealthy`.
  */
-export async function watchKubelet(run: RunState, node: string): Promise<void> {
+export async function watchKubelet(run: RunState, node: string, runningMs = 0): Promise<void> {
   const { clock, reporter } = run.ports;
   const version = run.progress.hop?.to ?? "";
   const pods = await readPods(run, node);
-  const until = clock.now() + watchDuration(pods, provenTemplates(run).get(version));
+  const until = clock.now() + watchDuration(pods, provenTemplates(run).get(version), runningMs);
   const wait = { node, what: "its pods to stay ready under the new kubelet" };
   const endWait = startWait(reporter, wait);
   try {

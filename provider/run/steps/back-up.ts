@@ -1,7 +1,7 @@
 import { hasClusterChanges } from "../../model/plan";
 import { requireBackup, requireReadableCluster, type RunState, type Step } from "../run-state";
 import { backUpUnlessRetry } from "../backup";
-import { startInstallerPulls } from "./images";
+import { startEarlyPulls } from "./images";
 
 /** Required before the first change: an etcd snapshot, read back and verified by `ensureBackup`. */
 export const backUpEtcd: Step = {
@@ -15,7 +15,7 @@ export const backUpEtcd: Step = {
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.backupMs,
   action: (run) => {
-    startInstallerPulls(run);
+    startEarlyPulls(run);
     return backUpUnlessRetry(run);
   },
   verify: requireTaken,

@@ -25,7 +25,7 @@ import {
   recordSuspectRollouts,
   hasChangedKubernetes,
 } from "../begun-hop";
-import { requireHealthChecks, waitForChecks } from "../checks";
+import { requireHealthChecks, waitForChecks, probeAllChecks } from "../checks";
 import { clearBaselines } from "../workloads/stored-baselines";
 import { requireRecovery, probeRecovery } from "../workloads/workload-baseline";
 import { pendingHop, pendingKubelets } from "../progress";
@@ -127,6 +127,7 @@ export const verifyKubernetes: Step = {
     const recoveredAt = await probeRecovery(run, nodes);
     await requirePodNetwork(run);
     await requireRollouts(run, begunRollouts(progress.hop?.kubernetes));
+    if (!hasClusterChanges(planned.plan)) await probeAllChecks(run);
     await waitForChecks(run, {
       what: "Kubernetes to be healthy again",
       checks: [

@@ -3,7 +3,7 @@ import { disables } from "../../model/node";
 import { isRebootOnly, type Plan, type UpgradeNode } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
-import { changeKey, pendingNodes } from "../progress";
+import { changeKey, pendingNodes, pendingKubelets } from "../progress";
 import { isDeleted } from "../drain/cordon";
 import { throwIfStopped } from "../stopping";
 import { type ImagePull, notPulled, pullImage } from "../node/pull-image";
@@ -110,12 +110,12 @@ export const pullInstallerImages: Step = {
   isDue: (run) => pendingImages(run).length > 0,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
-  action: finishInstallerPulls,
+  action: (run, deadlineMs) => finishPulls(run, pendingImages(run), deadlineMs),
   // `pullImage` verifies each pull.
   verify: () => Promise.resolve(),
 };
 
-/** The pulls of the first hop's installers, which start before their step. */
+/** The pulls of the first hop's installers or kubelets, which start before their step. */
 interface EarlyPulls {
   /** The `changeKey` of each node's change. */
   readonly changes: ReadonlySet<string>;
@@ -126,14 +126,14 @@ interface EarlyPulls {
 const earlyPulls = perRun((): { started?: EarlyPulls } => ({}));
 
 /**
- * Lets the nodes pull their installers while etcd is backed up. `pullInstallerImages` reports the result. A registry
+ * Lets the nodes pull their images while etcd is backed up. `finishPulls` reports the result. A registry
  * may depend on a beforeRun hook, or on a node that an earlier run has left cordoned, so those runs do not pull early.
  */
-export function startInstallerPulls(run: RunState): void {
+export function startEarlyPulls(run: RunState): void {
   const { request, unresolved, snapshot, stopping } = run;
   const hasLeftoverCordon = snapshot.nodes.some(({ cordonState }) => cordonState !== undefined);
   if (request.hooks.beforeRun.length > 0 || unresolved.isUnverified || hasLeftoverCordon) return;
-  const pending = pendingImages(run);
+  const pending = [...pendingImages(run), ...pendingKubelets(run)];
   const cancellation = new AbortController();
   const signal = AbortSignal.any([stopping.signal, cancellation.signal]);
   const cancellable = { ...run, stopping: { ...stopping, signal } };
@@ -143,15 +143,24 @@ export function startInstallerPulls(run: RunState): void {
   earlyPulls(run).started = { changes: new Set(pending.map(changeKey)), finished, cancellation };
 }
 
-async function finishInstallerPulls(run: RunState, deadlineMs: number): Promise<void> {
+/**
+ * Awaits the early pulls, and pulls the images of the changes that they did not include.
+ *
+ * @throws UpgradeError IMAGE_NOT_PULLED, RUN_STOPPED.
+ */
+export async function finishPulls(
+  run: RunState,
+  changes: readonly UpgradeNode[],
+  deadlineMs: number,
+): Promise<void> {
   const early = takeEarlyPulls(run);
   await early?.finished;
-  const remaining = pendingImages(run).filter((change) => !early?.changes.has(changeKey(change)));
+  const remaining = changes.filter((change) => !early?.changes.has(changeKey(change)));
   await pullAll(run, remaining, deadlineMs);
 }
 
 /** Ends the early pulls of a run that has not reached their step, so that no talosctl outlives the run. */
-export async function cancelInstallerPulls(run: RunState): Promise<void> {
+export async function cancelEarlyPulls(run: RunState): Promise<void> {
   const early = takeEarlyPulls(run);
   early?.cancellation.abort();
   await early?.finished.catch(() => undefined);
@@ -170,8 +179,7 @@ function pendingImages(run: RunState): readonly UpgradeNode[] {
   ].filter((change) => !isRebootOnly(change));
 }
 
-/** @throws UpgradeError IMAGE_NOT_PULLED, RUN_STOPPED. */
-export async function pullAll(
+async function pullAll(
   run: RunState,
   pulls: readonly ImagePull[],
   deadlineMs: number,

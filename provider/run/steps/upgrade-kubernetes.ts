@@ -26,7 +26,7 @@ import {
   requireNothing,
 } from "../run-state";
 import { throwIfStopped } from "../stopping";
-import { pullAll } from "./images";
+import { cancelEarlyPulls, finishPulls } from "./images";
 import { patchControlPlane } from "../kubernetes/patch-control-plane";
 import { recordEarlierProblems } from "./check-drains";
 import { recordBaseline } from "../workloads/workload-baseline";
@@ -74,11 +74,15 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   await guardEtcd(run);
   await recordWorkloads(run);
   run.progress.kubernetesVersion = undefined;
-  if (hasOnlyKubeletsLeft(run, change.to)) return requirePodNetwork(run);
+  if (hasOnlyKubeletsLeft(run, change.to)) {
+    // Each kubelet's turn requires its image.
+    await cancelEarlyPulls(run);
+    return requirePodNetwork(run);
+  }
   run.progress.dataPath = await measureDataPath(run);
   forgetOverwrittenNodes(run);
   // A missing image must stop the hop before its control plane changes.
-  await pullAll(run, pendingKubelets(run), run.request.timeouts.nodeMs);
+  await finishPulls(run, pendingKubelets(run), run.request.timeouts.nodeMs);
   const manifests = await prepareManifests(run, change);
   await repairFailedKubelets(run);
   const started = run.ports.clock.now();

@@ -9,7 +9,7 @@ import { newProgress, type RunState } from "../../../../../provider/run/run-stat
 const node = { name: "first", address: "a", role: "controlplane" } as const;
 
 /** Each read has the addresses of the Service, separated by spaces. The last is the one after the restart. */
-async function check(reads: readonly string[], retried?: string) {
+async function check(reads: readonly string[], retried?: string, warnings: string[] = []) {
   let current = "";
   const objects = () => {
     if (current === "not-permitted" || current === "unreachable")
@@ -23,7 +23,7 @@ async function check(reads: readonly string[], retried?: string) {
     current = retried ?? current;
     return Promise.resolve();
   };
-  const reporter = { emit: () => undefined };
+  const reporter = { emit: () => undefined, warn: (text: string) => warnings.push(text) };
   const run = {
     ports: { kubernetes: { objects }, clock: { now: () => now, sleep }, reporter },
     snapshot: { nodes: [node, node, node] },
@@ -52,6 +52,16 @@ describe("checkApiServer", () => {
 
   it("is waiting if the first count had to be retried", async () =>
     assert.equal(await check(["unreachable", "b c"], "a b c"), "waiting"));
+
+  for (const [reads, count] of [
+    [["unreachable", "b c"], 1],
+    [["a b c", "unreachable", "b c"], 0],
+  ] as const)
+    it(`has ${count} warnings after the reads ${reads.join(", ")}`, async () => {
+      const warnings: string[] = [];
+      await check(reads, undefined, warnings);
+      assert.equal(warnings.length, count);
+    });
 
   it("does not pass on a failed request", () =>
     assert.rejects(check(["a b c", "unreachable"]), PortError));

@@ -19,4 +19,13 @@ describe("watchDuration", () => {
     it(`is ${seconds} s for ${title}`, () => {
       assert.equal(watchDuration(pods, proven), seconds * 1_000);
     });
+
+  for (const [pods, running, left] of [
+    [[web], 15, 18],
+    [[web], 60, 13],
+    [[], 60, 0],
+  ] as const)
+    it(`is ${left} s for ${pods.length} new templates if the kubelet has run for ${running} s`, () => {
+      assert.equal(watchDuration(pods, none, running * 1_000), left * 1_000);
+    });
 });

@@ -161,7 +161,7 @@ describe("step pull-installer-images", () => {
   });
 });
 
-describe("installer pulls during the backup", () => {
+describe("pulls during the backup", () => {
   const cluster = { ...reached.sim, workers: 1, workloads: [] };
 
   /** Runs an upgrade, and lists when its pulls start and end, and when its backup is complete. */
@@ -171,14 +171,19 @@ describe("installer pulls during the backup", () => {
     options = {},
     faults = [] as Fault[],
     pullMs = 20_000,
+    sim = {},
+    name = "installer",
   }) {
-    const simulation = simulate({ sim: { ...cluster, durations: { pullImage: pullMs } }, request });
+    const simulation = simulate({
+      sim: { ...cluster, ...sim, durations: { pullImage: pullMs } },
+      request,
+    });
     for (const fault of faults) armFault(simulation.sim, fault);
     const { upgrade } = simulation.start(options);
     const { ports, record } = upgrade;
     const events: string[] = [];
     const pullImage: typeof ports.talosctl.pullImage = async (node, image, given) => {
-      if (!image.includes("installer")) return ports.talosctl.pullImage(node, image, given);
+      if (!image.includes(name)) return ports.talosctl.pullImage(node, image, given);
       events.push("pull");
       const result = await ports.talosctl.pullImage(node, image, given);
       events.push(result.exitCode === 0 ? "pulled" : "not pulled");
@@ -201,11 +206,15 @@ describe("installer pulls during the backup", () => {
 
   const onEachNode = (event: string) => Array<string>(4).fill(event);
 
-  it("start before the backup is complete, and are not repeated", async () => {
-    const { events, code } = await upgradeWith({});
-    assert.equal(code, "done");
-    assert.deepEqual(events, [...onEachNode("pull"), "backup", ...onEachNode("pulled")]);
-  });
+  for (const given of [
+    { name: "installer" },
+    { name: "kubelet", sim: { kubernetesVersion: "1.35.0" } },
+  ])
+    it(`of the ${given.name} start before the backup is complete, and are not repeated`, async () => {
+      const { events, code } = await upgradeWith(given);
+      assert.equal(code, "done");
+      assert.deepEqual(events, [...onEachNode("pull"), "backup", ...onEachNode("pulled")]);
+    });
 
   const beforeRun = [{ kind: "command", command: ["start-mirror"], timeoutMs: 60_000 }];
   const hooks = { beforeRun, beforeNode: [], afterNode: [], afterRun: [] };
