@@ -40,10 +40,13 @@ async function readSpeakerLogs(directory: string, node: string): Promise<string>
 }
 
 /** Each handover accounts for one request at most, so an outage that it ends still counts. */
-export function countLostInHandovers(route: Route, handovers: readonly Handover[]): number {
+export function findLostInHandovers(
+  route: Route,
+  handovers: readonly Handover[],
+): readonly number[] {
   const own = handovers.filter(({ address }) => address === new URL(route.url).host);
   const lost = own.flatMap(
     ({ at }) => route.failures.find((sentAt) => Math.abs(sentAt - at) <= windowMs) ?? [],
   );
-  return new Set(lost).size;
+  return [...new Set(lost)];
 }

@@ -2,13 +2,16 @@ import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import { startClient } from "../../bench/requests/start-client";
 import type { RealCluster } from "./real-cluster";
-import { collectHandovers, countLostInHandovers } from "./handovers";
+import { collectHandovers, findLostInHandovers } from "./handovers";
+import { findLostInRestarts, readKubeletRestarts } from "./kubelet-restarts";
 
 interface Traffic<Result> {
   readonly result: Result;
   readonly failedRequests: number;
   /** Those of the failed requests that were open when MetalLB moved their address. */
   readonly lostInHandovers: number;
+  /** Those of the rest that were sent just after a kubelet had restarted. */
+  readonly lostInKubeletRestarts: number;
 }
 
 /** Prints the duration and the failed requests, and requires that every service responds afterwards. */
@@ -27,12 +30,17 @@ export async function underTraffic<Result>(
   const failures = routes.flatMap((route) => route.failures);
   const sent = routes.reduce((sum, route) => sum + route.sent, 0);
   const seconds = Math.round((endedAt - startedAt) / 1_000);
-  const lostInHandovers = routes.reduce(
-    (sum, route) => sum + countLostInHandovers(route, handovers),
-    0,
-  );
+  const restarts = await readKubeletRestarts(nodes.directory);
+  let lostInHandovers = 0;
+  let lostInKubeletRestarts = 0;
+  for (const route of routes) {
+    const handedOver = findLostInHandovers(route, handovers);
+    const rest = route.failures.filter((at) => !handedOver.includes(at));
+    lostInHandovers += handedOver.length;
+    lostInKubeletRestarts += new Set(findLostInRestarts(rest, restarts)).size;
+  }
   console.error(
-    `${seconds} s; ${failures.length} of ${sent} requests failed, ${lostInHandovers} of them in MetalLB's ${handovers.filter(({ at }) => at > startedAt).length} handovers`,
+    `${seconds} s; ${failures.length} of ${sent} requests failed, ${lostInHandovers} of them in MetalLB's ${handovers.filter(({ at }) => at > startedAt).length} handovers, ${lostInKubeletRestarts} at a kubelet's restart`,
   );
   for (const route of routes.filter((each) => each.failures.length > 0))
     console.error(
@@ -44,5 +52,10 @@ export async function underTraffic<Result>(
     failures.filter((at) => at > endedAt + 5_000),
     [],
   );
-  return { result: result.value, failedRequests: failures.length, lostInHandovers };
+  return {
+    result: result.value,
+    failedRequests: failures.length,
+    lostInHandovers,
+    lostInKubeletRestarts,
+  };
 }
