@@ -3,7 +3,7 @@ import type { Node } from "../model/node";
 import type { Finding } from "../model/plan";
 import { groupBy, listed } from "../model/text";
 import type { PodProxy, Reachability } from "../ports/pod-proxy";
-import { isServing, type PodFacts } from "../workloads/pod";
+import { isServing, type PodFacts, needsEviction } from "../workloads/pod";
 import { templateKey } from "../workloads/workload";
 import { type Facts, kubernetesMoves, nodeMoves, rebootedNodes } from "./facts";
 
@@ -12,7 +12,7 @@ interface CoverageInput extends Pick<Facts, "snapshot" | "plan" | "request"> {
   readonly pods: () => Promise<readonly PodFacts[]>;
 }
 
-/** For each API server, in a cluster of any size. */
+/** For each API server, and for the workers' DaemonSets, in a cluster of any size. */
 const maxProbes = 4;
 
 const addProbedPods =
@@ -55,7 +55,11 @@ export async function networkCoverage(input: CoverageInput): Promise<readonly Fi
   const unreachable = addressed.filter((_, index) =>
     viaNodes[index]?.every((each) => each === "unknown"),
   );
-  return [...serverGap(unreachable, snapshot.nodes), ...workerGap(input, targets)];
+  return [
+    ...serverGap(unreachable, snapshot.nodes),
+    ...workerGap(input, targets),
+    ...(await drainedWorkerGap(input, targets)),
+  ];
 }
 
 /** Prefers pods that a request reaches across the network, and then CoreDNS, which is seldom behind a network policy. */
@@ -98,6 +102,26 @@ function workerGap(input: CoverageInput, targets: readonly PodFacts[]): readonly
       addProbedPods,
     ),
   ];
+}
+
+/** A drained worker has only the pods of DaemonSets, so it does not help that others respond now. */
+async function drainedWorkerGap(
+  input: CoverageInput,
+  targets: readonly PodFacts[],
+): Promise<readonly Finding[]> {
+  const staying = groupBy(
+    targets.filter((pod) => !needsEviction(pod)),
+    ({ node }) => node,
+  );
+  const workers = rebootedNodes(input).filter(
+    ({ name, role }) => role === "worker" && staying.has(name),
+  );
+  if (workers.length === 0) return [];
+  const pods = workers.flatMap(({ name }) => staying.get(name) ?? []);
+  const results = await probeFrom(input, pods, [], undefined);
+  if (results.some((each) => each !== "unreachable")) return [];
+  const scope = `${namesOf(workers)} after a drain, because no probed DaemonSet pod responds there`;
+  return [gap("note", scope, addProbedPods)];
 }
 
 function namesOf(nodes: readonly Node[]): string {

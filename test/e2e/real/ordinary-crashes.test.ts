@@ -8,8 +8,7 @@ import { longestMs } from "./real-cluster";
 import { underTraffic } from "./under-traffic";
 import { kubernetesReleases, shellImage, templateSettings } from "./defaults";
 
-// Older than the release of `default-cluster`, so that its healthy upgrade can follow on the same nodes.
-const talos = "1.13.1";
+const talos = "1.13.4";
 
 const listen = "socat TCP-LISTEN:5432,fork,reuseaddr /dev/null";
 const connect = "timeout 5 socat /dev/null TCP:$DATABASE_SERVICE_HOST:5432";

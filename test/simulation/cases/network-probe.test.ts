@@ -44,6 +44,7 @@ describe("what a run cannot check", () => {
     injectDefect(sim, { kind: "missing-permission", verb: "get", resource: "pods/proxy" });
   const removeProbe = ({ sim }: Stack) =>
     sim.kubernetes.delete("DaemonSet", "kube-system", "network-probe");
+  const denyProbe = (stack: Stack) => denyIngress(stack, { matchLabels: { app: "network-probe" } });
   // prettier-ignore
   for (const [title, cluster, arrange, expected] of [
     ["nothing", {}, () => undefined, /^$/],
@@ -52,6 +53,7 @@ describe("what a run cannot check", () => {
     ["nothing with one control-plane node", { controlPlanes: 1 }, hideServers, /^$/],
     ["any node without a permission", {}, forbid, /^(?!note).*pods\/proxy/],
     ["any node behind network policies", {}, denyIngress, /^(?!note).*any node/],
+    ["a worker whose DaemonSet is behind one", {}, denyProbe, /^note.*demo-worker-1/],
     ["a worker without a probed pod", { workers: 3 }, removeProbe, /^note.*demo-worker-3/],
   ] as const)
     it(`is previewed: ${title}`, async () => {
