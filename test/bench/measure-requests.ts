@@ -36,6 +36,8 @@ const carefulLoop: Procedure = (cluster, talos) => runShellLoop(cluster, talos, 
 const plainLoop: Procedure = (cluster, talos) => runShellLoop(cluster, talos, "plain");
 
 const maxRatio = 1.05;
+/** The specs build this patch of Talos 1.13 too. 1.13.1 was withdrawn, and is refused. */
+const firstPatch = 4;
 
 /** Compares the failed requests and the duration of `pulumi up` with those of the careful loop. */
 export async function measureRequests({ rounds }: Options): Promise<readonly Table[]> {
@@ -59,7 +61,7 @@ function runRounds(
   const entries = Object.entries(procedures);
   const patches = Array.from(
     { length: rounds * entries.length },
-    (_, index) => `1.13.${index + 1}`,
+    (_, index) => `1.13.${firstPatch + index}`,
   );
   const versions = [
     "--talos",

@@ -118,7 +118,7 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
     await assertVersions(kubectl, running);
     const startsNow = await countKubeletStarts(real().nodes);
     assert.equal(startsNow.filter((count, index) => count !== starts[index]).length, 1);
-    assert.equal(run.failedRequests, run.lostInHandovers + run.lostInKubeletRestarts);
+    assert.equal(run.failedRequests, 0);
   });
 
   it("healthy releases: raises both versions, CoreDNS and kube-proxy, and loses requests only in handovers and kubelet restarts", async () => {
@@ -128,6 +128,6 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
     await assertVersions(kubectl, raised);
     assert.equal(await readCoreDnsImage(), `registry.k8s.io/${workingCoreDns.name}`);
     assert.equal(run.apiServersDown, 1);
-    assert.equal(run.failedRequests, 0);
+    assert.equal(run.failedRequests, run.lostInHandovers + run.lostInKubeletRestarts);
   });
 });
