@@ -202,7 +202,9 @@ describe("the record of a run", () => {
     const plain = await openFive();
     leave(plain, "{}");
     assertDone(plain, await runUp(plain));
-    const expected = changesOf(plain.sim);
+    // An Event's generated name depends on timing, and only a run without an unfinished one pulls during the backup.
+    const withoutSuffix = (change: string) => change.replace(/( Event \S+)-\w+$/, "$1");
+    const expected = changesOf(plain.sim).map(withoutSuffix);
     assert.ok(expected.length > 50, String(expected.length));
     const kinds = Object.keys(recordsFor(await openFive()));
     for (const kind of sample(3, kinds)) {
@@ -210,7 +212,7 @@ describe("the record of a run", () => {
       leave(fixture, recordsFor(fixture)[kind] ?? "");
       const ran = await runUp(fixture);
       assertDone(fixture, ran);
-      assert.deepEqual(changesOf(fixture.sim), expected, kind);
+      assert.deepEqual(changesOf(fixture.sim).map(withoutSuffix), expected, kind);
       assertHealthy(fixture.sim);
       assertNothingLeft(fixture);
       // Only the final summary has several lines.
