@@ -55,14 +55,10 @@ export async function networkCoverage(input: CoverageInput): Promise<readonly Fi
   const unreachable = addressed.filter((_, index) =>
     viaNodes[index]?.every((each) => each === "unknown"),
   );
-  return [
-    ...serverGap(unreachable, snapshot.nodes),
-    ...workerGap(input, targets),
-    ...(await drainedWorkerGap(input, targets)),
-  ];
+  return [...serverGap(unreachable, snapshot.nodes), ...(await workerGap(input, targets))];
 }
 
-/** Prefers pods that a request reaches across the network, and then CoreDNS, which is seldom behind a network policy. */
+/** Prefers pods that a request reaches across the network. */
 function probeFrom(
   { kubernetes }: CoverageInput,
   targets: readonly PodFacts[],
@@ -70,10 +66,15 @@ function probeFrom(
   address: string | undefined,
 ): Promise<readonly Reachability[]> {
   const remote = targets.filter(({ node }) => servers.every(({ name }) => name !== node));
+  const sample = samplePods(remote.length > 0 ? remote : targets);
+  return Promise.all(sample.map((pod) => kubernetes.probePod(pod, address)));
+}
+
+/** One pod of each template. Prefers kube-system, which is seldom behind a network policy. */
+function samplePods(pods: readonly PodFacts[]): readonly PodFacts[] {
   const rank = ({ namespace }: PodFacts): number => (namespace === "kube-system" ? 0 : 1);
-  const ranked = (remote.length > 0 ? remote : targets).toSorted((a, b) => rank(a) - rank(b));
-  const templates = [...groupBy(ranked, templateKey).values()].slice(0, maxProbes);
-  return Promise.all(templates.map(([pod]) => kubernetes.probePod(pod, address)));
+  const ranked = pods.toSorted((a, b) => rank(a) - rank(b));
+  return [...groupBy(ranked, templateKey).values()].slice(0, maxProbes).map(([pod]) => pod);
 }
 
 function serverGap(unreachable: readonly Node[], nodes: readonly Node[]): readonly Finding[] {
@@ -89,38 +90,25 @@ function serverGap(unreachable: readonly Node[], nodes: readonly Node[]): readon
   ];
 }
 
-function workerGap(input: CoverageInput, targets: readonly PodFacts[]): readonly Finding[] {
-  const hosts = new Set(targets.map(({ node }) => node));
-  const bare = rebootedNodes(input).filter(
-    ({ name, role }) => role === "worker" && !hosts.has(name),
-  );
-  if (bare.length === 0) return [];
-  return [
-    gap(
-      "note",
-      `${namesOf(bare)} without a pod there that has an HTTP readiness probe`,
-      addProbedPods,
-    ),
-  ];
-}
-
 /** A drained worker has only the pods of DaemonSets, so it does not help that others respond now. */
-async function drainedWorkerGap(
+async function workerGap(
   input: CoverageInput,
   targets: readonly PodFacts[],
 ): Promise<readonly Finding[]> {
-  const staying = groupBy(
-    targets.filter((pod) => !needsEviction(pod)),
-    ({ node }) => node,
+  const workers = rebootedNodes(input).filter(({ role }) => role === "worker");
+  const names = new Set(workers.map(({ name }) => name));
+  const staying = targets.filter((pod) => names.has(pod.node) && !needsEviction(pod));
+  const sample = samplePods(staying);
+  const results = await Promise.all(sample.map((pod) => input.kubernetes.probePod(pod, undefined)));
+  const blocked = sample.filter((_, index) => results[index] === "unreachable").map(templateKey);
+  // If the whole sample is blocked, the policy probably covers the other DaemonSets too.
+  const usable = staying.filter(
+    (pod) => blocked.length < sample.length && !blocked.includes(templateKey(pod)),
   );
-  const workers = rebootedNodes(input).filter(
-    ({ name, role }) => role === "worker" && staying.has(name),
-  );
-  if (workers.length === 0) return [];
-  const pods = workers.flatMap(({ name }) => staying.get(name) ?? []);
-  const results = await probeFrom(input, pods, [], undefined);
-  if (results.some((each) => each !== "unreachable")) return [];
-  const scope = `${namesOf(workers)} after a drain, because no probed DaemonSet pod responds there`;
+  const covered = new Set(usable.map(({ node }) => node));
+  const unchecked = workers.filter(({ name }) => !covered.has(name));
+  if (unchecked.length === 0) return [];
+  const scope = `${namesOf(unchecked)} after a drain, because no DaemonSet there has a reachable HTTP readiness probe`;
   return [gap("note", scope, addProbedPods)];
 }
 

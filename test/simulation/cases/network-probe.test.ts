@@ -9,7 +9,7 @@ import { programContainers } from "../../../simulator/cluster/kubernetes/contain
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import { assertRuns } from "../assertions";
 import { denyIngress } from "../bad-changes/node-losses";
-import { existingStack, type Stack, versions } from "./existing-stack";
+import { existingStack, type Stack, versions, worker } from "./existing-stack";
 
 const request = { talosVersion: "1.13.4", rollbackOnFailure: true };
 
@@ -17,6 +17,19 @@ async function addProbe({ sim, wait }: Stack): Promise<void> {
   const text = readFileSync(join(projectRoot(), "stacks/network-probe.yaml"), "utf8");
   injectObjects(sim, [parse(text) as KubernetesObject]);
   await wait(600_000);
+}
+
+/** Another workload with an HTTP readiness probe, on the first worker only. */
+function addProbedWorkload({ sim }: Stack, kind: "DaemonSet" | "Deployment"): void {
+  const labels = { app: "web" };
+  const containers = [{ name: "web", image: "web", readinessProbe: { httpGet: { port: 80 } } }];
+  const nodeSelector = { "kubernetes.io/hostname": worker };
+  const spec = {
+    selector: { matchLabels: labels },
+    template: { metadata: { labels }, spec: { containers, nodeSelector } },
+  };
+  const metadata = { namespace: "default", name: "web" };
+  injectObjects(sim, [{ apiVersion: "apps/v1", kind, metadata, spec }]);
 }
 
 describe("stacks/network-probe.yaml", () => {
@@ -45,6 +58,14 @@ describe("what a run cannot check", () => {
   const removeProbe = ({ sim }: Stack) =>
     sim.kubernetes.delete("DaemonSet", "kube-system", "network-probe");
   const denyProbe = (stack: Stack) => denyIngress(stack, { matchLabels: { app: "network-probe" } });
+  const keepOnlyDeployment = (stack: Stack) => {
+    removeProbe(stack);
+    addProbedWorkload(stack, "Deployment");
+  };
+  const denyProbeButAddAnother = (stack: Stack) => {
+    denyProbe(stack);
+    addProbedWorkload(stack, "DaemonSet");
+  };
   // prettier-ignore
   for (const [title, cluster, arrange, expected] of [
     ["nothing", {}, () => undefined, /^$/],
@@ -55,6 +76,8 @@ describe("what a run cannot check", () => {
     ["any node behind network policies", {}, denyIngress, /^(?!note).*any node/],
     ["a worker whose DaemonSet is behind one", {}, denyProbe, /^note.*demo-worker-1/],
     ["a worker without a probed pod", { workers: 3 }, removeProbe, /^note.*demo-worker-3/],
+    ["a worker whose only probed pod is evicted", {}, keepOnlyDeployment, /^note.*demo-worker-1/],
+    ["only the worker on which no DaemonSet responds", { workers: 2 }, denyProbeButAddAnother, /^note(?!.*worker-1).*worker-2/],
   ] as const)
     it(`is previewed: ${title}`, async () => {
       const stack = await existingStack(cluster);
