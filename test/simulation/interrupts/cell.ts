@@ -65,13 +65,14 @@ export async function runCell(
   const watch = watchScenario(fixture);
   try {
     const { event, isKept } = await runInterrupted(fixture, watch, { interruption, moment });
-    const isDead = leaseHolders(fixture.sim).length > 0 && !isKept;
+    const isDead = leaseHolders(fixture.sim).length > 0;
     const { runs, lines } = await retryUntilDone(fixture, watch, moment);
-    watch.checkEnd({ isKept });
     const tookOver = lines.some((line) =>
       /^The Lease .* This run (?:takes it over|releases it)/.test(line),
     );
-    assert.equal(tookOver, isDead, "a Lease is taken over exactly when its holder died with it");
+    watch.checkEnd({ isKept: isKept && !tookOver });
+    if (!isKept)
+      assert.equal(tookOver, isDead, "a Lease is taken over exactly when its holder died with it");
     return { event, runs, tookOver };
   } catch (error) {
     if (error instanceof ScenarioFailed) throw error;
@@ -150,8 +151,8 @@ async function runInterrupted(
 }
 
 /**
- * If the interrupted run still succeeded, no later run cleans up. A Lease that it reported as not released then
- * stays until it expires, and so does another holder's Lease.
+ * If the interrupted run still succeeded, a later run cleans up only if the record shows unfinished work. Otherwise, a
+ * Lease that it reported as not released stays until it expires, and so does another holder's Lease.
  */
 function keepsLease({ sim }: Fixture, { lines }: Running): boolean {
   return (
