@@ -3,11 +3,15 @@ import {
   configuredVersions,
   describeVersionChanges,
   versionKey,
+  type ConfiguredVersion,
 } from "../model/configured-versions";
 import type { Node } from "../model/node";
 import type { Version } from "../model/version";
 import { perRun, type RunState, type UpgradeRun } from "./run-state";
-import { isPatch } from "../model/changes/parts";
+import { isPatch, type NodePatch } from "../model/changes/parts";
+import { newImages } from "../model/changes/kubernetes-images";
+import { configurationReader } from "../observe/configuration-reader";
+import { unlessPortError } from "../ports";
 
 /** The first change of Kubernetes versions that this run did not make, such as `from 1.35.1 to 1.34.1 on w-1`. */
 const foreign = perRun((): { changes?: string } => ({}));
@@ -56,6 +60,31 @@ export function requireControlPlaneVersion(nodes: readonly Node[], version: Vers
   const versions = configuredVersions(nodes).filter(
     ({ component }) => component !== "kubelet" && component !== "kube-proxy",
   );
+  requireVersion(versions, version);
+}
+
+/**
+ * Call it when a patch has had no effect. One that is overwritten before the next observation looks like no change there.
+ *
+ * @throws UpgradeError VERSIONS_CHANGED.
+ */
+export async function requirePatchKept(
+  { ports: { talos } }: RunState,
+  node: Node,
+  { part, to }: NodePatch,
+): Promise<void> {
+  const text = await unlessPortError(talos.machineConfiguration(node.address));
+  if (text === undefined) return;
+  const { configuration } = configurationReader(talos)(text);
+  const patched = newImages(part, node);
+  const versions = configuredVersions([{ ...node, configuration }]);
+  requireVersion(
+    versions.filter(({ component }) => component in patched),
+    to,
+  );
+}
+
+function requireVersion(versions: readonly ConfiguredVersion[], version: Version): void {
   const expected = new Map(versions.map((each) => [versionKey(each), version]));
   const changes = describeVersionChanges(expected, versions);
   if (changes !== undefined) throw versionsChanged(changes);

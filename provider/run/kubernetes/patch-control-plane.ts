@@ -12,6 +12,7 @@ import { awaitComponents, withApiServer } from "./await-components";
 import { requireComponentsReady } from "./broken-components";
 import { applyPatch, preparePatch } from "./patch-images";
 import { pullingKubeProxy } from "./pull-proxy";
+import { requirePatchKept } from "../other-writers";
 
 /** After this time, the wait looks for a crash loop. */
 const usualRestartMs = 90_000;
@@ -112,6 +113,7 @@ async function patchNode(
     deadlineMs: run.request.timeouts.verifyMs,
   });
   if (missing !== undefined) {
+    await requirePatchKept(run, node, change);
     const outcome = `the machine configuration of ${node.name} was patched`;
     throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values: { from, to, outcome, missing } });
   }

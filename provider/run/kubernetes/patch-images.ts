@@ -16,6 +16,12 @@ import { whyPatchIsIrreversible } from "../../plan/irreversible";
 import { type ChangedNode, type RecordedPatch, changedNodes } from "../../model/unresolved";
 import { guardedPatch } from "./guarded-patch";
 import { countServingApiServers } from "./serving-api-servers";
+import { requirePatchKept } from "../other-writers";
+
+interface PatchFailure {
+  readonly outcome: string;
+  readonly wasAccepted: boolean;
+}
 
 const patchMs = 60_000;
 const maxAttempts = 3;
@@ -59,16 +65,15 @@ export async function preparePatch(run: RunState, known: Node, change: NodePatch
 /**
  * Writes the new images into the machine configuration of a node that `preparePatch` has returned.
  *
- * @throws UpgradeError KUBERNETES_NOT_UPGRADED, CONFIGURATION_DAMAGED, CLUSTER_CALL_FAILED.
+ * @throws UpgradeError KUBERNETES_NOT_UPGRADED, VERSIONS_CHANGED, CONFIGURATION_DAMAGED, CLUSTER_CALL_FAILED.
  */
-export async function applyPatch(
-  run: RunState,
-  node: Node,
-  { part, from, to }: NodePatch,
-): Promise<void> {
+export async function applyPatch(run: RunState, node: Node, change: NodePatch): Promise<void> {
+  const { part, from, to } = change;
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "installs" });
-  const outcome = await setImages(run, node, newImages(part, node));
-  if (outcome !== undefined) {
+  const failure = await setImages(run, node, newImages(part, node));
+  if (failure !== undefined) {
+    const { outcome, wasAccepted } = failure;
+    if (wasAccepted) await requirePatchKept(run, node, change);
     const missing = `the new images in the machine configuration of ${node.name}`;
     throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values: { from, to, outcome, missing } });
   }
@@ -118,7 +123,7 @@ export async function setImages(
   known: Node,
   images: KubernetesImages,
   options: Pick<CommandOptions, "withoutLease"> = {},
-): Promise<string | undefined> {
+): Promise<PatchFailure | undefined> {
   const { clock } = run.ports;
   // Without the Lease, the Kubernetes API is down.
   if (options.withoutLease !== true) await countServingApiServers(run, known);
@@ -128,9 +133,11 @@ export async function setImages(
     node = await readConfigured(run, node);
     const configured = node.configuration?.images ?? {};
     if (imageEntries(images).every(([name, image]) => configured[name] === image)) return undefined;
-    if (result.exitCode === 0) return "talosctl reported no failure";
+    if (result.exitCode === 0)
+      return { outcome: "talosctl reported no failure", wasAccepted: true };
     // Talos quotes a configuration that it rejects.
-    if (attempt === maxAttempts) return redactValues(describeOutcome(result));
+    if (attempt === maxAttempts)
+      return { outcome: redactValues(describeOutcome(result)), wasAccepted: false };
     await clock.sleep(retryDelayMs);
   }
 }

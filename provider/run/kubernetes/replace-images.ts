@@ -26,9 +26,9 @@ export async function replaceImages(
   const options = { deadlineMs: commandMs, withoutLease: listed === undefined };
   if (images.kubelet !== undefined) await requireKubeletImage(run, node, images.kubelet, options);
   const stagedText = node.staged && (await talos.persistentConfiguration(node.address));
-  const outcome = await setImages(run, node, images, options);
-  if (outcome !== undefined)
-    throw callFailedError(`${node.name} did not accept its images: ${outcome}`);
+  const failure = await setImages(run, node, images, options);
+  if (failure !== undefined)
+    throw callFailedError(`${node.name} did not accept its images: ${failure.outcome}`);
   if (node.staged === undefined || stagedText === undefined) return;
   // The patch has discarded what someone staged in the meantime.
   const { exitCode } = await talosctl.stageConfiguration(node.address, stagedText, options);

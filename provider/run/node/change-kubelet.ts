@@ -11,11 +11,12 @@ import type { NodeTurn } from "./node-turn";
 import { requireImage } from "./pull-image";
 import { awaitStaticPods } from "../kubernetes/await-components";
 import { requirePodNetwork } from "../manifests/data-path";
+import { requirePatchKept } from "../other-writers";
 
 /**
  * Gives the node its new kubelet, and waits until that runs. Returns the time from which it did.
  *
- * @throws UpgradeError KUBERNETES_NOT_UPGRADED, and those of `requireImage` and `preparePatch`.
+ * @throws UpgradeError KUBERNETES_NOT_UPGRADED, VERSIONS_CHANGED, and those of `requireImage` and `preparePatch`.
  */
 export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise<number> {
   const { run } = turn;
@@ -33,6 +34,7 @@ export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise
   const startedAt = run.ports.clock.now();
   const missing = problem?.reason ?? (await awaitStaticPods(run, node, change.part));
   if (missing === undefined) return startedAt;
+  await requirePatchKept(run, node, change);
   const outcome = `the machine configuration of ${node.name} was patched`;
   const values = { from: change.from, to: change.to, outcome, missing };
   throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values });

@@ -6,6 +6,7 @@ import { assertRuns, mutations } from "../assertions";
 import type { LogEntry, SimulatedChange } from "../../../simulator/cluster/types";
 import { performAction } from "../runner/actions";
 import { type CaseCluster, caseCluster } from "./case-cluster";
+import { existingStack } from "./existing-stack";
 
 describe("a registry that this machine cannot query", () => {
   const options = { workers: 1, workloads: [] };
@@ -86,7 +87,11 @@ describe("machine configurations that are applied under a run", () => {
   const nothing = () => undefined;
 
   /** Calls `act` once, at the first log entry that matches. */
-  function when({ sim }: CaseCluster, matches: (entry: LogEntry) => boolean, act: () => void) {
+  function when(
+    { sim }: Pick<CaseCluster, "sim">,
+    matches: (entry: LogEntry) => boolean,
+    act: () => void,
+  ) {
     const listener = (change: SimulatedChange): void => {
       if (change.kind !== "log" || !matches(change.entry)) return;
       sim.listeners.delete(listener);
@@ -110,6 +115,26 @@ describe("machine configurations that are applied under a run", () => {
       assert.equal(codeOf(await cluster.up()), "done");
       assertRuns(sim, { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
     });
+
+  for (const component of ["kube-apiserver", "kubelet"])
+    for (const delayMs of [0, 3_000])
+      it(`stop it ${delayMs} ms after its patch of a ${component}, and do not count against the version`, async () => {
+        const stack = await existingStack();
+        const { sim, clock } = stack;
+        const request = { kubernetesVersion: "1.35.4", rollbackOnFailure: true };
+        const image = `${component}:v1.35.4`;
+        const controls = { startAnother: nothing, interrupt: nothing };
+        const overwrite = () => performAction(sim, { kind: "stored-configuration" }, controls);
+        when(
+          stack,
+          ({ action, detail }) => action === "apply-configuration" && detail.includes(image),
+          () => clock.after(delayMs, overwrite),
+        );
+        const { code, text } = await stack.up(request);
+        assert.equal(code, "VERSIONS_CHANGED", text);
+        await stack.wait(3_600_000);
+        assert.equal((await stack.up(request)).code, "done");
+      });
 
   it("stop it before another attempt of talosctl could upgrade the control plane", async () => {
     const cluster = caseCluster({ ...options, controlPlanes: 3 });
