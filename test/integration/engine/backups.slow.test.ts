@@ -91,7 +91,8 @@ describe("engine: stored backups", function () {
     mutationsOf(fixture)
       .slice(before)
       .filter(
-        ({ action, detail }) => action !== "etcd-snapshot" && !/^(Lease|ConfigMap) /.test(detail),
+        ({ action, detail }) =>
+          !["etcd-snapshot", "pull-image"].includes(action) && !/^(Lease|ConfigMap) /.test(detail),
       );
 
   it("are not taken if too few stores are writable", async () => {

@@ -78,7 +78,7 @@ describe("engine: Ctrl-C during talosctl upgrade-k8s", () => {
 
   before(async function () {
     requireProcesses(this);
-    // The interrupt must reach talosctl through Pulumi and our provider before it upgrades the kubelets.
+    // The interrupt must reach talosctl through Pulumi and our provider before the run upgrades the kubelets.
     fixture = await openFixture({ sim: { durations: { staticPodRestart: 120_000 } } });
     await fixture.openStack("dev");
     const request = { kubernetesVersion: "1.35.1", upgradeType: "k8s" };
@@ -91,7 +91,7 @@ describe("engine: Ctrl-C during talosctl upgrade-k8s", () => {
 
   it("interrupts it, observes the cluster, and stores the partial state", async () => {
     const up = fixture.start("up");
-    await whenLogged(fixture, isOf("kube-apiserver"));
+    await whenLogged(fixture, isOf("kube-proxy"));
     assert.ok(isRunning());
     up.signal("SIGINT");
     const output = fail(await up.ended);
@@ -99,8 +99,7 @@ describe("engine: Ctrl-C during talosctl upgrade-k8s", () => {
     assert.match(output, /Code: RUN_STOPPED/);
     // The baselines stay on the Nodes until the next run has verified the upgrade.
     await assertNothingLeft(fixture, { but: ["record", "annotation"] });
-    // talosctl upgrades one component after the other, kubelets last (Talos v1.13
-    // pkg/cluster/kubernetes/talos_managed.go).
+    // The kubelets change last.
     assert.deepEqual(runningOn(fixture), [
       "demo-control-plane-1 1.12.0 1.34.1",
       "demo-worker-1 1.12.0 1.34.1",

@@ -16,7 +16,7 @@ const kills: readonly (readonly [Scenario, string])[] = [
   [lifecycle, "lifecycle-upgrade demo-worker-1"],
   [legacy, "upgrade demo-control-plane-1"],
   [quorum, "evict demo-control-plane-1"],
-  [kubernetes, "apply-configuration demo-control-plane-1 kube-scheduler"],
+  [kubernetes, "apply-configuration demo-control-plane-1 kube-controller-manager"],
 ];
 
 /** Scenarios run in parallel, because they mostly wait. */

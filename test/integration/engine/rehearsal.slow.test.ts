@@ -35,6 +35,7 @@ describe("engine: preflight checks in a preview", function () {
       "(kubelets-not-drained)",
       "(no-rollback)",
       "(parallel-statefulsets-stuck)",
+      "(pod-network-unchecked)",
       "(talos-patch-newer)",
     ]);
     const clear = injectDefect(fixture.simulator.sim, {
