@@ -1,4 +1,4 @@
-import { mapText, type Message } from "../../provider/errors/message";
+import { mapText, type Message, fromParts, toParts } from "../../provider/errors/message";
 import { render } from "../../provider/errors/render";
 import { explain } from "../../provider/errors/catalogue";
 import { type UpgradeError, collapseFullStops } from "../../provider/errors/upgrade-error";
@@ -102,7 +102,7 @@ export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promis
   return {
     ...scenario,
     report,
-    problem: result.kind === "done" ? undefined : describeProblem(result.error),
+    problem: result.kind === "done" ? undefined : describeProblem(result.error, sim),
     lostQuorum: sim.violations.length > 0,
     apiDowntimeMs: apiDowntimeMs(),
   };
@@ -163,14 +163,27 @@ function withRookExemptions(
   };
 }
 
-function describeProblem({ code, values }: UpgradeError): ScenarioResult["problem"] {
-  // The simulated node's address means nothing in the real cluster.
+function describeProblem(
+  { code, values }: UpgradeError,
+  sim: SimulatedCluster,
+): ScenarioResult["problem"] {
   const { title, why, next } = explain(code, { ...values, address: values["node"] });
   return {
     code,
-    why: collapseFullStops(`${title} ${render(why)}`),
-    next: mapText(next, collapseFullStops),
+    why: collapseFullStops(`${title} ${render(withNodeNames(why, sim))}`),
+    next: mapText(withNodeNames(next, sim), collapseFullStops),
   };
+}
+
+/** A simulated node's address may be that of another node in the real cluster. */
+function withNodeNames(message: Message, sim: SimulatedCluster): Message {
+  const names = new Map([...sim.nodes.values()].map(({ name, address }) => [address, name]));
+  const nameOf = (address: string): string => names.get(address) ?? address;
+  const parts = toParts(message).map((part) => {
+    if (typeof part === "string") return part.replace(/\b\d+(?:\.\d+){3}\b/g, nameOf);
+    return part.kind === "node" ? { ...part, target: nameOf(part.target) } : part;
+  });
+  return fromParts(parts);
 }
 
 interface Simulation {

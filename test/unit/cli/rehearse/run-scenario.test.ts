@@ -48,6 +48,13 @@ describe("runScenario", () => {
       assert.equal(result.problem?.code, code);
     });
 
+  it("names nodes instead of their simulated addresses in its advice", async () => {
+    const faults = [{ kind: "node-stays-down", node: "w-b" }] as const;
+    const { problem } = await runScenario(copy, { seed: 0, faults });
+    assert.match(JSON.stringify(problem), /-n w-b/);
+    assert.doesNotMatch(JSON.stringify(problem), /10\.5\.0\./);
+  });
+
   it("counts the restart of the only API server as downtime, but not the observation of kubelets", async () => {
     const { apiDowntimeMs } = await runScenario(kubernetesPatch(), { seed: 0, faults: [] });
     assert.ok(apiDowntimeMs > 0 && apiDowntimeMs < 30_000, `${apiDowntimeMs} ms`);
