@@ -47,6 +47,7 @@ cluster = upgrade.ClusterUpgrade(
     "cluster",
     talos_version=pulumi.Config().require("talosVersion"),
     upgrade_type=upgrade.UpgradeType.OS,
+    rollback_on_failure=pulumi.Config("upgrade").get_bool("rollbackOnFailure"),
     after=upgrade.AfterArgs(stacks=["dev"], soak="7d", allow_newer=True),
     drain=upgrade.DrainArgs(leave=upgrade.LabelSelectorArgs(match_labels={"app_name": "cache"})),
     hooks={"after_run": [{"command": ["true", "--token=${token}"]}]},

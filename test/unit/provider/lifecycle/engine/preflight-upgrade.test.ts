@@ -98,12 +98,12 @@ async function preflight({ cluster = planned(), talosctl, exists = true, inspect
   return findings.map(({ severity, code }) => `${severity} ${code}`);
 }
 
-/** Every plan with a Kubernetes minor has this finding. */
-const minorNote = "note no-rollback";
+/** The plan has a Kubernetes minor, and the workers have no probed DaemonSet. */
+const usualNotes = ["note no-rollback", "note pod-network-unchecked"];
 
 describe("preflightUpgrade", () => {
   it("finds no problem if the cluster, talosctl and registries are healthy", async () => {
-    assert.deepEqual(await preflight(), [minorNote]);
+    assert.deepEqual(await preflight(), usualNotes);
   });
 
   it("lists all pods once, and evaluates the PDBs over that list", async () => {
@@ -125,7 +125,10 @@ describe("preflightUpgrade", () => {
 
   it("still reads the PDBs if the pods of the whole cluster may not be listed", async () => {
     const pods = () => Promise.reject(new PortError({ kind: "not-permitted", message: "no" }));
-    assert.deepEqual(await preflight({ inspection: { pods } }), [minorNote, "note not-rehearsed"]);
+    assert.deepEqual(await preflight({ inspection: { pods } }), [
+      "note no-rollback",
+      "note not-rehearsed",
+    ]);
   });
 
   it("combines cluster and registry findings, blockers first", async () => {
@@ -144,13 +147,13 @@ describe("preflightUpgrade", () => {
     const findings = await preflight({
       talosctl: commandResult(1, "1 error occurred:\n\t* wrong\n"),
     });
-    assert.deepEqual([...new Set(findings)], ["blocker configuration-rejected", minorNote]);
+    assert.deepEqual([...new Set(findings)], ["blocker configuration-rejected", ...usualNotes]);
   });
 
   it("treats a crashed talosctl as unknown, not as a rejection", async () => {
     for (const exitCode of [2, undefined]) {
       const findings = await preflight({ talosctl: commandResult(exitCode, "panic: …") });
-      assert.ok(findings.some((finding) => finding !== minorNote));
+      assert.ok(findings.some((finding) => !usualNotes.includes(finding)));
       assert.ok(
         findings.every((finding) => finding.startsWith("note ")),
         findings.join(),
@@ -162,7 +165,11 @@ describe("preflightUpgrade", () => {
     const missing = sampleError("TALOSCTL_MISSING", { values: { looked: "PATH" } });
     const cluster = planned({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const findings = await preflight({ cluster, talosctl: missing });
-    assert.deepEqual(findings, ["blocker role-too-weak", "warning talosctl-unusable", minorNote]);
+    assert.deepEqual(findings, [
+      "blocker role-too-weak",
+      "warning talosctl-unusable",
+      ...usualNotes,
+    ]);
   });
 });
 
