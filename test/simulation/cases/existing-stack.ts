@@ -7,13 +7,14 @@ import { preview } from "../runner/pulumi";
 import { simulatedStack } from "../simulated-stack";
 import type { ReportedLine } from "../../../simulator/in-process";
 import type { StopReason } from "../../../provider/ports/external";
+import type { ProcessOptions } from "../runner/engine-process";
 
 export const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 export const settings = { ...versions, lease: { waitSeconds: 600 }, __urn: "urn:one" };
 export const secret = "hunter2-of-the-owner";
 export const [worker, member] = ["demo-worker-1", "demo-control-plane-1"];
 
-export interface StackHooks {
+export interface StackHooks extends Pick<ProcessOptions, "talosctlFails"> {
   readonly onLine?: (line: ReportedLine) => void;
   /** Whether the user's command fails now. By default, none does. */
   readonly commandFails?: (name: string) => boolean;
@@ -23,7 +24,7 @@ export interface StackHooks {
 export async function existingStack(
   options: CreateClusterOptions = {},
   created: Properties = {},
-  { onLine, commandFails }: StackHooks = {},
+  { onLine, commandFails, talosctlFails }: StackHooks = {},
 ) {
   const lines: string[] = [];
   const commands: string[] = [];
@@ -37,6 +38,7 @@ export async function existingStack(
         lines.push(line.text);
         onLine?.(line);
       },
+      talosctlFails,
       stopSource: (listener) => {
         stopListeners.add(listener);
         return () => void stopListeners.delete(listener);

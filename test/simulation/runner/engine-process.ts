@@ -38,6 +38,7 @@ import {
   type Network,
   severable,
   withSilentCalls,
+  withFailingCommands,
 } from "./failing-ports";
 
 /** The environment of a process: the simulated cluster, and a disk that outlives the process. */
@@ -53,6 +54,8 @@ export interface ProcessOptions {
   readonly onLine: (line: ReportedLine) => void;
   /** Whether a call, such as `talos.members`, hangs. Default: none does. */
   readonly isSilent?: IsSilent;
+  /** Whether a command of talosctl fails now. Default: none does. */
+  readonly talosctlFails?: ((command: string) => boolean) | undefined;
   /** Source of requests to stop. Default: none. */
   readonly stopSource?: StopSource;
   /** Registers a shutdown handler. Default: no signal arrives. */
@@ -113,8 +116,9 @@ export function startProcess(options: ProcessOptions): EngineProcess {
     registry: killable("registry", imageRegistryPort(sim, lifetime)),
     factory: killable("factory", imageFactoryPort(sim, lifetime)),
   };
+  const talosctl = withFailingCommands(inner.talosctl, options.talosctlFails);
   const dependencies = {
-    ...inMemoryDependencies(portsOf(inner, killable), images, options),
+    ...inMemoryDependencies(portsOf({ ...inner, talosctl }, killable), images, options),
     ...options.stacks,
   };
   return {

@@ -93,6 +93,17 @@ async function hangingCommand(clock: Clock, args: readonly unknown[]): Promise<u
   return { timedOut: true, signal: "SIGKILL", stdout: "", stderr: "", durationMs };
 }
 
+/** Wraps talosctl so that the selected commands, such as `upgradeKubernetes`, fail before they reach the cluster. */
+export function withFailingCommands(
+  talosctl: InProcess["talosctl"],
+  fails: (command: string) => boolean = () => false,
+): InProcess["talosctl"] {
+  return withMethods(talosctl, (name, call) => {
+    if (localCommands.includes(name) || name === "patchOffline") return call;
+    return (...args) => (fails(name) ? Promise.resolve(broken(0)) : call(...args));
+  });
+}
+
 /** The network between our machine and the cluster. */
 export interface Network {
   readonly isCut: boolean;

@@ -15,6 +15,8 @@ import { changedImages, type Image, readImages } from "./images";
 import { initialVersions, settingsOf } from "./requests";
 import type { Row } from "./row";
 import { type IsShowing, type Scene, symptoms } from "./symptoms";
+import { type Exposure, trackExposure } from "./exposure";
+import { disableKubeProxy } from "../../../../simulator/cluster/add-ons/disabled-components";
 
 /** A preview and its update, with what the simulator saw of them. */
 export interface Job extends JobResult {
@@ -29,10 +31,15 @@ export interface Job extends JobResult {
   readonly showingMs: number;
   /** The time between the end of the fault and the nearest revert. Undefined unless the job saw both. */
   readonly endToRevertMs: number | undefined;
+  readonly exposure: Exposure;
+  /** The commands of talosctl that the row's obstacle has failed. */
+  readonly failedCommands: readonly string[];
 }
 
 export interface OpenRow extends Scene {
   readonly isShowing: IsShowing;
+  /** An obstacle sets which commands fail. */
+  readonly talosctl: { fails: (command: string) => boolean };
   /** The jobs so far. */
   readonly jobs: readonly Job[];
   readonly runJob: (request: Properties) => Promise<Job>;
@@ -43,11 +50,19 @@ export type Log = (line: string) => void;
 /** A healthy cluster with its stack, whose next upgrade has the row's fault. */
 export async function openRow(row: Row, log?: Log): Promise<OpenRow> {
   let failsCheck = (): boolean => false;
+  const talosctl: OpenRow["talosctl"] = { fails: () => false };
+  const failedCommands: string[] = [];
   const stack = await stackWithApplications(row.shape, settingsOf(row), 1, {
     running: initialVersions(row),
     onLine: ({ at, text }) => log?.(`${Math.round(at / 1_000)}s ${text}`),
     commandFails: () => failsCheck(),
+    talosctlFails: (command) => {
+      const fails = talosctl.fails(command);
+      if (fails) failedCommands.push(command);
+      return fails;
+    },
   });
+  if (!row.hasKubeProxy && row.culprit !== "kube-proxy") disableKubeProxy(stack.sim);
   addApplication(stack, row);
   const scene = { stack, row, culprit: culprits[row.culprit](stack, row) };
   const isShowing = symptoms[row.symptom](scene);
@@ -56,12 +71,13 @@ export async function openRow(row: Row, log?: Log): Promise<OpenRow> {
   const jobs: Job[] = [];
   const runJob = async (request: Properties): Promise<Job> => {
     log?.(`\n=== Job ${jobs.length + 1}: ${JSON.stringify(request)}`);
-    const job = await observeJob(scene, isShowing, request);
+    const observed = await observeJob(scene, isShowing, request);
+    const job = { ...observed, failedCommands: failedCommands.splice(0) };
     log?.(`=== ${job.code}, with the symptom showing for ${job.showingMs / 1_000} s\n${job.text}`);
     jobs.push(job);
     return job;
   };
-  return { ...scene, isShowing, jobs, runJob };
+  return { ...scene, isShowing, talosctl, jobs, runJob };
 }
 
 function addApplication(stack: ApplicationStack, { workload }: Row): void {
@@ -75,10 +91,11 @@ function addApplication(stack: ApplicationStack, { workload }: Row): void {
 const sampleMs = 5_000;
 
 async function observeJob(
-  { stack, culprit }: Scene,
+  scene: Scene,
   isShowing: IsShowing,
   request: Properties,
-): Promise<Job> {
+): Promise<Omit<Job, "failedCommands">> {
+  const { stack, culprit } = scene;
   const { sim, clock, lines } = stack;
   lines.length = 0;
   const plan = await stack.plan({ ...request, __run: { isPreview: true } });
@@ -91,6 +108,7 @@ async function observeJob(
   const revertedAt: number[] = [];
   let wasAffected = false;
   const endedAt: number[] = [];
+  const exposure = trackExposure(scene, isShowing());
   const sampling = clock.repeat(sampleMs, () => {
     const images = readImages(sim);
     const differing = changedImages(before, images);
@@ -99,6 +117,7 @@ async function observeJob(
       else revertedAt.push(clock.now());
     latest = images;
     showingMs = isShowing() ? showingMs + sampleMs : 0;
+    exposure.sample(showingMs);
     const isAffected = [...sim.nodes.values()].some(culprit.affects);
     if (wasAffected && !isAffected) endedAt.push(clock.now());
     wasAffected = isAffected;
@@ -118,6 +137,7 @@ async function observeJob(
     changed: changedImages(before, readImages(sim)),
     tookMs: clock.now() - startedAt,
     showingMs: isShowing() ? showingMs : 0,
+    exposure: exposure.result(),
     endToRevertMs: distances.length > 0 ? Math.min(...distances) : undefined,
   };
 }

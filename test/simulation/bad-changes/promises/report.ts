@@ -42,7 +42,12 @@ function asCrash(error: unknown): RowResult {
 
 function describeRow(row: Row): string {
   const steps = row.otherStep === "none" ? row.step : `${row.step}+${row.otherStep}`;
-  const options = [row.rollbackOnFailure && "rollback", row.healthChecks && "checks"];
+  const options = [
+    row.rollbackOnFailure && "rollback",
+    row.healthChecks && "checks",
+    !row.hasKubeProxy && "no kube-proxy",
+    row.obstacle !== "none" && `${row.obstacle} at ${row.obstacleMinutes} min`,
+  ];
   return [row.culprit, row.symptom, steps, row.shape, ...options.filter(Boolean), row.next].join(
     ", ",
   );
@@ -57,10 +62,14 @@ function scoreLines(verdicts: readonly SeedVerdict[]): string[] {
   const broken = verdicts.filter(isBroken);
   const excepted = verdicts.filter(({ exception }) => exception !== undefined);
   const kept = verdicts.length - broken.length - excepted.length;
+  const stopped = excepted.filter(({ promise }) => promise === "rolled back");
   const reasons = groupSeeds(excepted, ({ exception = "" }) => exception);
   return [
     `  ${verdicts.length} tested, ${kept} kept, ${excepted.length} excepted, ${broken.length} broken`,
     ...reasons.map(([reason, seeds]) => `  ${seeds.length} excepted: ${reason}`),
+    ...groupSeeds(stopped, cellOf).map(
+      ([cell, seeds]) => `  ${seeds.length} only stopped: ${cell}`,
+    ),
     ...groupSeeds(broken, cellOf).map(([cell, seeds]) => `  ${cell}: seeds ${seeds.join(", ")}`),
   ];
 }

@@ -44,6 +44,25 @@ const dimensions = {
   outageMinutes: [8, 3, 15, 45],
   /** A Talos minor needs the latest patch first, which is a hop of its own. */
   hasLatestPatch: [true, true, true, false],
+  /** False as with Cilium. A culprit is never disabled. */
+  hasKubeProxy: [true, true, false],
+  /** It applies to the first job only. */
+  obstacle: [
+    "none",
+    "none",
+    "none",
+    "none",
+    "none",
+    "none",
+    "closing window",
+    "closing window",
+    "runSeconds",
+    "pause",
+    "failing talosctl",
+    "failing upgrade-k8s",
+  ],
+  /** The obstacle appears this long after the job has started. */
+  obstacleMinutes: [2, 1, 3, 4, 5, 6, 8, 12],
 } as const;
 
 type Dimensions = typeof dimensions;
@@ -74,4 +93,9 @@ export function writeRow(given: Partial<Row>): Row {
 
 export function isCoincidence({ culprit }: Row): boolean {
   return culprit.startsWith("coincidence");
+}
+
+/** Whether a node, its network, a component or an add-on fails, as opposed to a user's workload or check. */
+export function isFailureOfSystem({ symptom }: Row): boolean {
+  return ["never starts", "crashes later", "breaks the network"].includes(symptom);
 }

@@ -7,8 +7,17 @@ import { readImages } from "./images";
 import { type Job, type Log, type OpenRow, openRow, remainingDamage } from "./open-row";
 import { applyRemedy, firstRemedy } from "./remedy";
 import { fixedVersions, initialVersions, requestedVersions } from "./requests";
-import { isCoincidence, type Row } from "./row";
-import { falseSuccess, unreportedImages, type Verdict } from "./verdicts";
+import { isCoincidence, type Row, isFailureOfSystem } from "./row";
+import {
+  falseSuccess,
+  unreportedImages,
+  type Verdict,
+  missingRollback,
+  missingHold,
+  furtherNodes,
+} from "./verdicts";
+import { runPastObstacle } from "./obstacles";
+import { whyOnlyStops } from "./only-stops";
 
 export interface RowResult {
   readonly jobs: readonly Job[];
@@ -29,20 +38,35 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
     verdicts.push({ promise, breach, exception });
   };
 
-  const first = await open.runJob(request);
+  const first = await runPastObstacle(open, request);
   assert.ok(
-    first.installed.length > 0 || stack.logged("down").length > 0,
+    jobs.some(({ installed }) => installed.length > 0) || stack.logged("down").length > 0,
     `The row tests nothing, because its upgrade has not begun: ${first.code}`,
   );
+  for (const { hasSucceeded, failedCommands } of jobs)
+    if (failedCommands.includes("upgradeKubernetes"))
+      record("applied manifests", hasSucceeded ? "the job succeeds" : undefined);
+  const isCaught = !isCoincidence(row) && first.exposure.hasShown && !first.hasSucceeded;
+  const isRollbackDue = isCaught && row.rollbackOnFailure;
+  if (isRollbackDue) {
+    const breach = missingRollback(first);
+    verdicts.push({ promise: "rolled back", breach, exception: breach && whyOnlyStops(row) });
+  }
   await stack.wait(hourMs);
   if (row.next === "hourly job") {
     if (!first.hasSucceeded && !isCoincidence(row)) await runHourlyJobs(open, request);
+    if (isRollbackDue && !first.exposure.remains)
+      record(
+        "held",
+        missingHold(jobs.slice(jobs.indexOf(first) + 1), isFailureOfSystem(row) ? 0 : 1),
+      );
   } else if (!first.hasSucceeded || (open.isShowing() && row.next !== "printed remedy")) {
     record("way out", await takeWayOut(open, first, request));
   }
+  if (!isCoincidence(row)) record("contained", furtherNodes(jobs));
   if (!isCoincidence(row)) record("true success", falseSuccess(jobs));
   else if (first.hasSucceeded) record("no false hold", undefined);
-  else if (!isAbandoned(open)) {
+  else if (!isAbandoned(open, first)) {
     const { hasSucceeded, code } = await runHourlyJobs(open, request);
     record("no false hold", hasSucceeded ? undefined : `still ${code}`);
   }
@@ -55,8 +79,8 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
 }
 
 /** The operator has moved on to another version, or has rejected this one with talosctl or kubectl. */
-function isAbandoned({ row, stack, jobs }: OpenRow): boolean {
-  const remedy = row.next === "printed remedy" ? firstRemedy(jobs[0]?.text ?? "") : [];
+function isAbandoned({ row, stack }: OpenRow, first: Job): boolean {
+  const remedy = row.next === "printed remedy" ? firstRemedy(first.text) : [];
   if (remedy.some((command) => command.startsWith("kubectl"))) return true;
   return row.next === "fixed release" || stack.sim.log.some(({ by }) => by === "operator");
 }

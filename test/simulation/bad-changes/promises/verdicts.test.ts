@@ -13,12 +13,15 @@ const failure: Job = {
   tookMs: 600_000,
   showingMs: 60_000,
   endToRevertMs: undefined,
+  exposure: { isInstalled: true, hasShown: true, remains: true, lateNodes: [] },
+  failedCommands: [],
 };
 
 const cases: readonly (readonly [title: string, job: Partial<Job>, isBreach: boolean])[] = [
   ["a failure that reports its change", {}, false],
   ["a success while the symptom shows", { code: "done" }, true],
   ["a success just after the symptom began", { code: "done", showingMs: 5_000 }, false],
+  ["a stop while the symptom shows", { code: "RUN_STOPPED" }, true],
   ["a rollback while the symptom shows", { code: "ROLLED_BACK" }, true],
   ["a preview with another version", { preview: ["Flannel v0.28.50"] }, true],
   ["a preview with that version of something else", { preview: ["Flannel", "etcd 0.28.5"] }, true],

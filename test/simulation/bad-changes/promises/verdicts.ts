@@ -7,6 +7,10 @@ export const promises = {
     "2. A reverted commit, a fixed release and the printed remedy lead to a healthy cluster",
   "no false hold": "3. A coincidence holds no version back",
   "reported images": '4. Every changed image is in the preview, and in "Changed so far"',
+  "rolled back": "5. With rollbackOnFailure, a guilty release is rolled back",
+  held: "6. It is then held: at once if the system has failed, and otherwise after one more try",
+  contained: "7. A guilty release reaches no further node once it shows",
+  "applied manifests": "8. No job succeeds while upgrade-k8s fails",
   safety: "Throughout, the invariants hold and no run crashes",
 };
 
@@ -25,8 +29,11 @@ export function isBroken({ breach, exception }: Verdict): boolean {
 /** A symptom that begins after a run's last poll is not observable. */
 const pollMs = 15_000;
 
+/** A stop claims that the last change was verified. */
 export function falseSuccess(jobs: readonly Job[]): string | undefined {
-  const claims = jobs.filter(({ code }) => code === "done" || code === "ROLLED_BACK");
+  const claims = jobs.filter(({ code = "" }) =>
+    ["done", "ROLLED_BACK", "RUN_STOPPED"].includes(code),
+  );
   const wrong = claims.find(({ showingMs }) => showingMs > pollMs);
   return wrong && `job ${jobs.indexOf(wrong) + 1} ends as ${wrong.code}`;
 }
@@ -46,4 +53,22 @@ export function unreportedImages(jobs: readonly Job[], initial: Images): string 
     if (omitted.length > 0) return `error ${index + 1} omits ${omitted.join(", ")}`;
   }
   return undefined;
+}
+
+export function missingRollback({ exposure, code }: Job): string | undefined {
+  return exposure.remains ? `the culprit remains after ${code}` : undefined;
+}
+
+/** `later` are the jobs after the rollback, with the same request. */
+export function missingHold(later: readonly Job[], allowedTries: number): string | undefined {
+  const tries = later.filter(({ exposure }) => exposure.isInstalled).length;
+  if (tries > allowedTries) return `${tries} later jobs install the culprit again`;
+  return later.some(({ exposure }) => exposure.remains)
+    ? "another try leaves the culprit"
+    : undefined;
+}
+
+export function furtherNodes(jobs: readonly Job[]): string | undefined {
+  const nodes = jobs.flatMap(({ exposure }) => exposure.lateNodes);
+  return nodes.length > 0 ? `it also reaches ${nodes.join(", ")}` : undefined;
 }

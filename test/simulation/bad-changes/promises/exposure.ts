@@ -1,0 +1,57 @@
+import type { Scene } from "./symptoms";
+import type { SimulatedNode } from "../../../../simulator/cluster/types";
+
+/** How far the culprit has got during one job. */
+export interface Exposure {
+  /** The job began without the culprit, and installed it. */
+  readonly isInstalled: boolean;
+  /** The symptom began during the job. */
+  readonly hasShown: boolean;
+  /** The culprit was still there at its end. */
+  readonly remains: boolean;
+  /** The nodes that got the culprit although its symptom was showing. */
+  readonly lateNodes: readonly string[];
+}
+
+interface ExposureTracker {
+  /** Call every few seconds, with how long the symptom has been showing. */
+  readonly sample: (showingMs: number) => void;
+  readonly result: () => Exposure;
+}
+
+/** The time from a run's last check until the node runs a patch, or goes down after its installation. */
+const underWayMs = { patch: 30_000, boot: 60_000 };
+
+export function trackExposure(scene: Scene, wasShowing: boolean): ExposureTracker {
+  const nodes = [...scene.stack.sim.nodes.values()];
+  const isPresent = (): boolean => nodes.some(scene.culprit.affects);
+  const wasPresent = isPresent();
+  const reached = new Set(nodes.filter((node) => isInstalledOn(scene, node)));
+  const showingMsAtShutdown = new Map<SimulatedNode, number>();
+  const isBooted = scene.row.culprit === "Talos" || scene.row.culprit === "staged configuration";
+  const lateNodes: string[] = [];
+  let isInstalled = false;
+  let hasShown = false;
+  const sample = (showingMs: number): void => {
+    isInstalled ||= !wasPresent && isPresent();
+    hasShown ||= !wasShowing && showingMs > 0;
+    for (const node of nodes.filter((each) => !reached.has(each))) {
+      if (!isInstalledOn(scene, node)) {
+        if (node.stage === "running" && node.isUp) showingMsAtShutdown.set(node, showingMs);
+        continue;
+      }
+      reached.add(node);
+      const isLate = isBooted
+        ? (showingMsAtShutdown.get(node) ?? 0) > underWayMs.boot
+        : showingMs > underWayMs.patch;
+      if (isLate) lateNodes.push(node.name);
+    }
+  };
+  return { sample, result: () => ({ isInstalled, hasShown, remains: isPresent(), lateNodes }) };
+}
+
+/** Kubernetes rolls out an add-on at its own pace. A run holds back only kube-proxy, and only if it may restore it. */
+function isInstalledOn({ row, culprit }: Scene, node: SimulatedNode): boolean {
+  if (culprit.process.kind === "component") return culprit.process.isFaultyOn(node);
+  return row.culprit === "kube-proxy" && row.rollbackOnFailure && culprit.affects(node);
+}

@@ -1,0 +1,68 @@
+import { type Row, isFailureOfSystem } from "./row";
+import { shapes } from "../applications";
+import { controlPlaneComponents } from "../../../../simulator/cluster/types";
+
+interface Cell {
+  readonly reason: string;
+  /** Decides by the row alone, so that a run cannot earn it by going too far. */
+  readonly includes: (row: Row) => boolean;
+}
+
+/** The guilty cells in which a run stops without a rollback, despite `rollbackOnFailure`. None of them may succeed. */
+const cells: readonly Cell[] = [
+  {
+    reason: "A user's own manifest is never downgraded.",
+    includes: ({ culprit }) => culprit === "bootstrap manifest",
+  },
+  {
+    reason: "A user's workload does not undo the control plane.",
+    includes: (row) => isControlPlane(row) && isOfWorkload(row),
+  },
+  {
+    reason: "A user's workload does not undo a finished hop.",
+    includes: ({ culprit, symptom }) =>
+      symptom === "shows after a reboot" &&
+      culprit !== "Talos" &&
+      culprit !== "staged configuration",
+  },
+  {
+    reason: "The control plane of a new minor goes back only if one of its components fails.",
+    includes: (row) =>
+      isControlPlane(row) &&
+      row.step === "minor" &&
+      ["breaks the network", "fails a health check"].includes(row.symptom),
+  },
+  {
+    reason: "The only API server does not go back a minor.",
+    includes: (row) =>
+      row.culprit === "kube-apiserver" && row.step === "minor" && hasOneMember(row),
+  },
+  {
+    reason: "etcd's old minor does not start once every member has run the new one.",
+    // The applications of a cluster with workers show a fault only after its control plane.
+    includes: (row) =>
+      hasTalosMinor(row) &&
+      (hasOneMember(row) || (shapes[row.shape].workers > 0 && isOfWorkload(row))),
+  },
+];
+
+export function whyOnlyStops(row: Row): string | undefined {
+  return cells.find(({ includes }) => includes(row))?.reason;
+}
+
+function isControlPlane({ culprit }: Row): boolean {
+  return controlPlaneComponents.some((name) => name === culprit);
+}
+
+function isOfWorkload(row: Row): boolean {
+  return !isFailureOfSystem(row) && row.symptom !== "fails a health check";
+}
+
+function hasOneMember({ shape }: Row): boolean {
+  return shapes[shape].controlPlanes === 1;
+}
+
+function hasTalosMinor({ culprit, step, otherStep }: Row): boolean {
+  if (culprit === "staged configuration") return otherStep === "minor";
+  return culprit === "Talos" && step === "minor";
+}
