@@ -1,11 +1,13 @@
 import { begunRollouts, clusterWideChange } from "../../model/changes/kubernetes-change";
 import { configuredVersion, runningTag, patchStateOn } from "../../model/changes/kubernetes-images";
 import { recordedPatch } from "../../model/changes/parts";
+import type { ClusterSnapshot } from "../../model/snapshot";
 import {
   type ChangedNode,
   findMachine,
   type KubernetesChange,
   type WorkloadRollout,
+  type BegunHop,
 } from "../../model/unresolved";
 import { minorDistance } from "../../model/version";
 import { describeWorkload } from "../../workloads/workload";
@@ -68,14 +70,37 @@ export function suspectRollouts(
   return regressions.length === 0 || isExplained ? [] : begunRollouts(change);
 }
 
+/** What the rounds are planned from. The printed way back has no run, and must name the same parts. */
+interface RevertScope {
+  readonly hop: BegunHop | undefined;
+  readonly snapshot: ClusterSnapshot;
+  /** The patches that the snapshot may not show yet. */
+  readonly patched?: RunState["progress"]["patched"];
+  readonly mayRevert: (changed: Pick<ChangedNode, "node" | "from">) => boolean;
+}
+
+export function planRounds(run: RunState, blame: Blame): readonly Round[] {
+  const { hop, patched } = run.progress;
+  return orderRounds(
+    { hop, patched, snapshot: run.snapshot, mayRevert: (changed) => mayRevert(run, changed) },
+    blame,
+  );
+}
+
+function mayRevert(run: RunState, changed: Pick<ChangedNode, "node" | "from">): boolean {
+  const reason = run.stopping.reason()?.reason ?? whyPatchStays(run, changed);
+  if (reason !== undefined) noteRefusal(run, changed.node, reason);
+  return reason === undefined;
+}
+
 /**
  * What `rollbackOnFailure` undoes, the likeliest part first. A kubelet's revert takes seconds and costs no reboot, so if
  * one is reverted, all are. Within a minor, anything else goes back as a whole.
  */
-export function planRounds(run: RunState, blame: Blame): readonly Round[] {
-  const change = clusterWideChange(run.progress.hop);
-  const kubelets = changedKubelets(run, blame);
-  const ofCluster = change === undefined ? emptyRound : clusterRound(run, change, blame);
+export function orderRounds(scope: RevertScope, blame: Blame): readonly Round[] {
+  const change = clusterWideChange(scope.hop);
+  const kubelets = changedKubelets(scope, blame);
+  const ofCluster = change === undefined ? emptyRound : clusterRound(scope, change, blame);
   let rounds = [{ ...emptyRound, kubelets }, ofCluster];
   if (blame.kubelets.length > 0) {
     if (!kubelets.some(({ node }) => blame.kubelets.includes(node.name))) return [];
@@ -99,9 +124,9 @@ function isWithinMinor({ controlPlane, to }: KubernetesChange): boolean {
   return controlPlane.every(({ from }) => minorDistance(from, to) === 0);
 }
 
-function changedKubelets(run: RunState, blame: Blame): readonly PatchedNode[] {
-  const changed = run.progress.hop?.nodes.toReversed() ?? [];
-  return blamedFirst(reversible(run, changed), blame.kubelets);
+function changedKubelets(scope: RevertScope, blame: Blame): readonly PatchedNode[] {
+  const changed = scope.hop?.nodes.toReversed() ?? [];
+  return blamedFirst(reversible(scope, changed), blame.kubelets);
 }
 
 function blamedFirst(
@@ -111,32 +136,29 @@ function blamedFirst(
   return [...new Set([...patches.filter(({ node }) => blamed.includes(node.name)), ...patches])];
 }
 
-function reversible(run: RunState, changed: readonly ChangedNode[]): readonly PatchedNode[] {
-  const { hop } = run.progress;
+function reversible(scope: RevertScope, changed: readonly ChangedNode[]): readonly PatchedNode[] {
+  const { hop } = scope;
   return changed.flatMap((each) => {
-    const node = findMachine(each, run.snapshot.nodes);
+    const node = findMachine(each, scope.snapshot.nodes);
     const part = hop && recordedPatch(each, (hop.kubernetes ?? hop).to);
     if (node === undefined || part === undefined) return [];
     const isDue =
       each.rollback !== undefined ||
       patchStateOn(part, node) === "applied" ||
-      run.progress.patched.get(node.name) === "apply";
-    return isDue && mayRevert(run, each) ? { node, part } : [];
+      scope.patched?.get(node.name) === "apply";
+    return isDue && scope.mayRevert(each) ? { node, part } : [];
   });
 }
 
-function mayRevert(run: RunState, changed: Pick<ChangedNode, "node" | "from">): boolean {
-  const reason = run.stopping.reason()?.reason ?? whyPatchStays(run, changed);
-  if (reason !== undefined) noteRefusal(run, changed.node, reason);
-  return reason === undefined;
-}
-
-function clusterRound(run: RunState, change: KubernetesChange, blame: Blame): Round {
-  if (!mayRevert(run, { node: "Kubernetes", from: change.from })) return emptyRound;
+function clusterRound(scope: RevertScope, change: KubernetesChange, blame: Blame): Round {
+  if (!scope.mayRevert({ node: "Kubernetes", from: change.from })) return emptyRound;
   const addOns = change.rollouts.filter(isRestorable);
-  const patches = blamedFirst(reversible(run, change.controlPlane.toReversed()), blame.components);
+  const patches = blamedFirst(
+    reversible(scope, change.controlPlane.toReversed()),
+    blame.components,
+  );
   if (isWithinMinor(change))
-    return { kubelets: finishedKubelets(run, patches), addOns, controlPlane: patches };
+    return { kubelets: finishedKubelets(scope, patches), addOns, controlPlane: patches };
   return {
     ...emptyRound,
     addOns,
@@ -157,13 +179,16 @@ function acrossMinor(patches: readonly PatchedNode[]): readonly PatchedNode[] {
 }
 
 /** The kubelets that the record no longer lists return to the version of the control plane. */
-function finishedKubelets(run: RunState, [first]: readonly PatchedNode[]): readonly PatchedNode[] {
+function finishedKubelets(
+  scope: RevertScope,
+  [first]: readonly PatchedNode[],
+): readonly PatchedNode[] {
   if (first === undefined) return [];
   const { from, to } = first.part;
-  const listed = run.progress.hop?.nodes.filter(({ patched }) => patched).map(({ node }) => node);
-  return run.snapshot.nodes
+  const listed = scope.hop?.nodes.filter(({ patched }) => patched).map(({ node }) => node);
+  return scope.snapshot.nodes
     .filter((node) => !listed?.includes(node.name) && configuredVersion(node, "kubelet") === to)
-    .filter(({ name }) => mayRevert(run, { node: name, from }))
+    .filter(({ name }) => scope.mayRevert({ node: name, from }))
     .toSorted((left, right) => Number(left.kubernetesReady) - Number(right.kubernetesReady))
     .map((node) => {
       const previousTags = { kubelet: runningTag(node, "kubelet", from) };

@@ -30,5 +30,13 @@ export async function problemOf(verification: Promise<void>): Promise<UpgradeErr
 /** The error as a part of another one. */
 export function summarize({ code, values, explanation }: UpgradeError): Message {
   if (code === "CLUSTER_CALL_FAILED") return explanation;
+  // What the error presumes about its cause is outdated once a rollback has tested that.
+  const { node = "", workload, symptom, others } = values;
+  if (symptom !== undefined) {
+    const subject = workload ?? node;
+    const more = others === undefined ? "" : msg` Also failing: ${others}.`;
+    const where = workload === undefined || node === "" ? "" : msg` on ${node}`;
+    return msg`${subject}${where}: ${symptom}.${more} (${code})`;
+  }
   return msg`${explain(code, values).title} ${explanation} (${code})`;
 }
