@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../errors/message-of";
 import { UpgradeError, hasCode } from "../errors/upgrade-error";
 import { type Pause, describePause } from "../model/gate";
@@ -108,7 +109,8 @@ interface Held {
   progress: (() => RunProgress) | undefined;
   lost: string | undefined;
   isOver: boolean;
-  hasSeenStopRequest: boolean;
+  /** Set once the listener was asked to stop, with the stop request that the Lease had then. */
+  reported: { readonly stop: StopRequest | undefined } | undefined;
 }
 
 /**
@@ -135,7 +137,7 @@ export function holdLease(
     progress: undefined,
     lost: undefined,
     isOver: false,
-    hasSeenStopRequest: false,
+    reported: undefined,
   };
   // Someone may have paused upgrades while this run was waiting for the Lease.
   reportStopRequest(held);
@@ -262,10 +264,13 @@ async function readAgain(held: Held): Promise<void> {
   }
 }
 
+/** The command `pause` also sets a stop request, for earlier releases. Only a later one is more urgent than the pause. */
 function reportStopRequest(held: Held): void {
-  const request = readPause(held.live) ?? stopRequestedOn(held.live);
-  if (request === undefined || held.hasSeenStopRequest) return;
-  held.hasSeenStopRequest = true;
+  const stop = stopRequestedOn(held.live);
+  const { reported } = held;
+  const request = reported === undefined ? (readPause(held.live) ?? stop) : stop;
+  if (request === undefined || isDeepStrictEqual(reported, { stop })) return;
+  held.reported = { stop };
   held.listener.onStopRequested(request);
 }
 

@@ -70,11 +70,11 @@ export interface StopReason {
 
 /**
  * Whether a run must stop. It then starts no new change, brings the current one to a safe state, and reports where it
- * stopped. The first request wins, except that a lost Lease always does, because another run may be active.
+ * stopped. The most urgent request wins, and among equal ones the first.
  */
 export interface Stopping {
   reason(): StopReason | undefined;
   requestStop(request: StopReason): void;
-  /** Aborted by every request except a deadline, a closed window or a closed gate, which let the current step finish. */
+  /** Aborted by every request except a deadline, a closed window or gate, and a pause, which let the current step finish. */
   readonly signal: AbortSignal;
 }

@@ -14,7 +14,7 @@ import {
   runChecks,
 } from "../verify/check";
 import { checks as allChecks, diagnostics } from "../verify/checks";
-import { type PollResult, waitFor, type Wait, asWaiting } from "../verify/wait-for";
+import { type PollResult, waitFor, type Wait } from "../verify/wait-for";
 import {
   describeFailedCheck,
   runHealthChecks,
@@ -121,16 +121,6 @@ export async function waitForChecks(
     return results;
   }
   throw checksFailedError(awaited, result.lastReason, result.remedy);
-}
-
-/** Makes the first pass of a repeated wait in advance. Call it before another wait, which provides the delay between the two. */
-export async function probeAllChecks(run: RunState): Promise<void> {
-  const { progress, ports } = run;
-  const polled = await pollChecks(run, { checks: allChecks }).catch(asWaiting);
-  if (polled.kind !== "passed" || polled.lagging !== undefined || progress.nodes.skipped.size > 0)
-    return;
-  const { leaderAndTerm } = polled.value;
-  progress.confirmed = { at: ports.clock.now(), leaderAndTerm, isComplete: true };
 }
 
 export function checksFailedError(

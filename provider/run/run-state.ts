@@ -151,7 +151,7 @@ interface Progress {
   /** How the data path worked before a Kubernetes hop, until the hop records it. */
   dataPath?: DataPathBaseline;
   readonly nodes: NodeStatuses;
-  /** The latest result that passed twice in a row, or that of `probeAllChecks`; undefined after a failed poll or a change. */
+  /** The latest result that passed twice in a row; undefined after a failed poll or a change. */
   confirmed?: Confirmation | undefined;
   /** The cluster before the run's first change; undefined until it has been read. */
   baseline: Baseline | undefined;

@@ -38,6 +38,7 @@ import { isRollback } from "../state/repair";
 import { hasKind } from "./failure/error-kinds";
 import { withCorrectedManifests } from "../observe/corrected-manifests";
 import { isOnlyApiServerFailing } from "./failure/only-api-server";
+import { verifyBeforeStop } from "./steps/verify-before-stop";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -71,7 +72,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     await finishNotifications(run);
     return { kind: "done", ...factsOf(run, started) };
   } catch (error) {
-    const failure = blameOtherWriter(run, toUpgradeError(error));
+    const failure = blameOtherWriter(run, await verifyBeforeStop(run, toUpgradeError(error)));
     const outcome = await rollBackAfter(run, failure).catch((reason: unknown) => {
       run.ports.reporter.warn(msg`The rollback failed: ${withoutChanges(toUpgradeError(reason))}`);
       return failure;

@@ -1,10 +1,10 @@
 import { UpgradeError, hasCode } from "../errors/upgrade-error";
-import { type MaintenanceWindow } from "../model/request";
+import type { MaintenanceWindow } from "../model/request";
 import { closedUntil } from "../model/maintenance-window";
 import { type Clock, timeOfDay } from "../ports";
-import type { Stopping, StopReason } from "../ports/external";
+import type { Stopping, StopReason, StopCause } from "../ports/external";
 import { describeDuration } from "../model/text";
-import type { UpgradeRun } from "./run-state";
+import type { UpgradeRun, RunState } from "./run-state";
 
 interface StoppingOptions {
   readonly clock: Pick<Clock, "now">;
@@ -12,19 +12,29 @@ interface StoppingOptions {
   readonly deadlineMs?: number | undefined;
 }
 
+/** These keep the next change from starting, and let the run finish and verify the last one. */
+const gracefulCauses: readonly StopCause[] = ["deadline", "window-closed", "gate-closed", "paused"];
+
+/** A later request replaces an earlier one only if it ends more of the run. */
+function urgencyOf({ cause }: StopReason): number {
+  if (cause === "lease-lost") return 3;
+  if (!gracefulCauses.includes(cause)) return 2;
+  return cause === "paused" ? 1 : 0;
+}
+
 /** Creates the stop state for a run that starts now. */
 export function createStopping({ clock, deadlineMs }: StoppingOptions): Stopping {
   const controller = new AbortController();
   const until = deadlineMs === undefined ? Infinity : clock.now() + deadlineMs;
-  let first: StopReason | undefined;
+  let current: StopReason | undefined;
   return {
     reason: () => {
-      if (clock.now() >= until) first ??= overdue(deadlineMs ?? 0);
-      return first;
+      if (clock.now() >= until) current ??= overdue(deadlineMs ?? 0);
+      return current;
     },
     requestStop: (request) => {
-      if (first === undefined || request.cause === "lease-lost") first = request;
-      if (request.cause !== "deadline" && request.cause !== "gate-closed") controller.abort();
+      if (current === undefined || urgencyOf(request) > urgencyOf(current)) current = request;
+      if (!gracefulCauses.includes(request.cause)) controller.abort();
     },
     signal: controller.signal,
   };
@@ -86,6 +96,24 @@ export function stopError(
   if (reason === undefined) return undefined;
   const code = reason.cause === "lease-lost" ? "LEASE_LOST" : "RUN_STOPPED";
   return new UpgradeError(code, { values: { ...reason, where } });
+}
+
+/** `stopError` for a wait that verifies a change. A window, a deadline or a pause does not end such a wait. */
+export function abortError(
+  run: Pick<UpgradeRun, "stopping">,
+  where: string,
+): UpgradeError | undefined {
+  return run.stopping.signal.aborted ? stopError(run, where) : undefined;
+}
+
+/** A copy of the run that only an abort stops, or one of the causes in `except`. */
+export function ignoringGracefulStops(run: RunState, except: readonly StopCause[] = []): RunState {
+  const { stopping } = run;
+  const reason = (): StopReason | undefined => {
+    const found = stopping.reason();
+    return found && (stopping.signal.aborted || except.includes(found.cause)) ? found : undefined;
+  };
+  return { ...run, stopping: { ...stopping, reason } };
 }
 
 /** Whether an error only reports a requested stop or a lost Lease. */

@@ -45,6 +45,7 @@ import { releaseFirst } from "./release-first";
 import { runUnderLease } from "./run-under-lease";
 import { keptKubernetesFindings } from "../../plan/way-back";
 import { logFindings } from "./log-findings";
+import { findLastingRegression } from "./lasting-regression";
 
 export interface UpgradeCall {
   readonly inputs: Properties;
@@ -209,6 +210,8 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
       const gate = windowGate(stop, request);
       if (gate !== undefined) {
         progress.info(describeGate(gate));
+        const regression = await findLastingRegression(state.unresolved, open.cluster);
+        if (regression !== undefined) throw regression;
         return withoutRun({ ...open, gate }, dependencies);
       }
       if (stored === undefined || stopping.signal.aborted) throw stop;

@@ -8,7 +8,7 @@ import { configurationReader } from "../../observe/configuration-reader";
 import { unlessPortError } from "../../ports";
 import { waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
+import { abortError } from "../stopping";
 import { isCrashed, readContainers, readErrors } from "./component-containers";
 import { machineConfigCommand } from "../../model/lossy-talosctl";
 
@@ -42,7 +42,7 @@ export async function requireComponentsReady(run: RunState, version: Version): P
     deadlineMs: Math.max(crashLoopMs, run.request.timeouts.verifyMs),
     intervalMs,
     consecutivePasses: passesAfterFailure,
-    interruption: () => stopError(run, `during the upgrade of Kubernetes to ${version}`),
+    interruption: () => abortError(run, `during the upgrade of Kubernetes to ${version}`),
     poll: async () => {
       const found = await findBroken(run, version);
       if (found.length === 0) return { kind: "passed", value: undefined };

@@ -18,7 +18,7 @@ import { workingMs } from "../observation/pod-history";
 import { pollPods } from "../observation/pod-regressions";
 import { minSteadyMs } from "../observation/pod-symptoms";
 import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
+import { abortError } from "../stopping";
 import { findNetworkFailure, findSyncFailure } from "./data-path";
 import { readObject, recordedRollouts } from "./record-rollouts";
 import { findRolloutProblem, type RolloutProblem } from "./rollout-status";
@@ -135,9 +135,7 @@ export async function awaitRollouts(
     deadlineMs: run.request.timeouts.verifyMs + addOnSteadyMs,
     intervalMs,
     interruption: () =>
-      failures.length > 0 && run.stopping.signal.aborted
-        ? stopError(run, "while the manifests were rolled out")
-        : undefined,
+      failures.length > 0 ? abortError(run, "while the manifests were rolled out") : undefined,
     poll,
   });
   if (result.kind === "passed") return result.value;

@@ -13,7 +13,7 @@ import { isActive, lastStartedAt, type PodFacts, restartCount } from "../../work
 import { templateKey, workloadName } from "../../workloads/workload";
 import { evictFailingPod } from "../drain/evict-failing";
 import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
+import { abortError } from "../stopping";
 import { unchangedNodes } from "./changed-nodes";
 import { isPulling, maxBackoffMs } from "./lasting-faults";
 import { type Placement, setTaints, steerPodsAway, whyProtected } from "./move-pods";
@@ -223,7 +223,7 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
     what: `the test of ${workloadName(trial.pod)} to end`,
     deadlineMs: drain.timeoutMs + startLimitMs + 2 * steadyMs,
     intervalMs,
-    interruption: () => stopError(run, "while a failing pod was tried without the change"),
+    interruption: () => abortError(run, "while a failing pod was tried without the change"),
     poll,
   });
   if (result.kind === "passed") return result.value;

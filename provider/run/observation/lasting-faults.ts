@@ -7,7 +7,7 @@ import { isStalled } from "../../workloads/failing-pods";
 import { type PodFacts, restartCount } from "../../workloads/pod";
 import { templateKey, workloadName } from "../../workloads/workload";
 import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
+import { abortError } from "../stopping";
 import {
   deadlineMsOf,
   describeFault,
@@ -71,7 +71,7 @@ export async function awaitLastingFaults(run: RunState, wait: FaultWait): Promis
     if (clock.now() - readAt > Math.max(recoveryMs, retryTimeoutMs))
       return callFailedError("the pods of the changed nodes cannot be listed");
     // A run that must stop still completes a verification that finds nothing.
-    return hasFaults ? stopError(run, "while pods were failing on a changed node") : undefined;
+    return hasFaults ? abortError(run, "while pods were failing on a changed node") : undefined;
   };
   const result = await waitFor(run.ports, {
     what: "the pods on the changed nodes to work",

@@ -6,7 +6,7 @@ import { type PollResult, waitFor } from "../../verify/wait-for";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { templateKey, workloadKey, workloadOf } from "../../workloads/workload";
 import { isReverting, perRun, type RunState } from "../run-state";
-import { stopError } from "../stopping";
+import { abortError } from "../stopping";
 import { storeBaselines } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
 import { observedNodes } from "./changed-nodes";
@@ -191,7 +191,7 @@ export async function awaitMovedPods(run: RunState, drained: string): Promise<bo
         : 0;
     },
     intervalMs: 1_000,
-    interruption: () => stopError(run, `before ${drained} went down`),
+    interruption: () => abortError(run, `before ${drained} went down`),
     poll,
   });
   // A slow pod may need the node's afterNode command. The wait after the reboot gives it more time.

@@ -8,7 +8,7 @@ import { updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
 import { findRegression, reportRegression } from "../failure/regressions";
 import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
+import { abortError } from "../stopping";
 import {
   changingNodes,
   describeChange,
@@ -130,7 +130,7 @@ async function awaitStableBoot(
     what: `it to stay up for ${describeDuration(steadyMs)}`,
     deadlineMs: steadyMs + run.request.timeouts.verifyMs,
     intervalMs: 10_000,
-    interruption: () => stopError(run, `after ${node} had rebooted by itself`),
+    interruption: () => abortError(run, `after ${node} had rebooted by itself`),
     poll,
   });
   return result.kind === "passed" ? result.value : seen("fails");

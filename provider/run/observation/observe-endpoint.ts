@@ -4,7 +4,7 @@ import type { KubernetesEndpoint } from "../../ports/endpoints";
 import { waitFor } from "../../verify/wait-for";
 import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
 import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
+import { abortError } from "../stopping";
 import { observedNodes } from "./changed-nodes";
 import { lossError } from "./loss-error";
 import { isLossAllowed } from "./node-losses";
@@ -77,7 +77,7 @@ async function awaitResponse(
     what: "the Kubernetes endpoint",
     deadlineMs: run.request.timeouts.recoveryMs,
     intervalMs,
-    interruption: () => stopError(run, "while the Kubernetes endpoint was down"),
+    interruption: () => abortError(run, "while the Kubernetes endpoint was down"),
     poll: async () => {
       if (await endpoint.responds()) return { kind: "passed", value: undefined };
       reportRegression(run, regression);

@@ -4,7 +4,7 @@ import { requestLimiter } from "../../ports/requests";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { perRun, type RunState } from "../run-state";
-import { stopError } from "../stopping";
+import { abortError } from "../stopping";
 import {
   changingNodes,
   isDowngraded,
@@ -216,7 +216,7 @@ async function awaitComparison(run: RunState, subject: Subject): Promise<Compari
     what: "it to be as healthy as before its change",
     deadlineMs: undecidedMs + run.request.timeouts.recoveryMs + convergenceMs + unreadableMs,
     intervalMs,
-    interruption: () => stopError(run, `while ${subject.node} was degraded`),
+    interruption: () => abortError(run, `while ${subject.node} was degraded`),
     poll,
   });
   return last;

@@ -5,7 +5,7 @@ import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
 import { pressureLimitMs } from "../conditions/node-pressure";
 import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
-import { stopError } from "../stopping";
+import { abortError } from "../stopping";
 import { type ObservedNode, observedNodes, unchangedNodes } from "./changed-nodes";
 import { lossError } from "./loss-error";
 import { isLossAllowed } from "./node-losses";
@@ -94,7 +94,7 @@ async function awaitRelief(
     what: "the pressure on the changed nodes to end",
     deadlineMs: 2 * pressureLimitMs(run),
     intervalMs,
-    interruption: () => stopError(run, "while a changed node was under pressure"),
+    interruption: () => abortError(run, "while a changed node was under pressure"),
     poll,
   });
   return pressed;

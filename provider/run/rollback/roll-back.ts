@@ -46,6 +46,7 @@ import {
 } from "./roll-back-kubernetes";
 import { assignBlame, planRounds, suspectRollouts } from "./kubernetes-suspects";
 import { awaitNodeReady } from "../node/verify-node";
+import { ignoringGracefulStops } from "../stopping";
 
 /** A fault that many kubelets have shows in the logs of any of them. */
 const maxSavedLogs = 3;
@@ -121,9 +122,7 @@ export async function finishRollbacks(started: RunState): Promise<void> {
 
 /** A rollback ends a change that has begun, so a maintenance window or a deadline does not stop it. A person does. */
 function withoutDeadlines(run: RunState): RunState {
-  const { stopping } = run;
-  const reason = () => (stopping.signal.aborted ? stopping.reason() : undefined);
-  return { ...run, stopping: { ...stopping, reason } };
+  return ignoringGracefulStops(run, ["paused"]);
 }
 
 /** The error that has caused a rollback. */

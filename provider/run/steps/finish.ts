@@ -25,12 +25,12 @@ import {
   recordSuspectRollouts,
   hasChangedKubernetes,
 } from "../begun-hop";
-import { requireHealthChecks, waitForChecks, probeAllChecks } from "../checks";
+import { requireHealthChecks, waitForChecks } from "../checks";
 import { clearBaselines } from "../workloads/stored-baselines";
 import { requireRecovery, probeRecovery } from "../workloads/workload-baseline";
 import { pendingHop, pendingKubelets } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
-import { throwIfStopped } from "../stopping";
+import { throwIfStopped, ignoringGracefulStops } from "../stopping";
 import { endObservation, requirePodsHealthy } from "../observation/observe-changes";
 import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rollouts";
 import { begunRollouts } from "../../model/changes/kubernetes-change";
@@ -65,7 +65,7 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
   await endObservation(run);
   await requireEarlierDataPath(run);
   await requireExcusedPdbs(run);
-  await requireHealthChecks(run, "after the last change");
+  await requireHealthChecks(ignoringGracefulStops(run), "after the last change");
 }
 
 /** An earlier run may have failed on it after its last change of Kubernetes. */
@@ -127,7 +127,6 @@ export const verifyKubernetes: Step = {
     const recoveredAt = await probeRecovery(run, nodes);
     await requirePodNetwork(run);
     await requireRollouts(run, begunRollouts(progress.hop?.kubernetes));
-    if (!hasClusterChanges(planned.plan)) await probeAllChecks(run);
     await waitForChecks(run, {
       what: "Kubernetes to be healthy again",
       checks: [

@@ -7,8 +7,8 @@ import { unlessPortError } from "../../ports";
 import { withRetry, waitFor } from "../../verify/wait-for";
 import { isRepairing } from "../begun-hop";
 import { pendingHop } from "../progress";
-import { type RunState } from "../run-state";
-import { stopError } from "../stopping";
+import type { RunState } from "../run-state";
+import { abortError } from "../stopping";
 import { emptyBaseline, holdsCopies, loadBaseline, merge, parseAmounts } from "./stored-baselines";
 import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
 import { findUnhealthyResources, readResourceHealth, warnUnreadable } from "./workload-health";
@@ -237,7 +237,7 @@ async function awaitBaseline(
     whileConfirming,
     passedAt: () => recoveredAt,
     interruption: () =>
-      waitedMs > recoveryMs ? stopError(run, "while workloads were recovering") : undefined,
+      waitedMs > recoveryMs ? abortError(run, "while workloads were recovering") : undefined,
     poll: async () => {
       const found = await findLosses(run, nodes, scope);
       hasEnded = found.length > 0 && (hasEnded || (await endsEarly?.()) === true);

@@ -171,6 +171,35 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     { ...crashingApiServer, ...manual, step: "minor", next: "printed remedy" },
     fails,
   ],
+  "a closing window does not cancel the rollback of CoreDNS": [
+    {
+      culprit: "CoreDNS",
+      symptom: "fails a workload's probe",
+      obstacle: "closing window",
+      obstacleMinutes: 4,
+      next: "reverted commit",
+    },
+    rollsBack,
+  ],
+  "a closing window does not cancel the rollback after a health check": [
+    {
+      ...failingCheck,
+      settings: "template",
+      obstacle: "closing window",
+      obstacleMinutes: 12,
+      next: "reverted commit",
+    },
+    rollsBack,
+  ],
+  "a node that reboots past runSeconds is still verified": [
+    { ...failingCheck, obstacle: "runSeconds", next: "reverted commit" },
+    rollsBack,
+  ],
+  "a pause lets the run verify its last change, but not revert it": [
+    { ...failingCheck, obstacle: "pause", next: "reverted commit" },
+    ({ code }) => assert.equal(code, "HEALTH_CHECK_CLOSED"),
+    revertsNothing,
+  ],
   "the user's own broken rollout reverts nothing": [
     { culprit: "coincidence with Kubernetes", onsetSeconds: 150, outageMinutes: 15, shape: "3+3" },
     revertsNothing,

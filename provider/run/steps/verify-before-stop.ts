@@ -1,0 +1,41 @@
+import type { RunState } from "../run-state";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { isRepairing } from "../begun-hop";
+import { ignoringGracefulStops } from "../stopping";
+import { toUpgradeError } from "../run-result";
+import { requireChangedNodesHealthy } from "../observation/observe-changes";
+import { requirePodNetwork } from "../manifests/data-path";
+import { requireRecovery } from "../workloads/workload-baseline";
+import { requireHealthChecks } from "../checks";
+
+/**
+ * A window, a deadline or a pause can end a run between a change and the checks before the next one. This makes those
+ * checks, and returns their failure in place of the stop. Any other error is returned as it is.
+ */
+export async function verifyBeforeStop(run: RunState, error: UpgradeError): Promise<UpgradeError> {
+  const isGraceful = error.code === "RUN_STOPPED" && !run.stopping.signal.aborted;
+  // Half a repair is not expected to be healthy.
+  if (!isGraceful || run.progress.begun.length === 0 || isRepairing(run)) return error;
+  try {
+    await verifyLastChange(ignoringGracefulStops(run));
+    return error;
+  } catch (failure) {
+    return toUpgradeError(failure);
+  }
+}
+
+async function verifyLastChange(run: RunState): Promise<void> {
+  const { progress, request } = run;
+  await requireChangedNodesHealthy(run, { stage: "ending" });
+  // The turn of a node that reboots has verified these.
+  if (progress.hop?.kind === "kubernetes") {
+    await requirePodNetwork(run);
+    await requireRecovery(run, [...progress.workloadBaselines.keys()]);
+  }
+  // A guard only protects the next change.
+  const healthChecks = request.healthChecks.filter(({ guardOnly }) => guardOnly !== true);
+  await requireHealthChecks(
+    { ...run, request: { ...request, healthChecks } },
+    "after the last change",
+  );
+}
