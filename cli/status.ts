@@ -2,7 +2,10 @@ import { withToolCommands } from "../provider/errors/commands";
 import { joinMessages, mapText, type Message, msg } from "../provider/errors/message";
 import type { CurrentStack } from "../provider/errors/render";
 import { renderScreen } from "../provider/errors/screen";
+import { describeLastFailure, readLastFailure } from "../provider/lifecycle/engine/last-failure";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../provider/model/snapshot";
+import { unlessPortError } from "../provider/ports";
+import { readLeftovers } from "../provider/run/advice/leftovers";
 import type { LeaseRecord } from "../provider/state/run-record";
 import {
   counted,
@@ -40,15 +43,14 @@ import { planUpgrade } from "../provider/lifecycle/engine/plan-upgrade";
 import { mayBeActive } from "../provider/lifecycle/engine/explain-concurrent-run";
 import type { PendingInstallation } from "../provider/model/fallback";
 import { installationFindings } from "../provider/plan/pending-installations";
-import { containmentFindings } from "../provider/plan/recovery";
 import { isContained } from "../provider/model/containment";
-import { readDetachedFindings } from "../provider/disruption/surge/detached-findings";
 
 /** For people: what runs, who is at work, what is pending, and the last backup. */
 export function describeStatus(status: Status, now: number, stack?: CurrentStack): string {
   const sections = [
     runningText(status),
     upgradeText(status, now),
+    failureText(status),
     pendingText(status, now),
     ...installationTexts(status, now),
     ...status.held.map((hold) => `${printable(describeHold(hold))}.\n`),
@@ -91,8 +93,12 @@ function withCounts(versions: readonly string[], running: readonly string[], nou
 
 function upgradeText({ lease, unfinished, snapshot }: Status, now: number): Message {
   if (lease !== undefined) return describeLease(lease, now, snapshot.etcd);
-  const runs = unfinished.map((record) => `${describeUnfinishedRun(withStepTitle(record))}\n`);
+  const runs = unfinished.map((record) => `${describeUnfinishedRun(withStepTitle(record), { omitsFailure: true })}\n`);
   return ["Nobody is upgrading it.\n", ...runs].join("");
+}
+
+function failureText({ lastFailure }: Status): Message {
+  return lastFailure === undefined ? "" : msg`${describeLastFailure(lastFailure)}\n`;
 }
 
 function pendingText(status: Status, now: number): Message {
@@ -123,14 +129,14 @@ function refusalsOf({ planned, blockers }: Status): readonly Pick<Refusal, "code
   }));
 }
 
-/** A live run is about to reboot the node that it has installed, and to uncordon the one that it verifies. */
+/** A live run is about to reboot the node that it has installed. */
 function installationTexts(
-  { installations, lease, planned, snapshot }: Status,
+  { installations, lease, planned }: Status,
   now: number,
 ): readonly Message[] {
   if (lease !== undefined && holderState(lease, now) === "running") return [];
   const findings = installationFindings({ installations, changes: planned?.plan.changes ?? [] });
-  return [...findings, ...containmentFindings(snapshot)].map(findingText);
+  return findings.map(findingText);
 }
 
 function findingText({ message, remedy }: Finding): Message {
@@ -158,7 +164,7 @@ function backupText({ backup, unread, unfinished }: Status, now: number): string
 
 /** What `status --json` prints. */
 export function statusAsJson(status: Status, now: number): object {
-  const { snapshot, lease, unfinished, planned, backup, unread } = status;
+  const { snapshot, lease, unfinished, planned, backup, unread, lastFailure } = status;
   const verdict = verdictOf(status, now);
   const idle = unfinished.length === 0 ? "idle" : "unfinished";
   const refusals = verdict === "refused" ? refusalsOf(status) : [];
@@ -170,6 +176,7 @@ export function statusAsJson(status: Status, now: number): object {
     clusterUid: snapshot.clusterUid,
     verdict,
     pending: planned?.kind === "refused" ? null : (status.pending[0] ?? null),
+    lastFailure: lastFailure ? { message: lastFailure.message, remedy: lastFailure.remedy } : null,
     held: status.held,
     installations: status.installations,
     contained: snapshot.nodes.filter(isContained).map(({ name }) => name),
@@ -210,8 +217,10 @@ export interface Status {
   readonly pending: readonly string[];
   /** Empty unless `withPreflight` has found any. */
   readonly blockers: readonly Finding[];
-  /** Credentials that need renewal, and pods that an interrupted run has left detached. */
+  /** Credentials that need renewal, and what runs have left in the cluster. */
   readonly warnings: readonly Finding[];
+  /** The cause of the last failure, and the next step. */
+  readonly lastFailure?: Finding | undefined;
   readonly held: readonly Hold[];
   readonly installations: readonly PendingInstallation[];
   readonly pause: Pause | undefined;
@@ -245,8 +254,12 @@ export async function readStatus(
       : undefined;
     const isActive = lease !== undefined && mayBeActive(lease, { clock, request });
     const isRunning = isHeld(lease) && holderState(lease, clock.now()) === "running";
+    const { kubernetes } = cluster;
+    const leftovers = isRunning ? [] : await unlessPortError(readLeftovers(kubernetes, snapshot.nodes));
+    const job = { request, snapshot, planned, unresolved };
     return {
       snapshot,
+      lastFailure: isRunning ? undefined : await readLastFailure(job, kubernetes),
       lease: isHeld(lease) ? lease : undefined,
       unfinished: state.unfinished,
       planned,
@@ -254,7 +267,7 @@ export async function readStatus(
       blockers: [],
       warnings: [
         ...(await checkCredentials({ request, cluster, snapshot }, dependencies)),
-        ...(isRunning ? [] : await readDetachedFindings(cluster.kubernetes, snapshot)),
+        ...(leftovers ?? []),
       ],
       held: hasVersions ? findHolds(snapshot, request) : [],
       installations: state.installations,

@@ -1,3 +1,4 @@
+import { describeCrash } from "../../provider/errors/crash";
 import {
   hasCommands,
   joinMessages,
@@ -223,7 +224,8 @@ function toUpgradeError(error: unknown): UpgradeError {
       values: { reason, cause: error.code },
       cause: error,
     });
-  return new UpgradeError("COMMAND_BROKE", { values: { reason }, cause: error });
+  const crash = new UpgradeError("COMMAND_BROKE", { values: { reason }, cause: error });
+  return crash.withAdvice(describeCrash(crash, ownVersion()));
 }
 
 function failureOf(

@@ -148,6 +148,7 @@ function failureAsJson({ code, message }: Failure): object {
     clusterUid: null,
     verdict: "refused",
     pending: null,
+    lastFailure: null,
     held: [],
     gate: null,
     pause: null,

@@ -1,5 +1,6 @@
 import { cliCommand, overrideName } from "../../provider/errors/commands";
 import { type CurrentStack, render } from "../../provider/errors/render";
+import { lastRunFailed } from "../../provider/lifecycle/engine/last-failure";
 import { isUpgradeInProgress } from "../../provider/model/concurrent-run";
 import { mergeFindings } from "../../provider/lifecycle/engine/failures";
 import { describePause, type Gate, gateClosed, paused } from "../../provider/model/gate";
@@ -62,7 +63,8 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
     ),
     ...findings.filter(({ severity }) => severity === "blocker").map(describeFinding),
   ];
-  const warnings = others("warning");
+  const lastFailure = findings.find((each) => each.code === lastRunFailed);
+  const warnings = others("warning").filter((each) => each !== lastFailure);
   const skipped = findings.filter(({ code }) => code === "not-rehearsed").length;
   const pauses = [...new Set(view.findings.flatMap(({ pauses = [] }) => pauses))];
   const overrides = [
@@ -85,6 +87,7 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
     ): Markdown => folded(gfm`${title} (${items.length})`, list(items, limit, describe));
     return blocks(
       verdict(view, context, findings),
+      lastFailure !== undefined && describeFinding(lastFailure),
       list(reasons.slice(0, unfoldedItems), limit, (reason) => reason),
       section(gfm`More reasons`, reasons.slice(unfoldedItems), (reason) => reason),
       describeGateState(view, few),

@@ -5,10 +5,11 @@ import { gateError } from "../../provider/lifecycle/engine/read-gate";
 import { gateClosed, type VersionHistory } from "../../provider/model/gate";
 import type { Finding } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
+import { findFailedVersions } from "../../provider/state/failed-versions";
 import { type PlanView, viewOf } from "./view";
 import { unusedAllowFindings } from "../../provider/plan/unused-allow";
 import { refuseOtherCluster } from "./stored-cluster";
-import { failedVersionFindings } from "../../provider/plan/failed-versions";
+import { failedVersionFindings, withoutFailedRecommendations } from "../../provider/plan/failed-versions";
 
 interface StackFacts {
   readonly checksBackup: boolean;
@@ -35,7 +36,11 @@ export async function readView(
   const unused = unusedAllowFindings({ ...preview, planned, request, storedUid });
   const ownHistory = storedUid === liveUid ? history : undefined;
   const failed = failedVersionFindings(planned, preview.state.unresolved, ownHistory);
-  const findings = [...backup, ...withGateBlocker(preview, request), ...failed, ...unused];
+  const ofPreview = withoutFailedRecommendations(
+    withGateBlocker(preview, request),
+    findFailedVersions({ ...preview, history: ownHistory }),
+  );
+  const findings = [...backup, ...ofPreview, ...failed, ...unused];
   return { preview, view: viewOf({ ...preview, planned, findings }, request) };
 }
 

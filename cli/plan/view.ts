@@ -1,5 +1,6 @@
 import { type Message, msg } from "../../provider/errors/message";
 import { openScreen, type Screen } from "../../provider/errors/screen";
+import { lastRunFailed } from "../../provider/lifecycle/engine/last-failure";
 import type { Gate } from "../../provider/model/gate";
 import type { Finding, Hop, Plan, Refusal, Severity } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
@@ -23,7 +24,7 @@ export interface PlanView {
   readonly refusals: readonly Refusal[];
   readonly drift: readonly Drift[];
   readonly held: readonly Hold[];
-  /** Blockers first, then warnings, then notes. */
+  /** An earlier failure first, then blockers, warnings and notes. */
   readonly findings: readonly Finding[];
   /** Absent without `after`, unless upgrades are paused. */
   readonly gate?: Gate;
@@ -46,9 +47,13 @@ export function viewOf(
     held: findHolds(snapshot, request),
     ...(gate && { gate }),
     findings: findings.toSorted(
-      (left, right) => severities.indexOf(left.severity) - severities.indexOf(right.severity),
+      (left, right) => rankOf(left) - rankOf(right),
     ),
   };
+}
+
+function rankOf({ code, severity }: Finding): number {
+  return code === lastRunFailed ? -1 : severities.indexOf(severity);
 }
 
 export function verdictOf({ plan, refusals, findings }: PlanView): PlanVerdict {
@@ -147,7 +152,7 @@ type HopAsJson = Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards"> & {
 };
 
 /** `node` is null for a cluster-wide finding. */
-type FindingAsJson = Omit<Finding, "node" | "remedyWithoutRollback"> & {
+type FindingAsJson = Omit<Finding, "node" | "recommendedTalos"> & {
   readonly node: string | null;
 };
 

@@ -1,3 +1,4 @@
+import { ownVersion } from "../../provider/adapters/system/environment";
 import type { OpenCluster } from "../../provider/lifecycle/dependencies";
 import { argumentsWith } from "../../provider/inputs/argument-traits";
 import { type Fields, fieldsOf, listOf } from "../../provider/model/fields";
@@ -57,6 +58,7 @@ export async function readCopy(cluster: Cluster, upgrade: PendingUpgrade): Promi
   const reboot = currentRebootRequest(request, snapshot.nodes);
   return {
     version: 2,
+    toolVersion: ownVersion(),
     cluster: cluster.name,
     arguments: shapingArguments(upgrade),
     nodes: snapshot.nodes.map((node) => ({

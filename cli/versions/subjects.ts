@@ -20,7 +20,7 @@ import { matchAdvisories, withAllowedHazards } from "../../provider/releases/adv
 import { syntheticCluster, syntheticRequest } from "../path/synthetic-cluster";
 import type { ClusterSize } from "../path/path-summary";
 import type { VersionHistory } from "../../provider/model/gate";
-import { findFailedVersions } from "./failed-versions";
+import { findFailedVersions } from "../../provider/state/failed-versions";
 import { type Subject, type Survey, surveyVersions } from "./survey";
 import { planUpgrade } from "../../provider/lifecycle/engine/plan-upgrade";
 

@@ -217,3 +217,11 @@ export function describeAwaited({ waitingFor }: Gate): string {
   const stacks = waitingFor.map(({ stack, reason }) => `${stack} (${reason})`);
   return listed(stacks, 5);
 }
+
+/** A stored format. Later stacks must wait for such a version too, but nothing speaks against it. */
+export const failedLaterReason = "a later hop of its update failed";
+
+/** The rejected versions that have failed themselves, or were rolled back. */
+export function blamedVersions(history: VersionHistory | undefined): NonNullable<VersionHistory["rejected"]> {
+  return history?.rejected?.filter(({ reason }) => reason !== failedLaterReason) ?? [];
+}

@@ -244,8 +244,8 @@ export interface Finding {
   readonly message: string;
   /** What to do next, one sentence. */
   readonly remedy: Message;
-  /** Replaces `remedy` next to a refusal that prints the rollback commands itself. */
-  readonly remedyWithoutRollback?: Message;
+  /** The release that a note recommends. */
+  readonly recommendedTalos?: Version;
   /** All workloads that will have no ready replica for a while. The message names only the first few. */
   readonly pauses?: readonly string[];
 }

@@ -136,6 +136,10 @@ export interface ReportedRun {
   summary?: string;
   /** The error code of `problem`. @remarks Absent in reports of earlier releases. */
   code?: string;
+  /** The version of this package. Absent in the reports of earlier releases. */
+  toolVersion?: string;
+  /** The redacted stack trace, if the run crashed. */
+  trace?: string[];
 }
 
 export interface ReportedNode {

@@ -126,10 +126,15 @@ export function indentContinuation(text: string): string {
 const maxTextLength = 200;
 
 /** Sanitizes untrusted text: one line of limited length, without control characters. */
-export function lineOf(text: string): string {
+export function boundedLine(text: string, maxLength: number): string {
   const line = text
-    .slice(0, 4 * maxTextLength)
+    .slice(0, 4 * maxLength)
     .replace(/[\p{C}\p{Z}]+/gu, " ")
     .trim();
-  return line.length <= maxTextLength ? line : `${line.slice(0, maxTextLength)}…`;
+  return line.length <= maxLength ? line : `${line.slice(0, maxLength)}…`;
+}
+
+/** `boundedLine` with room for a name or a clause. */
+export function lineOf(text: string): string {
+  return boundedLine(text, maxTextLength);
 }

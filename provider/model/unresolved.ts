@@ -1,3 +1,4 @@
+import type { Diagnosis } from "./diagnosis";
 import type { Pause, TargetVersions } from "./gate";
 import type { Version } from "./version";
 import type { EtcdChange, Hop } from "./plan";
@@ -305,6 +306,7 @@ export interface Unresolved {
   readonly step?: string | undefined;
   /** The error code with which it failed; undefined if it stopped or was killed. */
   readonly failure?: string | undefined;
+  readonly diagnosis?: Diagnosis | undefined;
   /** The names of the health checks that were failing then. */
   readonly failedChecks?: readonly string[] | undefined;
   /** It changed, or may have changed, a node or Kubernetes. */

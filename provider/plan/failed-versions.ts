@@ -1,4 +1,4 @@
-import { componentNames, isSameVersion, type VersionHistory } from "../model/gate";
+import { componentNames, isSameVersion, type VersionHistory, type ComponentVersion, blamedVersions } from "../model/gate";
 import type { Finding, Planned } from "../model/plan";
 import { isUpgrade } from "../model/target-versions";
 import type { Unresolved } from "../model/unresolved";
@@ -15,7 +15,7 @@ export function failedVersionFindings(
   return plan.hops.flatMap(({ kind: component, to: version, changes }): Finding[] => {
     if (component === "reboot" || !changes.some(isUpgrade) || begun[component] === version)
       return [];
-    const rejected = history?.rejected?.find(isSameVersion({ component, version }));
+    const rejected = blamedVersions(history).find(isSameVersion({ component, version }));
     // A version that the cluster has run since is only being installed on new nodes.
     const hasRunSince = history?.[component].some((record) => record.version === version);
     if (rejected === undefined || hasRunSince === true) return [];
@@ -28,4 +28,11 @@ export function failedVersionFindings(
       },
     ];
   });
+}
+
+/** Drops the notes that recommend a release which has failed on this cluster. */
+export function withoutFailedRecommendations(findings: readonly Finding[], failed: readonly ComponentVersion[]): readonly Finding[] {
+  return findings.filter(
+    ({ recommendedTalos: version }) => version === undefined || !failed.some(isSameVersion({ component: "talos", version })),
+  );
 }

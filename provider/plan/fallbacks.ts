@@ -115,8 +115,10 @@ export function fallbackRefusals(
   });
 }
 
-function describeImage({ image, part }: Rejection): string {
-  if (part !== undefined) return `Kubernetes ${installerContents(image).version ?? ""}`;
+function describeImage({ image, part, kind, from }: Rejection): string {
+  const { version } = installerContents(image);
+  if (part !== undefined) return `Kubernetes ${version ?? ""}`;
+  if (kind === "rolled-back" && version !== undefined && version !== from) return `Talos ${version}`;
   return image === "" ? "an unknown image" : image;
 }
 

@@ -1,8 +1,6 @@
-import { pulumiUp } from "../errors/commands";
-import { msg } from "../errors/message";
 import { isContained, runsWrongSystem } from "../model/containment";
-import { type Node, ownExclusionKeys } from "../model/node";
-import type { Finding, PendingChange, Plan, Planned, Refusal } from "../model/plan";
+import type { Node } from "../model/node";
+import type { PendingChange, Plan, Planned, Refusal } from "../model/plan";
 import type { Request } from "../model/request";
 import type { SupportMatrix } from "../model/releases";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
@@ -111,17 +109,3 @@ function mayHaveRecovered(node: Node): boolean {
   return stage === "running" && machineReady && kubernetesReady && !runsWrongSystem(node);
 }
 
-/** Names the nodes that a failed or killed run has left out of service. */
-export function containmentFindings({ nodes }: Pick<ClusterSnapshot, "nodes">): readonly Finding[] {
-  return nodes.filter(isContained).map(({ name, labels }) => {
-    const commands = [`kubectl uncordon ${name}`];
-    const removals = ownExclusionKeys(labels).map((key) => `${key}-`);
-    if (removals.length > 0) commands.push(`kubectl label node ${name} ${removals.join(" ")}`);
-    return {
-      code: "node-contained",
-      severity: "warning",
-      message: `${name} is out of service (cordoned), because no run has seen it healthy since its reboot.`,
-      remedy: msg`Once it is healthy, ${pulumiUp} returns it to service. To use it as it is, run: ${commands.join(" && ")}`,
-    };
-  });
-}

@@ -40,12 +40,12 @@ export function forOverride(refusal: Refusal, index: number | undefined): Refusa
 }
 
 /** All refusals of a plan as one error: PLAN_REFUSED. */
-export function refusalError(refusals: readonly Refusal[]): UpgradeError {
+export function refusalError(refusals: readonly Refusal[], lastFailure?: Message): UpgradeError {
   const list = joinMessages(
     refusals.map(({ code, message }) => msg`[${code}] ${message}`),
     "\n",
   );
-  return new UpgradeError("PLAN_REFUSED", { values: { list } });
+  return new UpgradeError("PLAN_REFUSED", { values: { list: lastFailure ? msg`${lastFailure}\n${list}` : list } });
 }
 
 /** The user-facing description of a hazard, as clauses without a final period. */

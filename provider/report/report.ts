@@ -45,6 +45,8 @@ const schema = z.looseObject({
         problem: z.string().optional(),
         summary: z.string().optional(),
         code: z.string().optional(),
+        toolVersion: z.string().optional(),
+        trace: z.array(z.string()).optional(),
       }),
     )
     .min(1),

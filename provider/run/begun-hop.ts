@@ -1,4 +1,5 @@
 import { storableImage, withoutSecretValues } from "../errors/redact";
+import type { Diagnosis } from "../model/diagnosis";
 import { targetOf } from "../model/target-versions";
 import { schematicIn } from "../model/images";
 import { type Hop, isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../model/plan";
@@ -360,7 +361,7 @@ export async function toleratedChecks(run: RunState): Promise<readonly HealthChe
 }
 
 /** Records the failure with the health checks that fail now, which are all that a new version may tolerate. */
-export async function recordFailure(run: RunState, error: UpgradeError): Promise<void> {
+export async function recordFailure(run: RunState, error: UpgradeError, diagnosis: Diagnosis): Promise<void> {
   // Without a backup or an earlier run, there is no record.
   if (isStop(error) || (run.progress.backup ?? run.unresolved.startedAt) === undefined) return;
   const failing = await failingChecks(run, run.request.healthChecks);
@@ -373,6 +374,7 @@ export async function recordFailure(run: RunState, error: UpgradeError): Promise
   run.record.note({
     kind: "failed",
     code: error.code,
+    diagnosis,
     nodes,
     staged: newlyStagedDigests(run),
     checkNames: failing.map(nameOfCheck),

@@ -4,6 +4,7 @@ import { begunRollouts, describeRollout, isKubeProxy } from "../model/changes/ku
 import { isPatch } from "../model/changes/parts";
 import type { Node } from "../model/node";
 import { isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../model/plan";
+import { counted } from "../model/text";
 import type { WorkloadRollout } from "../model/unresolved";
 import type { Version } from "../model/version";
 import { configurationReader } from "../observe/configuration-reader";
@@ -32,6 +33,19 @@ export function changedSoFar(run: RunState): readonly string[] {
     ...progress.notes,
     ...describeReverts(run),
   ];
+}
+
+/** For a retry that has changed nothing itself: where the unfinished upgrade runs. Empty if it runs nowhere. */
+export function changedEarlier({ unresolved: { begun }, snapshot: { nodes } }: RunState): readonly string[] {
+  const talos = nodes.filter(({ talosVersion }) => talosVersion === begun.talos);
+  const kubernetes = nodes.filter(
+    ({ kubeletVersion, components }) =>
+      kubeletVersion === begun.kubernetes || components.some(({ version }) => version === begun.kubernetes),
+  );
+  const parts: string[] = [];
+  if (talos.length > 0) parts.push(`Talos ${begun.talos ?? ""} on ${counted(talos.length, "node")}`);
+  if (kubernetes.length > 0) parts.push(`Kubernetes ${begun.kubernetes ?? ""} on ${counted(kubernetes.length, "node")}`);
+  return parts.length === 0 ? [] : [`nothing in this run, but earlier runs have left ${parts.join(" and ")}`];
 }
 
 /** Refreshes the state to be stored. If the cluster is unreachable, returns false and keeps the previous observation. */

@@ -1,6 +1,9 @@
-import { msg, joinMessages, type Message } from "../errors/message";
+import { describeCrash } from "../errors/crash";
+import { msg, joinMessages } from "../errors/message";
 import { type UpgradeError, withoutChanges } from "../errors/upgrade-error";
 import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
+import { diagnose, factsOfFailure, withFailedVersion } from "./advice/diagnose";
+import { explainFailure } from "./advice/explain-failure";
 import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
 import { withUnevictedPods } from "./drain/pods";
 import { withoutOwnProtection } from "./drain/autoscalers";
@@ -11,12 +14,11 @@ import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./oth
 import { replan } from "./replan";
 import { pendingHop, requireAllowed, requireProgress } from "./progress";
 import { maintainSilence } from "./silence";
-import { throwIfStopped, isStop } from "./stopping";
+import { throwIfStopped } from "./stopping";
 import { sharedObservations } from "./shared-observations";
 import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-state";
 import { steps, hopSteps } from "./steps";
 import { cancelEarlyPulls } from "./steps/images";
-import { rollbackAdvice } from "./rollback-advice";
 import { withEvidence } from "./node/evidence";
 import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
 import { isContained } from "../model/containment";
@@ -26,18 +28,14 @@ import { finishNotifications, notifyFailure } from "./notify/run-messages";
 import { endEarlierObservation } from "./observation/observe-changes";
 import { describeCondition } from "../report/cluster-condition";
 import { restoreEdits } from "./kubernetes/keep-edits";
-import { failedNodes } from "./failure/regressions";
 import { strandedPods } from "./drain/stranded-pods";
-import { kubernetesAdvice } from "./kubernetes/advice";
 import { refusedRollbacks } from "./rollback/outcomes";
-import { suspectKubernetes } from "./observation/suspect-kubernetes";
 import { requireEarlierDataPath } from "./steps/finish";
-import { changedSoFar, observeAfterFailure, rememberRollouts } from "./changed-so-far";
+import { changedSoFar, observeAfterFailure, rememberRollouts, changedEarlier } from "./changed-so-far";
 import { begunRollouts } from "../model/changes/kubernetes-change";
 import { isRollback } from "../state/repair";
 import { hasKind } from "./failure/error-kinds";
 import { withCorrectedManifests } from "../observe/corrected-manifests";
-import { isOnlyApiServerFailing } from "./failure/only-api-server";
 import { verifyBeforeStop } from "./steps/verify-before-stop";
 
 /**
@@ -220,14 +218,18 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   const facts = factsOf(run, started);
   const nodes = [...facts.before.nodes, ...facts.snapshot.nodes];
   // The last observation may be the first to show the other writer.
-  const cause = blameOtherWriter(run, error);
-  await cleanUp(run, "The failure was not recorded", recordFailure(run, cause));
+  const cause = withFailedVersion(run, blameOtherWriter(run, error));
+  const diagnosis = await diagnose(run, cause);
+  await cleanUp(run, "The failure was not recorded", recordFailure(run, cause, diagnosis));
+  const failure = factsOfFailure(run, cause, { diagnosis, isObserved });
+  const { next } = await explainFailure(failure, run.ports.kubernetes);
+  const notes = [refusedRollbacks(run), containmentAdvice(run), describeCrash(cause, run.toolVersion)].filter((each) => each !== undefined);
   const described = cause
     .withAllowed(run.request.allow)
     .withCondition(isObserved ? describeCondition(run.snapshot) : "unknown, it cannot be read")
-    .withWayBack(wayBackAfter(run, cause, { isObserved }))
-    .withAdvice(await adviceAfter(run, cause))
-    .withChanged(facts.changed, nodes);
+    .withWayBack(next)
+    .withAdvice(joinMessages(notes, "\n"))
+    .withChanged(facts.changed.length > 0 ? facts.changed : changedEarlier(run), nodes);
   const complete = withEvidence(run, described);
   await notifyFailure(run, factsOfEnd(run, complete), complete);
   return { kind: "failed", error: complete, ...facts };
@@ -240,32 +242,6 @@ async function cleanUp({ ports }: RunState, problem: string, work: Promise<void>
   } catch (error) {
     ports.reporter.warn(msg`${problem}: ${withoutChanges(toUpgradeError(error))}`);
   }
-}
-
-/** An edit of the stack where that works, and otherwise commands that change the cluster directly. */
-function wayBackAfter(
-  run: RunState,
-  cause: UpgradeError,
-  { isObserved }: { readonly isObserved: boolean },
-): Message | undefined {
-  const isUnreachable = !isObserved || isOnlyApiServerFailing(run);
-  const advice = rollbackAdvice(
-    { ...run, plan: run.planned.plan, hop: run.progress.hop, isUnreachable },
-    { code: cause.code, nodes: failedNodes(run) },
-  );
-  return advice ?? (isStop(cause) ? undefined : kubernetesAdvice(run, cause));
-}
-
-async function adviceAfter(run: RunState, cause: UpgradeError): Promise<Message> {
-  const advice = [
-    refusedRollbacks(run),
-    containmentAdvice(run),
-    isStop(cause) ? undefined : await suspectKubernetes(run),
-  ];
-  return joinMessages(
-    advice.filter((each) => each !== undefined),
-    "\n",
-  );
 }
 
 function factsOf(run: RunState, started: number): RunFacts {

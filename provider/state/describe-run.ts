@@ -1,6 +1,5 @@
 import { isAbsolute } from "node:path";
 import { holderIdentity, holderOf } from "../model/holder";
-import { waitingTaint } from "../model/node";
 import { lineOf, listed } from "../model/text";
 import type { LeaseRecord } from "./run-record";
 import { isFailing, type Regression } from "../model/regression";
@@ -14,22 +13,20 @@ export function describePreviousRun(record: LeaseRecord): string {
 }
 
 /** What an earlier run was doing and where its backup is, as one sanitized line. */
-export function describeUnfinishedRun(record: LeaseRecord): string {
-  const { run, startedAt, step, backup, nodes, hasTaints, failure } = record;
+export function describeUnfinishedRun(record: LeaseRecord, { omitsFailure = false } = {}): string {
+  const { run, startedAt, step, backup, nodes, diagnosis, failure } = record;
   const began = `The previous run did not finish: ${holderOf({ holder: holderIdentity(run) })}, started ${timeText(startedAt)}.`;
   const at = step === undefined ? "" : ` It was at step ${stepText(step)}.`;
   const names = nodes.map(({ node }) => lineOf(node));
   const left =
     nodes.length === 0 ? "" : ` It left annotations on ${listed(names, maxListedNodes)}.`;
   const saved = backup === undefined ? "" : ` ${backupText(backup, run)}`;
-  const tainted = hasTaints ? ` Nodes may still have its taint ${waitingTaint.key}.` : "";
-  const failed =
-    failure === undefined
-      ? " It was interrupted, or could not record a failure."
-      : ` It ${describeFailure(failure, record.failedChecks)}.`;
-  return [`${began}${failed}${at}${left}${tainted}${saved}`, ...regressionLines(record.hop)].join(
-    " ",
-  );
+  const ending = failure === undefined ? " It was interrupted, or could not record a failure." : "";
+  const summary = `${began}${ending}${at}${left}${saved}`;
+  if (omitsFailure) return summary;
+  const failed = failure === undefined ? [] : [`It ${describeFailure(failure, record.failedChecks)}.`];
+  const causes = diagnosis ? [diagnosis.cause] : regressionLines(record.hop);
+  return [summary, ...failed, ...causes].join(" ");
 }
 
 /** `failed with HEALTH_CHECK_CLOSED (failing health checks: no critical alert)`, sanitized. */

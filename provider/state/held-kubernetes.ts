@@ -1,4 +1,4 @@
-import { configuredVersion, patchStateOn } from "../model/changes/kubernetes-images";
+import { configuredVersion, patchStateOn, imageEntries } from "../model/changes/kubernetes-images";
 import { type PatchPart, recordedPatch } from "../model/changes/parts";
 import type { Rejection } from "../model/fallback";
 import { defaultRepositories, installerContents } from "../model/images";
@@ -47,10 +47,18 @@ export function findOperatorRejection(
     const rejection = patchRejection(changed.node, part);
     if (changed.hasFailed && !isPresent(changed.node)) return { ...rejection, kind: "removed" };
     const node = findMachine(changed, nodes);
-    if (node === undefined || patchStateOn(part, node) !== "reverted") continue;
-    if (changed.hasFailed ?? isControlPlaneAhead(part, nodes)) return rejection;
+    if (node === undefined) continue;
+    if (changed.hasFailed && hasRevertedComponent(part, node)) return rejection;
+    if (patchStateOn(part, node) === "reverted" && isControlPlaneAhead(part, nodes)) return rejection;
   }
   return undefined;
+}
+
+/** Across a minor the API server stays, so one component is enough. */
+function hasRevertedComponent(part: PatchPart, node: Node): boolean {
+  return imageEntries(part.previousTags).some(
+    ([name, tag]) => patchStateOn({ ...part, previousTags: { [name]: tag } }, node) === "reverted",
+  );
 }
 
 /** An owner that applies outdated configurations also reverts the API servers, which says nothing about the version. */

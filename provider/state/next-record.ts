@@ -1,3 +1,4 @@
+import type { Diagnosis } from "../model/diagnosis";
 import type { Rejection } from "../model/fallback";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState } from "../model/state";
@@ -40,6 +41,7 @@ interface Succeeded {
 interface Failed {
   readonly kind: "failed";
   readonly code: string;
+  readonly diagnosis?: Diagnosis;
   /** The nodes whose new system may be the cause. */
   readonly nodes: readonly string[];
   /** The health checks that are failing. */
@@ -175,7 +177,7 @@ function withAnnotations(
 /** Keeps the first error code. After a failure, a soak period and the waits for running work start again. */
 function withFailure(record: LeaseRecord, event: Failed): LeaseRecord {
   const { hop, failure = event.code } = record;
-  const failed = { ...record, failure, failedChecks: event.checkNames, workWaits: undefined };
+  const failed = { ...record, failure, diagnosis: event.diagnosis, failedChecks: event.checkNames, workWaits: undefined };
   if (hop === undefined) return failed;
   const nodes = hop.nodes.map((each) =>
     event.nodes.includes(each.node) ? { ...each, hasFailed: true as const } : each,

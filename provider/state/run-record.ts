@@ -1,7 +1,9 @@
 import { z } from "zod";
 import { withoutSecretValues } from "../errors/redact";
+import { type Diagnosis, maxCauseLength } from "../model/diagnosis";
 import { parseJson } from "../model/fields";
 import type { TargetVersions } from "../model/gate";
+import { boundedLine } from "../model/text";
 import type { BackupPoint, BegunHop, WorkWait } from "../model/unresolved";
 import type { Version } from "../model/version";
 import { orAbsent, validItems } from "./lenient-schemas";
@@ -72,6 +74,8 @@ export interface LeaseRecord {
   readonly hop?: BegunHop | undefined;
   /** The error code with which it, or a retry, failed. Absent after a stop or a kill. */
   readonly failure?: string | undefined;
+  /** Of the last failure. Absent in records of earlier releases. */
+  readonly diagnosis?: Diagnosis | undefined;
   /** The names of the health checks that were failing at the last failure. At most 8 are stored. */
   readonly failedChecks?: readonly string[] | undefined;
   readonly backupPoint?: BackupPoint | undefined;
@@ -99,6 +103,12 @@ const holder = z.object({
   stack: word,
   processId: z.int().catch(0),
   runId: word,
+});
+
+const diagnosis = z.object({
+  code: z.string().regex(/^\w{1,64}$/),
+  cause: z.string().transform((text) => boundedLine(text, maxCauseLength)),
+  failsWithoutChange: orAbsent(z.literal(true)),
 });
 
 function upTo<Item>(max: number, item: z.ZodType<Item>): z.ZodType<Item[]> {
@@ -134,6 +144,7 @@ const recordSchema = z.object({
   target: orAbsent(targetSchema),
   hop: orAbsent(hopSchema),
   failure: orAbsent(name),
+  diagnosis: orAbsent(diagnosis),
   failedChecks: upTo(maxChecks, name).optional(),
   backupPoint: orAbsent(z.object({ at: time, versions: name })),
   workWaits: upTo(maxWorkWaits, z.object({ id: name, spentMs: z.number().min(0) })).optional(),
@@ -184,6 +195,7 @@ function render(record: LeaseRecord): string {
     target: record.target,
     hop: hop && fitHop(hop),
     failure: record.failure,
+    diagnosis: withoutSecretValues(record.diagnosis),
     failedChecks: withoutSecretValues(record.failedChecks)?.slice(0, maxChecks).map(cut),
     backupPoint: backupPoint && { ...backupPoint, at: timeText(backupPoint.at) },
     workWaits: record.workWaits

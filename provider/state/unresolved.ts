@@ -27,6 +27,7 @@ export function readUnresolved(
     startedAt: last && Math.max(...records.map(({ startedAt }) => startedAt)),
     step: last?.step?.name,
     failure: last?.failure,
+    ...(last?.diagnosis && { diagnosis: last.diagnosis }),
     failedChecks: last?.failedChecks,
     hasBegun: hop !== undefined || hasVersions(begun) || records.some(wasUpgrading),
     begun,

@@ -1,14 +1,6 @@
 import { desiredSystem, selects } from "../model/desired-system";
 import { type Fallback, isLostInUpgrade } from "../model/fallback";
-import {
-  type Component,
-  type ComponentVersion,
-  components,
-  isSameVersion,
-  type LastRun,
-  type VersionHistory,
-  type VersionSince,
-} from "../model/gate";
+import { type Component, type ComponentVersion, components, isSameVersion, type LastRun, type VersionHistory, type VersionSince, failedLaterReason } from "../model/gate";
 import { installerContents } from "../model/images";
 import type { Node } from "../model/node";
 import type { Hop } from "../model/plan";
@@ -154,7 +146,18 @@ function withFailure(history: VersionHistory, seen: Observation, started: string
       ...record,
     };
   });
-  return withRejected(ended, code ? begun : [], `${failureReason}${code}`, seen.now);
+  if (!code) return ended;
+  const finished = begun.filter((each) => hasFinishedEarlier(each, seen));
+  const failed = begun.filter((each) => !finished.includes(each));
+  const blamed = withRejected(ended, failed, `${failureReason}${code}`, seen.now);
+  return withRejected(blamed, finished, failedLaterReason, seen.now);
+}
+
+/** Whether the version's hop was complete before a hop of the other component failed, and has not been undone. */
+function hasFinishedEarlier({ component, version }: ComponentVersion, seen: Observation): boolean {
+  const { hop } = seen.unresolved;
+  if (hop === undefined || hop.kind === component) return false;
+  return runningVersions(seen.snapshot, component).every((each) => !isOlder(each, version));
 }
 
 function mayRunNewer({ component, version }: ComponentVersion, seen: Observation): boolean {
@@ -349,7 +352,8 @@ function withRejected(
     const known = rejected.find(isSameVersion(each));
     const records = history[component].filter((record) => record.version !== version);
     const isNew = known?.soakedSeconds !== undefined || records.length < history[component].length;
-    if (known !== undefined && !isNew) return history;
+    const isBlamedNow = known?.reason === failedLaterReason && reason.startsWith(failureReason);
+    if (known !== undefined && !isNew && !isBlamedNow) return history;
     const same = [...rejected.filter((other) => other !== known), { ...each, reason, time }];
     const newest = components.flatMap((name) =>
       same

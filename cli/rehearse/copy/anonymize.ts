@@ -29,6 +29,7 @@ export function anonymized(copy: ClusterCopy): ClusterCopy {
   const names = placeholders(copy);
   const anonymous: ClusterCopy = {
     version: copy.version,
+    ...(copy.toolVersion !== undefined && { toolVersion: release(copy.toolVersion) }),
     cluster: "cluster",
     arguments: {
       ...anonymousArguments(request, names),

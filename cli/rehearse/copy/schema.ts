@@ -123,6 +123,8 @@ const pdb = z.object({
 const schema = z.object({
   /** Version 1 has no `pdbs` and no `pods`, and leaves out CoreDNS. */
   version: z.literal([1, 2], "must be 1 or 2; a newer release may have written the file"),
+  /** The version of the package that saved it. */
+  toolVersion: z.string().max(64).optional(),
   cluster: z.string().max(253),
   /** Of the resource, as far as they shape an upgrade. */
   arguments: z.record(z.string(), z.unknown()),

@@ -67,6 +67,7 @@ export function newestPatch(version: Version, known: readonly Version[]): Versio
 export function patchNewer(version: Version, newest: Version): Finding {
   return {
     code: "talos-patch-newer",
+    recommendedTalos: newest,
     severity: "note",
     message: `Talos ${minorOf(version)} has a newer patch release than ${version}: ${newest}.`,
     remedy: msg`Set talosVersion: "${newest}" to get its fixes (${configSetCommand("talosVersion", newest)}).`,

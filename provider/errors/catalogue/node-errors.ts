@@ -249,7 +249,7 @@ export const rollErrors = {
       symptom = "",
       evidence = "",
     }) =>
-      `${node} worked before its change, on ${component} ${from}. With ${change}, ${symptom}. The change is the likely cause, because ${evidence}.`,
+      `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. The change is the likely cause, because ${evidence}.`,
     next: ({ needsPod = optional() }) =>
       `No run continues the change until the node is repaired.${needsPod && " To show that it is, uncordon it, and start a pod with an HTTP readiness probe there."}`,
     accept: ({ accept = allowCommand([], "accept-loss:<signal>@<version>") }) =>
@@ -258,7 +258,7 @@ export const rollErrors = {
   CHANGED_NODE_DEGRADED: {
     title: "A changed node has lost a part of its network, a service, or its ability to keep pods.",
     why: ({ node = "", change = "", component = "", from = "", symptom = "" }) =>
-      `${node} worked before its change, on ${component} ${from}. With ${change}, ${symptom}. It is not known whether the change is the cause.`,
+      `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. It is not known whether the change is the cause.`,
     next: () => msg`Repair the node or its network, and run ${pulumiUp} again.`,
     accept: ({ accept = allowCommand([], "accept-loss:<signal>@<version>") }) =>
       msg`If the loss is intended, accept it for all nodes:\n  ${accept}`,

@@ -269,6 +269,7 @@ export const planErrors = {
         return `${node} ${how} ${image}, and has since left the cluster. The same change could break the next node.`;
       if (part === "control-plane") return `The control plane or an add-on ${how} ${image}.`;
       if (part !== "") return `The ${part} of ${node} ${how} ${image}.`;
+      if (kind === "rolled-back") return `${node} ${how} ${image}.`;
       return `${node} ${how} ${image}. It has only one working installation left.`;
     },
     next: ({

@@ -1,15 +1,18 @@
 import { pulumiUp } from "../commands";
 import { msg } from "../message";
 import { optional } from "../error-entry";
+import { render } from "../render";
 
 /** How a run with `rollbackOnFailure` ends. `failure` is the error that caused the rollback. */
 export const rollbackErrors = {
   ROLLED_BACK: {
     title: "A change failed and was rolled back.",
-    why: ({ undone = "", failure = msg``, untested = optional() }) =>
-      untested
-        ? msg`${failure} The run then returned ${undone}. It has not tried ${untested} there again.`
-        : msg`${failure} The run then returned ${undone}, and has verified the result.`,
+    why: ({ change = optional(), undone = "", failure = msg``, untested = optional() }) => {
+      const result = untested
+        ? `The run rolled back ${undone}, and has not tried ${untested} there again.`
+        : `It works again since the run rolled back ${undone}.`;
+      return msg`${change && `The upgrade to ${change} failed. `}${failure} ${result}`;
+    },
     next: ({ released = optional() }) =>
       released
         ? msg`The recovery does not show that the change was the cause, so the next ${pulumiUp} tries it once more.`
@@ -17,8 +20,10 @@ export const rollbackErrors = {
   },
   ROLLBACK_DID_NOT_HELP: {
     title: "A change was rolled back, and the rollback did not help.",
-    why: ({ undone = "", failure = msg``, reason = msg``, remaining = optional() }) =>
-      msg`${failure} The run then returned ${undone}, but: ${reason}${remaining && ` Not rolled back, and still a possible cause: ${remaining}.`}`,
+    why: ({ undone = "", failure = msg``, reason = msg``, remaining = optional() }) => {
+      const result = render(reason) === render(failure) ? "that still fails." : msg`this fails: ${reason}`;
+      return msg`${failure} The run rolled back ${undone}, but ${result}${remaining && ` Not rolled back: ${remaining}.`}`;
+    },
     next: ({ released = optional(), remaining = optional() }) => {
       if (!released)
         return msg`The change may not be the cause. Fix what still fails, then run ${pulumiUp}, which prints how to accept the change by name.`;

@@ -109,12 +109,7 @@ export const runErrors = {
     title: "A control-plane component did not become ready on its new version.",
     why: ({ component = "", to = "", nodes = "", log = "" }) =>
       `${component} ${to} is not ready on ${nodes}. ${log}`,
-    next: ({ restore = "talosctl patch machineconfig", wayBack = optionalMessage() }) => {
-      const cause =
-        "If the cause is in the machine configuration, fix it on every control-plane node.";
-      if (wayBack !== "") return cause;
-      return `Restore the previous images, which works without the Kubernetes API: ${restore}\n${cause}`;
-    },
+    next: () => "If the cause is in the machine configuration, fix it on every control-plane node.",
   },
   MANIFEST_IMAGE_UNUSABLE: {
     title: "A bootstrap manifest has an image that the nodes cannot run.",

@@ -1,7 +1,8 @@
+import { describeException } from "../../errors/crash";
 import type { CurrentStack } from "../../errors/render";
 import { openScreen, type Screen } from "../../errors/screen";
 import { engineText } from "../../adapters/system/engine-log";
-import { rememberSecrets } from "../../errors/redact";
+import { rememberSecrets, redact } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type Fields, fieldsOf, isFields, listOf, textIn } from "../../model/fields";
 import { rememberPulumiSecrets } from "../../settings/pulumi-secrets";
@@ -38,12 +39,18 @@ export function providerCallWrapper(
         return await method(forStack(dependencies, stack, screen), ...args);
       } catch (error) {
         if (!(error instanceof Error)) throw error;
-        const message = error instanceof UpgradeError ? screen(error.text) : error.message;
+        const message = error instanceof UpgradeError ? screen(error.text) : withBugReport(error, dependencies);
         error.stack = engineText((error.stack ?? "").replace(error.message, () => message));
         error.message = engineText(message);
         throw error;
       }
     };
+}
+
+/** The failure of an update has an UpgradeError as its cause, and is complete. */
+function withBugReport(error: Error, { toolVersion }: Dependencies): string {
+  if (error.cause instanceof UpgradeError) return error.message;
+  return `${redact(error.message)}\n${describeException(error, toolVersion)}`;
 }
 
 function forStack(

@@ -18,7 +18,6 @@ import { assertKnownCluster } from "../../observe/identity";
 import { toLiveState } from "../../observe/summary";
 import { timeOfDay } from "../../ports";
 import { weakRole } from "../../preflight/rules/access";
-import { adviceAfterRefusal } from "../../run/rollback-advice";
 import { describeDroppedDefaults } from "../../settings/dropped-defaults";
 import { describeMisplaced } from "../../settings/unread-settings";
 import { engineText } from "../../adapters/system/engine-log";
@@ -34,19 +33,9 @@ import { changedInputs } from "./changed-inputs";
 import { compareWithPreview } from "./compare-with-preview";
 import { withLastBackup } from "./add-last-backup";
 import { isLeaseHeldByOther, isUpgradeInProgress } from "../../model/concurrent-run";
-import {
-  type CheckProblem,
-  type Failure,
-  failureOfError,
-  failuresOfBlockers,
-  failuresOfErrors,
-  failuresOfRefusals,
-  isUnreachable,
-  renderFailures,
-  withAdvice,
-  withoutRepeatedAdvice,
-  requireRequest,
-} from "./failures";
+import { type CheckProblem, type Failure, failureOfError, failuresOfBlockers, failuresOfErrors, failuresOfRefusals, isUnreachable, renderFailures, requireRequest, withLastFailure } from "./failures";
+import { lastRunFailed } from "./last-failure";
+import { logDeletion } from "./log-deletion";
 import { type Preview, previewCache, type PreviewCache, previewUpgrade } from "./preview";
 import {
   type ComputedInputs,
@@ -76,7 +65,6 @@ import { ifSameCluster, deriveState } from "../../state/read-state";
 import { currentRebootRequest, mayHaveReboots, newRebootRequest } from "../../model/reboot-request";
 import { repeatsEtcdRefusal } from "../../preflight/rules/etcd";
 import { unusedAllowFindings } from "../../plan/unused-allow";
-import { isClosed } from "./read-gate";
 import { forgetRefusals, notifyProblems } from "./notify-refusal";
 import { asRefusal, releaseDespiteBlockers } from "./release-first";
 import { logFindings, type Occasion } from "./log-findings";
@@ -277,8 +265,7 @@ async function checkRequest(
     const findings = preview.findings.map((finding) => warnIfPostponed(finding, preview));
     if (checked !== undefined && findings.some((each, index) => each !== preview.findings[index]))
       checked.closedGate = preview.gate;
-    const problems = findProblems({ ...preview, findings }, request);
-    const isRetrying = !isPreview && !isClosed(preview.gate);
+    const problems = findProblems({ ...preview, findings });
     const occasion = occasionOf(checked, preview, problems);
     logPending(progress, preview, { storedUid, owner: checked?.owner, occasion });
     logFindings(progress, unusedAllowFindings({ ...preview, request, storedUid }));
@@ -288,7 +275,9 @@ async function checkRequest(
       occasion,
       talosAuthority: authorityOf(access),
     });
-    logFindings(progress, withoutRepeatedAdvice(findings, problems, isRetrying), occasion);
+    // The error of a refusal includes the earlier failure.
+    const logged = findings.filter(({ code }) => code !== lastRunFailed || problems.length === 0);
+    logFindings(progress, logged, occasion);
     if (hasClusterChanges(preview.planned.plan)) {
       await warnIfBackupEphemeral(request, dependencies, progress);
       const files = await readCurrentStack(request.urn, dependencies);
@@ -347,14 +336,12 @@ function warnIfPostponed(finding: Finding, { gate, postponed = [] }: Preview): F
 }
 
 function findProblems(
-  { snapshot, planned, findings, gate, state }: Preview,
-  request: Request,
+  { snapshot, planned, findings, gate }: Preview,
 ): readonly CheckProblem[] {
   const refusals = planned.kind === "refused" && gate?.pause === undefined ? planned.refusals : [];
   const others = findings.filter((finding) => !repeatsEtcdRefusal(finding, refusals, snapshot));
   const problems = [...failuresOfRefusals(refusals), ...failuresOfBlockers(others)];
-  const { hop } = state.unresolved;
-  return withAdvice(problems, adviceAfterRefusal({ request, snapshot, plan: planned.plan, hop }));
+  return withLastFailure(problems, findings);
 }
 
 function computeInputs({ snapshot, planned, state }: Preview, request: Request): CheckOutcome {
@@ -513,10 +500,3 @@ async function liveOutputs(outputs: Properties, dependencies: Dependencies): Pro
   });
 }
 
-async function logDeletion(outputs: Properties, dependencies: Dependencies): Promise<void> {
-  const progress = dependencies.openProgress(textIn(outputs["__urn"]));
-  progress.info(
-    "Pulumi removes this resource from its state. The cluster is not changed, and its nodes keep running.",
-  );
-  await progress.end();
-}

@@ -10,6 +10,7 @@ import { PortError } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
 import type { parseRequest } from "../../inputs/parse-request";
 import type { Request } from "../../model/request";
+import { describeLastFailure, lastRunFailed } from "./last-failure";
 
 /**
  * A check failure. `property` is empty because the engine would print its value, even a secret one
@@ -27,8 +28,6 @@ export interface CheckProblem {
   readonly code?: string;
   /** The nodes and objects that it is about. */
   readonly subjects?: readonly (string | undefined)[];
-  /** Gets its own lines, before the code. */
-  readonly advice?: Message | undefined;
 }
 
 export function renderFailures(
@@ -41,11 +40,8 @@ export function renderFailures(
   }));
 }
 
-export function describeProblem({ text, code, advice }: CheckProblem): Message {
-  if (code === undefined) return text;
-  return advice === undefined
-    ? msg`${text} (${code})`
-    : msg`${text}\n${withToolCommands(advice)}\n(${code})`;
+export function describeProblem({ text, code }: CheckProblem): Message {
+  return code === undefined ? text : msg`${text} (${code})`;
 }
 
 export function failuresOfErrors(validationErrors: readonly ValidationError[]): CheckProblem[] {
@@ -70,22 +66,12 @@ export function failuresOfBlockers(findings: readonly Finding[]): CheckProblem[]
     .map(findingAsProblem);
 }
 
-/** Adds advice to the last failure, before its code. */
-export function withAdvice(
-  problems: readonly CheckProblem[],
-  advice: Message | undefined,
-): CheckProblem[] {
-  return problems.map((each, index) => (index < problems.length - 1 ? each : { ...each, advice }));
-}
-
-/** The rollback commands are printed once: in the error of a refusal or of the retry, and otherwise in a warning. */
-export function withoutRepeatedAdvice(
-  findings: readonly Finding[],
-  problems: readonly CheckProblem[],
-  isRetrying: boolean,
-): readonly Finding[] {
-  if (!isRetrying && problems.every(({ advice }) => advice === undefined)) return findings;
-  return findings.map((each) => ({ ...each, remedy: each.remedyWithoutRollback ?? each.remedy }));
+/** People open the newest failed job, so its error starts with the failure that has led to it. */
+export function withLastFailure(problems: readonly CheckProblem[], findings: readonly Finding[]): readonly CheckProblem[] {
+  const [first, ...others] = problems;
+  const failure = findings.find(({ code }) => code === lastRunFailed);
+  if (first === undefined || failure === undefined) return problems;
+  return [{ ...first, text: msg`${describeLastFailure(failure)}\n${first.text}` }, ...others];
 }
 
 /** The check failure for an UpgradeError. */

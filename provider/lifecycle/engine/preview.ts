@@ -1,20 +1,22 @@
 import { createHash } from "node:crypto";
-import { chain, configSetCommand, pulumiUp } from "../../errors/commands";
-import { joinMessages, type Message, msg } from "../../errors/message";
-import type { Gate, TargetVersions } from "../../model/gate";
-import { describeTarget } from "../../model/target-versions";
+import { isUpgradeInProgress } from "../../model/concurrent-run";
+import { isContained } from "../../model/containment";
+import type { Gate } from "../../model/gate";
 import type { Finding, Planned } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { type Candidate, talosVersionIn } from "../../observe/find-candidates";
-import type { Clock, KubernetesNodeFacts } from "../../ports";
+import { withoutFailedRecommendations } from "../../plan/failed-versions";
+import { type Clock, type KubernetesNodeFacts, unlessPortError } from "../../ports";
 import type { TalosInspection, VolumeFacts } from "../../ports/inspection";
+import { readLeftovers } from "../../run/advice/leftovers";
+import { findFailedVersions } from "../../state/failed-versions";
 import { checkProfileSchematic } from "../connect/profile-file";
+import { readLastFailure } from "./last-failure";
 import { generatorFindings } from "./profile-generators";
 import { readState, type UpgradeState } from "../../state/read-state";
 import { finishable, withoutGatedHops } from "../../gate/held-plan";
-import type { Unresolved } from "../../model/unresolved";
 import type { Dependencies, OpenCluster } from "../dependencies";
 import { checkCredentials } from "./check-credentials";
 import { previewPatches } from "./choose-patches";
@@ -25,12 +27,9 @@ import { holdFindings } from "../../plan/held-nodes";
 import { outageFindings } from "../../plan/outage";
 import { overrideFindings } from "../../plan/overrides";
 import { planUpgrade } from "./plan-upgrade";
-import { findRepair, versionsToRetry } from "../../state/repair";
-import { describeFailure, regressionLines } from "../../state/describe-run";
-import { rollbackAdvice } from "../../run/rollback-advice";
+import { findRepair } from "../../state/repair";
 import { stagingFindings } from "../../plan/reboots";
 import { installationFindings } from "../../plan/pending-installations";
-import { containmentFindings } from "../../plan/recovery";
 import { irreversibleFindings } from "../../plan/irreversible";
 import { keptKubernetesFindings } from "../../plan/way-back";
 import { withCorrectedManifests } from "../../observe/corrected-manifests";
@@ -69,13 +68,23 @@ export async function previewUpgrade(
     // The preflight checks also know whether the talosconfig outlasts the upgrade.
     const known = new Set(preview.findings.map(({ code }) => code));
     const findings = [...preview.findings, ...ofCredentials.filter(({ code }) => !known.has(code))];
-    return await explainConcurrentRun(
+    const explained = await explainConcurrentRun(
       { ...preview, findings },
       { leases: cluster.leases, clock, request },
     );
+    return await withLeftovers(explained, cluster);
   } finally {
     cluster.close();
   }
+}
+
+/** A run cleans up by itself, unless it is refused or a node is still unhealthy. */
+async function withLeftovers(preview: Preview, { kubernetes }: OpenCluster): Promise<Preview> {
+  const { planned, findings, snapshot } = preview;
+  const isRefused = planned.kind === "refused" || blockerCodes(findings).length > 0;
+  if (isUpgradeInProgress(findings) || (!isRefused && !snapshot.nodes.some(isContained))) return preview;
+  const leftovers = (await unlessPortError(readLeftovers(kubernetes, snapshot.nodes))) ?? [];
+  return { ...preview, findings: [...findings, ...leftovers] };
 }
 
 async function previewOn(
@@ -103,19 +112,18 @@ async function previewOn(
   const { matrix, questions } = choice;
   const planned = await planUpgrade({ snapshot, request, state, matrix }, files);
   const { plan } = planned;
-  const { hop, failure } = unresolved;
+  const { hop } = unresolved;
   const repair = findRepair({ hops: plan.hops, last: hop, unresolved });
-  const rollback = rollbackAdvice({ request, snapshot, plan, hop }, { code: failure ?? "" });
+  const lastFailure = await readLastFailure({ request, snapshot, planned, unresolved }, cluster.kubernetes);
   const ofRequest = [
     ...overrideFindings(snapshot, request, matrix),
     ...holdFindings(snapshot, request),
     ...stagingFindings(snapshot, request),
     ...installationFindings(plan),
-    ...containmentFindings(snapshot),
     ...irreversibleFindings(plan, request),
     ...keptKubernetesFindings(plan),
     ...outageFindings(planned, snapshot),
-    ...failureFindings(unresolved, plan, rollback),
+    ...(lastFailure ? [lastFailure] : []),
     ...(await checkProfileSchematic(request, snapshot.nodes, files)),
     ...(await generatorFindings({ request, nodes: snapshot.nodes, plan }, files)),
   ];
@@ -132,7 +140,8 @@ async function previewOn(
   const inspection = { ...cluster.inspection, talos: volumes.talos };
   const prefetching = { ...cluster, inspection };
   const input = { ...pending, cluster: prefetching, matrix, ahead, questions, repair };
-  const preflight = await dependencies.preflight(input);
+  const failed = findFailedVersions({ snapshot, state, history: undefined });
+  const preflight = withoutFailedRecommendations(await dependencies.preflight(input), failed);
   const findings = [...ofGate, ...preflight, ...choice.findings, ...ofRequest];
   if (!isClosed(gate) || blockerCodes(findings).length === 0) return { ...seen, findings };
   const allowed = withoutGatedHops(plan, { snapshot, begun: finishable(unresolved.begun, gate) });
@@ -145,41 +154,6 @@ async function previewOn(
         ]);
   const postponed = blockerCodes(findings).filter((code) => !current.includes(code));
   return { ...seen, findings, postponed };
-}
-
-/** `rollback` is the advice that the error printed. */
-function failureFindings(
-  unresolved: Unresolved,
-  { hops }: Planned["plan"],
-  rollback: Message | undefined,
-): readonly Finding[] {
-  const { failure, failedChecks, hop } = unresolved;
-  const regressions = regressionLines(hop);
-  if (failure === undefined && regressions.length === 0) return [];
-  const facts = { hops, last: hop, unresolved };
-  const repair = findRepair(facts);
-  const retried = versionsToRetry(facts, failedChecks?.length ?? 0);
-  const advice: Message[] = ["Retries fail for as long as the cause persists."];
-  if (retried !== undefined) advice.push(retryAdvice(retried));
-  else if (hop?.kind !== "reboot")
-    advice.push("If the new version is the cause, request another one or roll back.");
-  const isHeldBack = repair === undefined || retried !== undefined;
-  const remedy = isHeldBack
-    ? joinMessages(advice, " ")
-    : `This ${repair.kind} does not wait for the pods that the failed upgrade broke. They must recover by its end.`;
-  const ending =
-    failure === undefined ? "has not finished" : describeFailure(failure, failedChecks);
-  const message = [`The previous run ${ending}.`, ...regressions].join(" ");
-  const finding: Finding = { code: "last-run-failed", severity: "warning", message, remedy };
-  if (!isHeldBack || rollback === undefined) return [finding];
-  return [{ ...finding, remedy: msg`${remedy} ${rollback}`, remedyWithoutRollback: remedy }];
-}
-
-function retryAdvice(versions: TargetVersions): Message {
-  const settings = Object.entries(versions).flatMap(([component, version]) =>
-    version ? [configSetCommand(`${component}Version`, version)] : [],
-  );
-  return msg`A newer version gets past only what a run of the unfinished upgrade has failed on. If ${describeTarget(versions)} is the cause, roll back, or record that with one more run: ${chain([...settings, pulumiUp])}. Once that has failed, request the newer version again.`;
 }
 
 function blockerCodes(findings: readonly Finding[]): readonly string[] {

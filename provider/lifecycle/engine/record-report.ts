@@ -1,4 +1,5 @@
 import { basename, dirname, join } from "node:path";
+import { traceOf } from "../../errors/crash";
 import { render } from "../../errors/render";
 import { redact, withoutSecretValues } from "../../errors/redact";
 import type { Request } from "../../model/request";
@@ -51,12 +52,12 @@ export interface ReportRecorder extends Pick<Timeline, "reporter"> {
  */
 export async function recordReport(
   upgrade: ReportedUpgrade,
-  { files, clock, stack }: Pick<Dependencies, "files" | "clock" | "stack">,
+  { files, clock, stack, toolVersion }: Pick<Dependencies, "files" | "clock" | "stack"> & { readonly toolVersion?: string },
 ): Promise<ReportRecorder> {
   const { request, snapshot, reporter } = upgrade;
   const resumed = await unfinishedReport(upgrade, files);
   const earlier = resumed?.report;
-  const run: ReportedRun = { began: timeText(clock.now()), by: describeStarter(upgrade) };
+  const run: ReportedRun = { began: timeText(clock.now()), by: describeStarter(upgrade), toolVersion };
   const runs = withoutStaleAdvice([...(earlier?.runs ?? []), run]);
   const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
   const path = resumed?.path ?? reportPath(location, runs[0]?.began ?? run.began);
@@ -83,6 +84,8 @@ export async function recordReport(
         run.problem = redact(render(result.error.text, stack));
         run.summary = redact(summarizeError(result.error));
         run.code = result.error.code;
+        const trace = traceOf(result.error);
+        if (trace !== undefined) run.trace = trace;
       }
       addResult(report, result);
       file.save();

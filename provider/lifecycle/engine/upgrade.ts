@@ -10,7 +10,6 @@ import { unusedRetryWarnings } from "../../plan/fallbacks";
 import { refusalError } from "../../plan/refusal";
 import { timeOfDay } from "../../ports";
 import type { Stopping } from "../../ports/external";
-import { adviceAfterRefusal } from "../../run/rollback-advice";
 import { stopError, withinWindows } from "../../run/stopping";
 import { engineText } from "../../adapters/system/engine-log";
 import { requirePersistentBackup } from "../../backup/directory/persistent-directory";
@@ -20,6 +19,7 @@ import { readRecords } from "../../state/read-state";
 import { nodeIdReader } from "../../observe/node-ids";
 import { withLastBackup } from "./add-last-backup";
 import type { Dependencies, OpenCluster, Progress } from "../dependencies";
+import { describeLastFailure, readLastFailure } from "./last-failure";
 import {
   failureAfter,
   outputsAfterRun,
@@ -150,9 +150,8 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
     ))
       open.progress.info(line);
   if (planned.kind === "refused" && unresolved.pause === undefined) {
-    const { plan } = planned;
-    const advice = adviceAfterRefusal({ request, snapshot, plan, hop: unresolved.hop });
-    throw refusalError(planned.refusals).withAdvice(advice);
+    const failure = await readLastFailure({ request, snapshot, planned, unresolved }, call.cluster.kubernetes);
+    throw refusalError(planned.refusals, failure && describeLastFailure(failure));
   }
   const gateCheck = await openGateCheck({ ...open, unresolved, plan: planned.plan }, dependencies);
   const gate = gateCheck.closedGate();

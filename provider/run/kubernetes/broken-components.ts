@@ -1,6 +1,5 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { imagePatch } from "../../model/configuration-patch";
-import { defaultRepositories, installerContents } from "../../model/images";
+import { installerContents } from "../../model/images";
 import { type ControlPlaneComponent, type Node, controlPlaneNames } from "../../model/node";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
@@ -10,7 +9,6 @@ import { waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { abortError } from "../stopping";
 import { isCrashed, readContainers, readErrors } from "./component-containers";
-import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 // The kubelet restarts a container that crashed after 10, 20 and 40 s.
 const crashLoopMs = 120_000;
@@ -135,19 +133,7 @@ async function explain(
       to: version,
       nodes: affected.map(({ node }) => node.name).join(", "),
       log: `${quoted}For details, run: ${command}`,
-      // Kubernetes does not support a controller manager or scheduler that is newer than the API server.
-      restore: broken.toReversed().map(restoreCommand).join(" && "),
     },
   });
 }
 
-function restoreCommand({ node, component: { name, version } }: Changed): string {
-  const configured = node.configuration?.images[name] ?? `${defaultRepositories[name]}:v${version}`;
-  // An earlier run may have changed the configuration without its pod being replaced.
-  const image =
-    installerContents(configured).version === version
-      ? configured
-      : configured.replace(/(?::[\w.-]+)?(?:@.*)?$/, `:v${version}`);
-  const patch = JSON.stringify(imagePatch(node, name, image));
-  return `${machineConfigCommand("patch", [node.talosVersion])} -n ${node.address} --patch '${patch}'`;
-}

@@ -22,6 +22,12 @@ export function resumed(workload: Fields): Fields {
   return isPausedByRun(workload) ? withStrategy(workload, "RollingUpdate", {}) : workload;
 }
 
+/** What `resumed` does, as a merge patch for kubectl. */
+export const resumePatch = {
+  metadata: { annotations: { [annotation]: null } },
+  spec: { updateStrategy: { type: "RollingUpdate" } },
+};
+
 function strategyOf({ spec }: Fields): Fields {
   return fieldsOf(fieldsOf(spec)["updateStrategy"]);
 }

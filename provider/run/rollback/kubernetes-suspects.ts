@@ -136,7 +136,7 @@ function blamedFirst(
   return [...new Set([...patches.filter(({ node }) => blamed.includes(node.name)), ...patches])];
 }
 
-function reversible(scope: RevertScope, changed: readonly ChangedNode[]): readonly PatchedNode[] {
+export function reversible(scope: RevertScope, changed: readonly ChangedNode[]): readonly PatchedNode[] {
   const { hop } = scope;
   return changed.flatMap((each) => {
     const node = findMachine(each, scope.snapshot.nodes);

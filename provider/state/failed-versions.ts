@@ -1,9 +1,9 @@
-import { type ComponentVersion, type VersionHistory } from "../../provider/model/gate";
-import { installerContents } from "../../provider/model/images";
-import type { ClusterSnapshot } from "../../provider/model/snapshot";
-import { runningVersions } from "../../provider/model/target-versions";
-import type { UpgradeState } from "../../provider/state/read-state";
-import { findWayBack } from "../../provider/state/way-back";
+import { type ComponentVersion, type VersionHistory, blamedVersions } from "../model/gate";
+import { installerContents } from "../model/images";
+import type { ClusterSnapshot } from "../model/snapshot";
+import { runningVersions } from "../model/target-versions";
+import type { UpgradeState } from "./read-state";
+import { findWayBack } from "./way-back";
 
 interface FailureSources {
   readonly snapshot: ClusterSnapshot;
@@ -23,7 +23,7 @@ export function findFailedVersions({
     return version === undefined ? [] : [{ component: part ? "kubernetes" : "talos", version }];
   });
   // A version that every node runs now has been installed since, or was not the cause.
-  const earlier = [...held, ...(history?.rejected ?? [])].filter(({ component, version }) =>
+  const earlier = [...held, ...blamedVersions(history)].filter(({ component, version }) =>
     runningVersions(snapshot, component).some((running) => running !== version),
   );
   const open = findWayBack(state.lastHop, { urn: undefined })?.upgrades.at(-1);

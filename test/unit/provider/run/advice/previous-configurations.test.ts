@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
-import { render } from "../../../../provider/errors/render";
-import type { Plan } from "../../../../provider/model/plan";
-import type { BegunHop } from "../../../../provider/model/unresolved";
-import { rollbackAdvice } from "../../../../provider/run/rollback-advice";
-import { buildRequest } from "../../../support/request-builder";
-import { buildSnapshot } from "../../../support/snapshot-builder";
+import { render } from "../../../../../provider/errors/render";
+import type { BegunHop } from "../../../../../provider/model/unresolved";
+import { restoreConfigurations } from "../../../../../provider/run/advice/previous-configurations";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot } from "../../../../support/snapshot-builder";
 
 const node = "demo-worker-1";
 
@@ -22,14 +21,14 @@ function adviseOnConfiguration(previous: string | undefined, passphrasePath?: st
     tolerated: [],
     nodes: [{ node, isControlPlane: false, from: "1.13.0", image: "", staged, hasFailed: true }],
   };
-  // Advice on a reboot does not read the plan.
-  const run = { request, snapshot: buildSnapshot(), plan: {} as Plan, hop };
-  return render(rollbackAdvice(run, { code: "CHECKS_FAILED", nodes: [node] }) ?? "", {
+  const diagnosis = { code: "CHECKS_FAILED", cause: "" };
+  const facts = { request, snapshot: buildSnapshot(), plan: { hops: [] }, hop, diagnosis };
+  return render(restoreConfigurations([node], facts) ?? "", {
     name: "prod",
   });
 }
 
-describe("rollbackAdvice", () => {
+describe("restoreConfigurations", () => {
   const cases: readonly (readonly [string | undefined, RegExp, passphrasePath?: string])[] = [
     ["/backups/a b.yaml", /--file '\/backups\/a b\.yaml' &&/],
     [

@@ -1,0 +1,101 @@
+import { pulumiUp } from "../../errors/commands";
+import { msg } from "../../errors/message";
+import { shellQuote } from "../../errors/shell-quote";
+import { kubeProxyWorkload } from "../../model/changes/kubernetes-change";
+import { isContained } from "../../model/containment";
+import type { Fields } from "../../model/fields";
+import { type Node, cordonAnnotation, ownExclusionKeys, waitingTaint } from "../../model/node";
+import type { Finding } from "../../model/plan";
+import { templateHashLabel } from "../../model/surge";
+import { listed, nameOf } from "../../model/text";
+import { type KubernetesApi, type KubernetesNodeFacts, unlessPortError } from "../../ports";
+import { type PodFacts, isActive } from "../../workloads/pod";
+import { revisionOf, templateOf } from "../../workloads/templates";
+import { workloadName } from "../../workloads/workload";
+import { withoutScaleDownProtection } from "../drain/autoscalers";
+import { isPausedByRun, resumePatch } from "../manifests/paused-rollout";
+
+type ClusterReader = Pick<KubernetesApi, "nodes" | "podsOnNode" | "objects">;
+
+/**
+ * What runs have left in the cluster that still changes its behaviour, each with the command that removes it.
+ * `observed` shows which of the cordoned nodes are unverified. Throws PortError.
+ */
+export async function readLeftovers(kubernetes: ClusterReader, observed: readonly Node[] = []): Promise<readonly Finding[]> {
+  const nodes = await kubernetes.nodes();
+  const contained = observed.filter(isContained).map(({ name }) => name);
+  const drained = nodes.filter(({ annotations }) => cordonAnnotation in annotations);
+  const pods = await Promise.all(drained.map(({ name }) => unlessPortError(kubernetes.podsOnNode(name))));
+  const proxies = await unlessPortError(kubernetes.objects({ apiVersion: "apps/v1", ...kubeProxyWorkload }));
+  return [
+    ...nodes.flatMap((node) => nodeLeftovers(node, contained.includes(node.name))),
+    ...taintLeftovers(nodes),
+    ...pods.flatMap((each = []) => each.filter((pod) => pod.isDetached && isActive(pod))).map(detachedPod),
+    ...(proxies ?? []).filter(isPausedByRun).map(pausedRollout),
+  ];
+}
+
+function leftover(message: string, commands: readonly string[]): Finding {
+  const remedy = `The next upgrade cleans that up. To do it now, run: ${commands.join(" && ")}`;
+  return { code: "run-leftover", severity: "warning", message, remedy };
+}
+
+function nodeLeftovers(node: KubernetesNodeFacts, isUnverified: boolean): readonly Finding[] {
+  const name = shellQuote(node.name);
+  const states: string[] = [];
+  const commands: string[] = [];
+  // With the value "true", the cordon was there before the run.
+  if (node.unschedulable && (node.annotations[cordonAnnotation] === "false" || isUnverified)) {
+    states.push("cordoned");
+    commands.push(`kubectl uncordon ${name}`);
+  }
+  const labels = ownExclusionKeys(node.labels).map((key) => `${key}-`);
+  if (labels.length > 0) {
+    states.push("excluded from load balancers");
+    commands.push(`kubectl label node ${name} ${labels.join(" ")}`);
+  }
+  const annotations = Object.entries(withoutScaleDownProtection(node)).map(([key, value]) =>
+    shellQuote(value === null ? `${key}-` : `${key}=${value}`),
+  );
+  if (annotations.length > 0) {
+    states.push("protected from autoscalers");
+    commands.push(`kubectl annotate node ${name} --overwrite ${annotations.join(" ")}`);
+  }
+  if (commands.length === 0) return [];
+  if (!isUnverified) return [leftover(`A run has left ${node.name} ${states.join(", and ")}.`, commands)];
+  return [
+    {
+      code: "node-contained",
+      severity: "warning",
+      message: `${node.name} is out of service (${states.join(", ")}), because no run has seen it healthy since its reboot.`,
+      remedy: msg`Once it is healthy, ${pulumiUp} returns it to service. To use it as it is, run: ${commands.join(" && ")}`,
+    },
+  ];
+}
+
+function taintLeftovers(nodes: readonly KubernetesNodeFacts[]): readonly Finding[] {
+  const names = nodes.filter(({ hasWaitingTaint }) => hasWaitingTaint).map(({ name }) => name);
+  if (names.length === 0) return [];
+  const command = `kubectl taint nodes ${names.map(shellQuote).join(" ")} ${waitingTaint.key}:${waitingTaint.effect}-`;
+  return [leftover(`A run has left a taint on ${listed(names)}, so new pods prefer other nodes.`, [command])];
+}
+
+function detachedPod(pod: PodFacts): Finding {
+  const message = `A run has left pod ${nameOf(pod)} outside its ReplicaSet, so rollouts and scaling of ${workloadName(pod)} do not reach it.`;
+  return { ...leftover(message, [reattachCommand(pod)]), code: "pod-detached" };
+}
+
+function pausedRollout(daemonSet: Fields): Finding {
+  const { namespace, name } = kubeProxyWorkload;
+  const { images } = revisionOf(templateOf(daemonSet));
+  return leftover(
+    `A run has paused the rollout of ${name} (OnDelete). Resuming it installs ${listed(images)} on all nodes, so first check that this image works.`,
+    [`kubectl patch daemonset ${name} --namespace ${namespace} --type merge --patch ${shellQuote(JSON.stringify(resumePatch))}`],
+  );
+}
+
+/** With its label, the ReplicaSet adopts the pod again, and deletes the one that it has too many. */
+export function reattachCommand({ namespace, name, labels }: PodFacts): string {
+  const hash = shellQuote(labels[templateHashLabel] ?? "");
+  return `kubectl label pod ${shellQuote(name)} -n ${shellQuote(namespace)} ${templateHashLabel}=${hash}`;
+}
