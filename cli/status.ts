@@ -93,7 +93,9 @@ function withCounts(versions: readonly string[], running: readonly string[], nou
 
 function upgradeText({ lease, unfinished, snapshot }: Status, now: number): Message {
   if (lease !== undefined) return describeLease(lease, now, snapshot.etcd);
-  const runs = unfinished.map((record) => `${describeUnfinishedRun(withStepTitle(record), { omitsFailure: true })}\n`);
+  const runs = unfinished.map(
+    (record) => `${describeUnfinishedRun(withStepTitle(record), { omitsFailure: true })}\n`,
+  );
   return ["Nobody is upgrading it.\n", ...runs].join("");
 }
 
@@ -255,7 +257,9 @@ export async function readStatus(
     const isActive = lease !== undefined && mayBeActive(lease, { clock, request });
     const isRunning = isHeld(lease) && holderState(lease, clock.now()) === "running";
     const { kubernetes } = cluster;
-    const leftovers = isRunning ? [] : await unlessPortError(readLeftovers(kubernetes, snapshot.nodes));
+    const leftovers = isRunning
+      ? []
+      : await unlessPortError(readLeftovers(kubernetes, snapshot.nodes));
     const job = { request, snapshot, planned, unresolved };
     return {
       snapshot,

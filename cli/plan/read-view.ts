@@ -9,7 +9,10 @@ import { findFailedVersions } from "../../provider/state/failed-versions";
 import { type PlanView, viewOf } from "./view";
 import { unusedAllowFindings } from "../../provider/plan/unused-allow";
 import { refuseOtherCluster } from "./stored-cluster";
-import { failedVersionFindings, withoutFailedRecommendations } from "../../provider/plan/failed-versions";
+import {
+  failedVersionFindings,
+  withoutFailedRecommendations,
+} from "../../provider/plan/failed-versions";
 
 interface StackFacts {
   readonly checksBackup: boolean;

@@ -46,9 +46,7 @@ export function viewOf(
     drift: findDrift({ snapshot, request, fallbacks: state.fallbacks }),
     held: findHolds(snapshot, request),
     ...(gate && { gate }),
-    findings: findings.toSorted(
-      (left, right) => rankOf(left) - rankOf(right),
-    ),
+    findings: findings.toSorted((left, right) => rankOf(left) - rankOf(right)),
   };
 }
 

@@ -136,7 +136,8 @@ export function outcomeOf(report: UpgradeReport): string {
 /** A line for each run: when, and who started it. */
 export function describeRuns({ runs }: Pick<UpgradeReport, "runs">): readonly string[] {
   return runs.map(
-    (run, index) => `${runs.length === 1 ? "" : `Run ${index + 1}: `}${periodOf(run)} by ${run.by}${run.toolVersion === undefined ? "" : `, with version ${run.toolVersion}`}`,
+    (run, index) =>
+      `${runs.length === 1 ? "" : `Run ${index + 1}: `}${periodOf(run)} by ${run.by}${run.toolVersion === undefined ? "" : `, with version ${run.toolVersion}`}`,
   );
 }
 

@@ -28,7 +28,8 @@ export function traceOf(error: unknown): string[] | undefined {
 /** A crash may be wrapped, as in the error of a rollback or of parallel workers. */
 function findCrash(error: unknown, depth = 0): Error | undefined {
   if (!(error instanceof Error) || depth > maxDepth) return undefined;
-  if (hasCode(error, "RUN_BROKE", "COMMAND_BROKE")) return error.cause instanceof Error ? error.cause : error;
+  if (hasCode(error, "RUN_BROKE", "COMMAND_BROKE"))
+    return error.cause instanceof Error ? error.cause : error;
   const isBug = [TypeError, RangeError, ReferenceError].some((type) => error.cause instanceof type);
   if (hasCode(error, "ROLLBACK_UNFINISHED") && isBug) return error.cause as Error;
   const causes: readonly unknown[] = error instanceof AggregateError ? error.errors : [error.cause];

@@ -222,6 +222,8 @@ export function describeAwaited({ waitingFor }: Gate): string {
 export const failedLaterReason = "a later hop of its update failed";
 
 /** The rejected versions that have failed themselves, or were rolled back. */
-export function blamedVersions(history: VersionHistory | undefined): NonNullable<VersionHistory["rejected"]> {
+export function blamedVersions(
+  history: VersionHistory | undefined,
+): NonNullable<VersionHistory["rejected"]> {
   return history?.rejected?.filter(({ reason }) => reason !== failedLaterReason) ?? [];
 }

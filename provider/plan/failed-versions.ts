@@ -1,4 +1,10 @@
-import { componentNames, isSameVersion, type VersionHistory, type ComponentVersion, blamedVersions } from "../model/gate";
+import {
+  componentNames,
+  isSameVersion,
+  type VersionHistory,
+  type ComponentVersion,
+  blamedVersions,
+} from "../model/gate";
 import type { Finding, Planned } from "../model/plan";
 import { isUpgrade } from "../model/target-versions";
 import type { Unresolved } from "../model/unresolved";
@@ -31,8 +37,12 @@ export function failedVersionFindings(
 }
 
 /** Drops the notes that recommend a release which has failed on this cluster. */
-export function withoutFailedRecommendations(findings: readonly Finding[], failed: readonly ComponentVersion[]): readonly Finding[] {
+export function withoutFailedRecommendations(
+  findings: readonly Finding[],
+  failed: readonly ComponentVersion[],
+): readonly Finding[] {
   return findings.filter(
-    ({ recommendedTalos: version }) => version === undefined || !failed.some(isSameVersion({ component: "talos", version })),
+    ({ recommendedTalos: version }) =>
+      version === undefined || !failed.some(isSameVersion({ component: "talos", version })),
   );
 }

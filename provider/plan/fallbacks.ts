@@ -118,7 +118,8 @@ export function fallbackRefusals(
 function describeImage({ image, part, kind, from }: Rejection): string {
   const { version } = installerContents(image);
   if (part !== undefined) return `Kubernetes ${version ?? ""}`;
-  if (kind === "rolled-back" && version !== undefined && version !== from) return `Talos ${version}`;
+  if (kind === "rolled-back" && version !== undefined && version !== from)
+    return `Talos ${version}`;
   return image === "" ? "an unknown image" : image;
 }
 

@@ -108,4 +108,3 @@ function mayHaveRecovered(node: Node): boolean {
   const { stage, machineReady, kubernetesReady } = node;
   return stage === "running" && machineReady && kubernetesReady && !runsWrongSystem(node);
 }
-

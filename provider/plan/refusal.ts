@@ -45,7 +45,9 @@ export function refusalError(refusals: readonly Refusal[], lastFailure?: Message
     refusals.map(({ code, message }) => msg`[${code}] ${message}`),
     "\n",
   );
-  return new UpgradeError("PLAN_REFUSED", { values: { list: lastFailure ? msg`${lastFailure}\n${list}` : list } });
+  return new UpgradeError("PLAN_REFUSED", {
+    values: { list: lastFailure ? msg`${lastFailure}\n${list}` : list },
+  });
 }
 
 /** The user-facing description of a hazard, as clauses without a final period. */

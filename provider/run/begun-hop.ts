@@ -361,7 +361,11 @@ export async function toleratedChecks(run: RunState): Promise<readonly HealthChe
 }
 
 /** Records the failure with the health checks that fail now, which are all that a new version may tolerate. */
-export async function recordFailure(run: RunState, error: UpgradeError, diagnosis: Diagnosis): Promise<void> {
+export async function recordFailure(
+  run: RunState,
+  error: UpgradeError,
+  diagnosis: Diagnosis,
+): Promise<void> {
   // Without a backup or an earlier run, there is no record.
   if (isStop(error) || (run.progress.backup ?? run.unresolved.startedAt) === undefined) return;
   const failing = await failingChecks(run, run.request.healthChecks);

@@ -36,16 +36,24 @@ export function changedSoFar(run: RunState): readonly string[] {
 }
 
 /** For a retry that has changed nothing itself: where the unfinished upgrade runs. Empty if it runs nowhere. */
-export function changedEarlier({ unresolved: { begun }, snapshot: { nodes } }: RunState): readonly string[] {
+export function changedEarlier({
+  unresolved: { begun },
+  snapshot: { nodes },
+}: RunState): readonly string[] {
   const talos = nodes.filter(({ talosVersion }) => talosVersion === begun.talos);
   const kubernetes = nodes.filter(
     ({ kubeletVersion, components }) =>
-      kubeletVersion === begun.kubernetes || components.some(({ version }) => version === begun.kubernetes),
+      kubeletVersion === begun.kubernetes ||
+      components.some(({ version }) => version === begun.kubernetes),
   );
   const parts: string[] = [];
-  if (talos.length > 0) parts.push(`Talos ${begun.talos ?? ""} on ${counted(talos.length, "node")}`);
-  if (kubernetes.length > 0) parts.push(`Kubernetes ${begun.kubernetes ?? ""} on ${counted(kubernetes.length, "node")}`);
-  return parts.length === 0 ? [] : [`nothing in this run, but earlier runs have left ${parts.join(" and ")}`];
+  if (talos.length > 0)
+    parts.push(`Talos ${begun.talos ?? ""} on ${counted(talos.length, "node")}`);
+  if (kubernetes.length > 0)
+    parts.push(`Kubernetes ${begun.kubernetes ?? ""} on ${counted(kubernetes.length, "node")}`);
+  return parts.length === 0
+    ? []
+    : [`nothing in this run, but earlier runs have left ${parts.join(" and ")}`];
 }
 
 /** Refreshes the state to be stored. If the cluster is unreachable, returns false and keeps the previous observation. */

@@ -1,9 +1,9 @@
 import { describeCrash } from "../errors/crash";
-import { msg, joinMessages } from "../errors/message";
+import { msg, joinMessages, type Message } from "../errors/message";
 import { type UpgradeError, withoutChanges } from "../errors/upgrade-error";
 import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
 import { diagnose, factsOfFailure, withFailedVersion } from "./advice/diagnose";
-import { explainFailure } from "./advice/explain-failure";
+import { explainFailure, type Explanation } from "./advice/explain-failure";
 import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
 import { withUnevictedPods } from "./drain/pods";
 import { withoutOwnProtection } from "./drain/autoscalers";
@@ -31,7 +31,12 @@ import { restoreEdits } from "./kubernetes/keep-edits";
 import { strandedPods } from "./drain/stranded-pods";
 import { refusedRollbacks } from "./rollback/outcomes";
 import { requireEarlierDataPath } from "./steps/finish";
-import { changedSoFar, observeAfterFailure, rememberRollouts, changedEarlier } from "./changed-so-far";
+import {
+  changedSoFar,
+  observeAfterFailure,
+  rememberRollouts,
+  changedEarlier,
+} from "./changed-so-far";
 import { begunRollouts } from "../model/changes/kubernetes-change";
 import { isRollback } from "../state/repair";
 import { hasKind } from "./failure/error-kinds";
@@ -222,12 +227,16 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   const diagnosis = await diagnose(run, cause);
   await cleanUp(run, "The failure was not recorded", recordFailure(run, cause, diagnosis));
   const failure = factsOfFailure(run, cause, { diagnosis, isObserved });
-  const { next } = await explainFailure(failure, run.ports.kubernetes);
-  const notes = [refusedRollbacks(run), containmentAdvice(run), describeCrash(cause, run.toolVersion)].filter((each) => each !== undefined);
+  const explanation = await explainFailure(failure, run.ports.kubernetes);
+  const notes = [
+    refusedRollbacks(run),
+    containmentAdvice(run),
+    describeCrash(cause, run.toolVersion),
+  ].filter((each) => each !== undefined);
   const described = cause
     .withAllowed(run.request.allow)
     .withCondition(isObserved ? describeCondition(run.snapshot) : "unknown, it cannot be read")
-    .withWayBack(next)
+    .withWayBack(leadingAdvice(explanation, diagnosis.code === cause.code))
     .withAdvice(joinMessages(notes, "\n"))
     .withChanged(facts.changed.length > 0 ? facts.changed : changedEarlier(run), nodes);
   const complete = withEvidence(run, described);
@@ -242,6 +251,13 @@ async function cleanUp({ ports }: RunState, problem: string, work: Promise<void>
   } catch (error) {
     ports.reporter.warn(msg`${problem}: ${withoutChanges(toUpgradeError(error))}`);
   }
+}
+
+/** An error that is about something else, such as a refusal, must say what its way back is for. */
+function leadingAdvice({ cause, next }: Explanation, isOwnCause: boolean): Message | undefined {
+  return isOwnCause || next === undefined
+    ? next
+    : msg`An earlier run has failed too. ${cause}\n${next}`;
 }
 
 function factsOf(run: RunState, started: number): RunFacts {

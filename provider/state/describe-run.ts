@@ -24,7 +24,8 @@ export function describeUnfinishedRun(record: LeaseRecord, { omitsFailure = fals
   const ending = failure === undefined ? " It was interrupted, or could not record a failure." : "";
   const summary = `${began}${ending}${at}${left}${saved}`;
   if (omitsFailure) return summary;
-  const failed = failure === undefined ? [] : [`It ${describeFailure(failure, record.failedChecks)}.`];
+  const failed =
+    failure === undefined ? [] : [`It ${describeFailure(failure, record.failedChecks)}.`];
   const causes = diagnosis ? [diagnosis.cause] : regressionLines(record.hop);
   return [summary, ...failed, ...causes].join(" ");
 }

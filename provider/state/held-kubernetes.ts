@@ -49,7 +49,8 @@ export function findOperatorRejection(
     const node = findMachine(changed, nodes);
     if (node === undefined) continue;
     if (changed.hasFailed && hasRevertedComponent(part, node)) return rejection;
-    if (patchStateOn(part, node) === "reverted" && isControlPlaneAhead(part, nodes)) return rejection;
+    if (patchStateOn(part, node) === "reverted" && isControlPlaneAhead(part, nodes))
+      return rejection;
   }
   return undefined;
 }

@@ -177,7 +177,13 @@ function withAnnotations(
 /** Keeps the first error code. After a failure, a soak period and the waits for running work start again. */
 function withFailure(record: LeaseRecord, event: Failed): LeaseRecord {
   const { hop, failure = event.code } = record;
-  const failed = { ...record, failure, diagnosis: event.diagnosis, failedChecks: event.checkNames, workWaits: undefined };
+  const failed = {
+    ...record,
+    failure,
+    diagnosis: event.diagnosis,
+    failedChecks: event.checkNames,
+    workWaits: undefined,
+  };
   if (hop === undefined) return failed;
   const nodes = hop.nodes.map((each) =>
     event.nodes.includes(each.node) ? { ...each, hasFailed: true as const } : each,

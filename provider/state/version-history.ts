@@ -1,6 +1,15 @@
 import { desiredSystem, selects } from "../model/desired-system";
 import { type Fallback, isLostInUpgrade } from "../model/fallback";
-import { type Component, type ComponentVersion, components, isSameVersion, type LastRun, type VersionHistory, type VersionSince, failedLaterReason } from "../model/gate";
+import {
+  type Component,
+  type ComponentVersion,
+  components,
+  isSameVersion,
+  type LastRun,
+  type VersionHistory,
+  type VersionSince,
+  failedLaterReason,
+} from "../model/gate";
 import { installerContents } from "../model/images";
 import type { Node } from "../model/node";
 import type { Hop } from "../model/plan";

@@ -21,7 +21,8 @@ export const rollbackErrors = {
   ROLLBACK_DID_NOT_HELP: {
     title: "A change was rolled back, and the rollback did not help.",
     why: ({ undone = "", failure = msg``, reason = msg``, remaining = optional() }) => {
-      const result = render(reason) === render(failure) ? "that still fails." : msg`this fails: ${reason}`;
+      const result =
+        render(reason) === render(failure) ? "that still fails." : msg`this fails: ${reason}`;
       return msg`${failure} The run rolled back ${undone}, but ${result}${remaining && ` Not rolled back: ${remaining}.`}`;
     },
     next: ({ released = optional(), remaining = optional() }) => {

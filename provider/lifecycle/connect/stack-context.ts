@@ -39,7 +39,8 @@ export function providerCallWrapper(
         return await method(forStack(dependencies, stack, screen), ...args);
       } catch (error) {
         if (!(error instanceof Error)) throw error;
-        const message = error instanceof UpgradeError ? screen(error.text) : withBugReport(error, dependencies);
+        const message =
+          error instanceof UpgradeError ? screen(error.text) : withBugReport(error, dependencies);
         error.stack = engineText((error.stack ?? "").replace(error.message, () => message));
         error.message = engineText(message);
         throw error;

@@ -33,7 +33,18 @@ import { changedInputs } from "./changed-inputs";
 import { compareWithPreview } from "./compare-with-preview";
 import { withLastBackup } from "./add-last-backup";
 import { isLeaseHeldByOther, isUpgradeInProgress } from "../../model/concurrent-run";
-import { type CheckProblem, type Failure, failureOfError, failuresOfBlockers, failuresOfErrors, failuresOfRefusals, isUnreachable, renderFailures, requireRequest, withLastFailure } from "./failures";
+import {
+  type CheckProblem,
+  type Failure,
+  failureOfError,
+  failuresOfBlockers,
+  failuresOfErrors,
+  failuresOfRefusals,
+  isUnreachable,
+  renderFailures,
+  requireRequest,
+  withLastFailure,
+} from "./failures";
 import { lastRunFailed } from "./last-failure";
 import { logDeletion } from "./log-deletion";
 import { type Preview, previewCache, type PreviewCache, previewUpgrade } from "./preview";
@@ -335,9 +346,7 @@ function warnIfPostponed(finding: Finding, { gate, postponed = [] }: Preview): F
   return { ...finding, severity: "warning", remedy };
 }
 
-function findProblems(
-  { snapshot, planned, findings, gate }: Preview,
-): readonly CheckProblem[] {
+function findProblems({ snapshot, planned, findings, gate }: Preview): readonly CheckProblem[] {
   const refusals = planned.kind === "refused" && gate?.pause === undefined ? planned.refusals : [];
   const others = findings.filter((finding) => !repeatsEtcdRefusal(finding, refusals, snapshot));
   const problems = [...failuresOfRefusals(refusals), ...failuresOfBlockers(others)];
@@ -499,4 +508,3 @@ async function liveOutputs(outputs: Properties, dependencies: Dependencies): Pro
     versionHistory,
   });
 }
-

@@ -67,7 +67,10 @@ export function failuresOfBlockers(findings: readonly Finding[]): CheckProblem[]
 }
 
 /** People open the newest failed job, so its error starts with the failure that has led to it. */
-export function withLastFailure(problems: readonly CheckProblem[], findings: readonly Finding[]): readonly CheckProblem[] {
+export function withLastFailure(
+  problems: readonly CheckProblem[],
+  findings: readonly Finding[],
+): readonly CheckProblem[] {
   const [first, ...others] = problems;
   const failure = findings.find(({ code }) => code === lastRunFailed);
   if (first === undefined || failure === undefined) return problems;

@@ -46,17 +46,25 @@ export async function readLastFailure(
 }
 
 /** A killed run and earlier releases have stored none. A node that they have changed may still be unhealthy. */
-function storedDiagnosis({ diagnosis, failure = "", hop }: Unresolved, planned: Planned | undefined): Diagnosis {
+function storedDiagnosis(
+  { diagnosis, failure = "", hop }: Unresolved,
+  planned: Planned | undefined,
+): Diagnosis {
   const stored = diagnosis ?? { code: failure, cause: regressionLines(hop).join(" ") };
   const needsNodes = planned?.kind === "refused" && !mayBeOfChange(stored);
   return needsNodes ? { ...stored, code: "PLAN_REFUSED" } : stored;
 }
 
 /** The request may already be the way back, or a fix. */
-function remedyFor(unresolved: Unresolved, { hops }: Pick<Plan, "hops">, next: Message | undefined): Message {
+function remedyFor(
+  unresolved: Unresolved,
+  { hops }: Pick<Plan, "hops">,
+  next: Message | undefined,
+): Message {
   const facts = { hops, last: unresolved.hop, unresolved };
   const retried = versionsToRetry(facts, unresolved.failedChecks?.length ?? 0);
-  if (retried !== undefined) return next ? msg`${retryAdvice(retried)} ${next}` : retryAdvice(retried);
+  if (retried !== undefined)
+    return next ? msg`${retryAdvice(retried)} ${next}` : retryAdvice(retried);
   const repair = findRepair(facts);
   if (repair !== undefined)
     return `This ${repair.kind} does not wait for the pods that the failed upgrade broke. They must recover by its end.`;

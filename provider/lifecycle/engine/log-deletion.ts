@@ -18,16 +18,24 @@ export async function logDeletion(outputs: Properties, dependencies: Dependencie
     logFindings(progress, await readStackLeftovers(outputs, dependencies));
   } catch {
     // The cluster or its credentials may be gone, which must not fail a destroy.
-    progress.info('Cannot check whether runs have left anything in the cluster. If it still exists, the command "status" lists that.');
+    progress.info(
+      'Cannot check whether runs have left anything in the cluster. If it still exists, the command "status" lists that.',
+    );
   }
   await progress.end();
 }
 
-async function readStackLeftovers(outputs: Properties, dependencies: Dependencies): Promise<readonly Finding[]> {
+async function readStackLeftovers(
+  outputs: Properties,
+  dependencies: Dependencies,
+): Promise<readonly Finding[]> {
   const context = takingNoBackup(dependencies.inputContext());
-  const cluster = await dependencies.openCluster(requireRequest(parseRequest(inputsOf(outputs), context)));
+  const cluster = await dependencies.openCluster(
+    requireRequest(parseRequest(inputsOf(outputs), context)),
+  );
   try {
-    const isSameCluster = (await cluster.kubernetes.clusterUid()) === readStoredState(outputs).clusterUid;
+    const isSameCluster =
+      (await cluster.kubernetes.clusterUid()) === readStoredState(outputs).clusterUid;
     return isSameCluster ? await readLeftovers(cluster.kubernetes) : [];
   } finally {
     cluster.close();

@@ -82,7 +82,8 @@ export async function previewUpgrade(
 async function withLeftovers(preview: Preview, { kubernetes }: OpenCluster): Promise<Preview> {
   const { planned, findings, snapshot } = preview;
   const isRefused = planned.kind === "refused" || blockerCodes(findings).length > 0;
-  if (isUpgradeInProgress(findings) || (!isRefused && !snapshot.nodes.some(isContained))) return preview;
+  if (isUpgradeInProgress(findings) || (!isRefused && !snapshot.nodes.some(isContained)))
+    return preview;
   const leftovers = (await unlessPortError(readLeftovers(kubernetes, snapshot.nodes))) ?? [];
   return { ...preview, findings: [...findings, ...leftovers] };
 }
@@ -114,7 +115,10 @@ async function previewOn(
   const { plan } = planned;
   const { hop } = unresolved;
   const repair = findRepair({ hops: plan.hops, last: hop, unresolved });
-  const lastFailure = await readLastFailure({ request, snapshot, planned, unresolved }, cluster.kubernetes);
+  const lastFailure = await readLastFailure(
+    { request, snapshot, planned, unresolved },
+    cluster.kubernetes,
+  );
   const ofRequest = [
     ...overrideFindings(snapshot, request, matrix),
     ...holdFindings(snapshot, request),

@@ -52,12 +52,21 @@ export interface ReportRecorder extends Pick<Timeline, "reporter"> {
  */
 export async function recordReport(
   upgrade: ReportedUpgrade,
-  { files, clock, stack, toolVersion }: Pick<Dependencies, "files" | "clock" | "stack"> & { readonly toolVersion?: string },
+  {
+    files,
+    clock,
+    stack,
+    toolVersion,
+  }: Pick<Dependencies, "files" | "clock" | "stack"> & { readonly toolVersion?: string },
 ): Promise<ReportRecorder> {
   const { request, snapshot, reporter } = upgrade;
   const resumed = await unfinishedReport(upgrade, files);
   const earlier = resumed?.report;
-  const run: ReportedRun = { began: timeText(clock.now()), by: describeStarter(upgrade), toolVersion };
+  const run: ReportedRun = {
+    began: timeText(clock.now()),
+    by: describeStarter(upgrade),
+    toolVersion,
+  };
   const runs = withoutStaleAdvice([...(earlier?.runs ?? []), run]);
   const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
   const path = resumed?.path ?? reportPath(location, runs[0]?.began ?? run.began);

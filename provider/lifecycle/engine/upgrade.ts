@@ -150,7 +150,10 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
     ))
       open.progress.info(line);
   if (planned.kind === "refused" && unresolved.pause === undefined) {
-    const failure = await readLastFailure({ request, snapshot, planned, unresolved }, call.cluster.kubernetes);
+    const failure = await readLastFailure(
+      { request, snapshot, planned, unresolved },
+      call.cluster.kubernetes,
+    );
     throw refusalError(planned.refusals, failure && describeLastFailure(failure));
   }
   const gateCheck = await openGateCheck({ ...open, unresolved, plan: planned.plan }, dependencies);

@@ -57,7 +57,11 @@ function hasPersisted(run: RunState, error: UpgradeError): boolean {
   // Any node that still has the change can fail a health check.
   const isOfCheck = regressions.some(({ signal }) => signal === "health-check");
   if (isOfCheck && error.values["remaining"] !== undefined) return false;
-  if (regressions.length > 0 && regressions.every(({ evidence }) => evidence.withoutChange === "keeps-failing"))
+  if (error.code === "ROLLBACK_DID_NOT_HELP" && error.values["released"] !== undefined) return true;
+  if (
+    regressions.length > 0 &&
+    regressions.every(({ evidence }) => evidence.withoutChange === "keeps-failing")
+  )
     return true;
   if (hop?.kind !== "talos" || hop.isUpgrade || hop.failure === undefined) return false;
   const isBack = upgradesOf(hop).some(({ kind, from }) => kind === "talos" && from === hop.to);
@@ -89,6 +93,8 @@ function withFailure(hop: BegunHop, run: RunState, error: UpgradeError): BegunHo
   const isRequested = hop.goal[hop.kind] === run.request[`${hop.kind}Version`];
   const failure = hop.failure ?? (isRequested ? {} : undefined);
   const failed = failedNodes(run);
-  const nodes = hop.nodes.map((each): ChangedNode => (failed.includes(each.node) ? { ...each, hasFailed: true } : each));
+  const nodes = hop.nodes.map((each): ChangedNode =>
+    failed.includes(each.node) ? { ...each, hasFailed: true } : each,
+  );
   return { ...hop, failure, nodes };
 }

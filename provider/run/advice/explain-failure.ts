@@ -6,7 +6,13 @@ import { type BegunHop, type ChangedNode, changedNodes } from "../../model/unres
 import { canReturnTo } from "../../plan/way-back";
 import type { KubernetesApi } from "../../ports";
 import { isRollback } from "../../state/repair";
-import { type FailureFacts, hasRolledBack, mayBeOfChange, runsPreviousConfiguration, runsPreviousVersion } from "./failure-facts";
+import {
+  type FailureFacts,
+  hasRolledBack,
+  mayBeOfChange,
+  runsPreviousConfiguration,
+  runsPreviousVersion,
+} from "./failure-facts";
 import { explainMinorLimit, readRestoredRollouts, revertKubernetes } from "./kubernetes-reverts";
 import { restoreConfigurations, stagedWarning } from "./previous-configurations";
 import { restoreSystems } from "./previous-systems";
@@ -21,7 +27,10 @@ export interface Explanation {
 type ObjectReader = Pick<KubernetesApi, "objects">;
 
 /** The explanation that the first error, later jobs, `status`, the pull request and webhooks all show. */
-export async function explainFailure(facts: FailureFacts, kubernetes: ObjectReader): Promise<Explanation> {
+export async function explainFailure(
+  facts: FailureFacts,
+  kubernetes: ObjectReader,
+): Promise<Explanation> {
   const { nodes, unreadable } = facts.snapshot;
   const lines = (await nextSteps(facts, kubernetes)).filter((line) => line !== undefined);
   const next = withAddresses(joinMessages(lines, "\n"), [...nodes, ...unreadable]);
@@ -36,7 +45,8 @@ async function nextSteps(facts: FailureFacts, kubernetes: ObjectReader): Promise
   if (diagnosis.failsWithoutChange) {
     // Such a test says nothing about the parts of Kubernetes that all nodes share.
     const shared = clusterWideChange(hop);
-    if (shared === undefined) return ["The failure also occurs without the change, so repair it first."];
+    if (shared === undefined)
+      return ["The failure also occurs without the change, so repair it first."];
     return [
       `The failure also occurs without the change of the node. Repair it first, unless the upgrade to Kubernetes ${shared.to} is the cause.`,
       ...(await undoKubernetes(facts, kubernetes)),
@@ -54,13 +64,16 @@ async function nextSteps(facts: FailureFacts, kubernetes: ObjectReader): Promise
 /** An edit of the stack where that works, and otherwise commands that change the cluster directly. */
 async function undoKubernetes(facts: FailureFacts, kubernetes: ObjectReader): Promise<Steps> {
   const { hop, snapshot, diagnosis, isUnreachable } = facts;
-  const edit = hop?.kind === "kubernetes" ? requestPreviousVersions(facts) : requestPreviousKubernetes(facts);
+  const edit =
+    hop?.kind === "kubernetes" ? requestPreviousVersions(facts) : requestPreviousKubernetes(facts);
   const change = hop?.kubernetes;
   if (edit !== undefined || change === undefined) return [edit];
   if (diagnosis.code === "ROLLED_BACK")
     return canReturnTo(snapshot, change.from) ? [] : [explainMinorLimit(change.to)];
   const hasFailed = hop?.failure !== undefined || changedNodes(hop).some((each) => each.hasFailed);
-  const isGoingBack = facts.plan.hops.some((each) => each.kind === "kubernetes" && isRollback(each));
+  const isGoingBack = facts.plan.hops.some(
+    (each) => each.kind === "kubernetes" && isRollback(each),
+  );
   const needsCommands = isUnreachable === true || diagnosis.code === "COMPONENT_NOT_READY";
   if (!hasFailed || (isGoingBack && !needsCommands)) return [];
   return revertKubernetes(facts, await readRestoredRollouts(kubernetes, facts));
@@ -73,10 +86,12 @@ function completeRollback(facts: FailureFacts, { kind, nodes }: BegunHop): Steps
     runsPreviousVersion(changed, facts) || runsPreviousConfiguration(changed, facts);
   const passed = nodes.filter((each) => !each.hasFailed && !isBack(each)).map(({ node }) => node);
   const steps: (Message | undefined)[] = [];
-  if (passed.length > 0) steps.push(`These nodes passed earlier, and keep the change: ${listed(passed)}.`);
+  if (passed.length > 0)
+    steps.push(`These nodes passed earlier, and keep the change: ${listed(passed)}.`);
   const configurations = restoreConfigurations(passed, facts);
   if (configurations !== undefined) steps.push(configurations);
-  else if (nodes.some(({ staged }) => staged)) steps.push(...stagedWarning(facts, "A configuration"));
+  else if (nodes.some(({ staged }) => staged))
+    steps.push(...stagedWarning(facts, "A configuration"));
   // The nodes that were rolled back need the override too, or the plan stays refused.
   const all = nodes.map(({ node }) => node);
   if (kind === "talos") steps.push(restoreSystems(all, facts));
@@ -87,9 +102,11 @@ function completeRollback(facts: FailureFacts, { kind, nodes }: BegunHop): Steps
  * For an error that names no node: those that an earlier run failed on, and those that are unhealthy. Any upgraded node
  * may be why a health check fails.
  */
-function unhealthyNodes(
-  { snapshot: { nodes, unreadable }, hop, diagnosis }: FailureFacts,
-): readonly string[] {
+function unhealthyNodes({
+  snapshot: { nodes, unreadable },
+  hop,
+  diagnosis,
+}: FailureFacts): readonly string[] {
   const unhealthy = nodes.filter(({ fallback, kubernetesReady }) => fallback ?? !kubernetesReady);
   const names = new Set([...unhealthy, ...unreadable].map(({ name }) => name));
   const changed = hop?.nodes ?? [];
@@ -101,9 +118,9 @@ function unhealthyNodes(
     )
       names.add(name);
   const known = changed.filter(({ node, hasFailed = names.has(node) }) => hasFailed);
-  const isOfCheck = diagnosis.code === "HEALTH_CHECK_CLOSED" || Boolean(hop?.failure?.checks?.length);
+  const isOfCheck =
+    diagnosis.code === "HEALTH_CHECK_CLOSED" || Boolean(hop?.failure?.checks?.length);
   const isAny =
     known.length === 0 && isOfCheck && (hop?.isUpgrade === true || hop?.kind === "reboot");
   return (isAny ? changed : known).map(({ node }) => node);
 }
-

@@ -26,7 +26,8 @@ export interface FailureFacts {
 /** The node, if it is known as it is now. What it runs shows which remedies have been applied. */
 export function findLiveNode(name: string, facts: FailureFacts): Node | undefined {
   const { snapshot, diagnosis, failedNow = [] } = facts;
-  const isCurrent = failedNow.length === 0 || diagnosis.code === "NODE_FELL_BACK" || hasRolledBack(diagnosis);
+  const isCurrent =
+    failedNow.length === 0 || diagnosis.code === "NODE_FELL_BACK" || hasRolledBack(diagnosis);
   return isCurrent ? snapshot.nodes.find((node) => node.name === name) : undefined;
 }
 
@@ -41,7 +42,10 @@ export function mayBeOfChange(diagnosis: Diagnosis): boolean {
   return kind !== undefined && kind !== "out-of-reach" && kind !== "stuck";
 }
 
-export function runsPreviousConfiguration({ node, configuration }: ChangedNode, facts: FailureFacts): boolean {
+export function runsPreviousConfiguration(
+  { node, configuration }: ChangedNode,
+  facts: FailureFacts,
+): boolean {
   const live = findLiveNode(node, facts);
   if (live === undefined || configuration === undefined) return false;
   return isHealthyNode(live) && live.configurationDigest === configuration;

@@ -1,9 +1,19 @@
 import { joinMessages, type Message, msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
-import { imageEntries, previousImages, imageAt, configuredVersion } from "../../model/changes/kubernetes-images";
+import {
+  imageEntries,
+  previousImages,
+  imageAt,
+  configuredVersion,
+} from "../../model/changes/kubernetes-images";
 import type { KubernetesImages, Node } from "../../model/node";
 import { imagePatch } from "../../model/configuration-patch";
-import type { BegunHop, WorkloadRollout, ChangedNode, KubernetesChange } from "../../model/unresolved";
+import type {
+  BegunHop,
+  WorkloadRollout,
+  ChangedNode,
+  KubernetesChange,
+} from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { machineConfigCommand } from "../../model/lossy-talosctl";
 import { begunRollouts } from "../../model/changes/kubernetes-change";
@@ -11,7 +21,13 @@ import { canReturnTo } from "../../plan/way-back";
 import { cliCommand, placeholder } from "../../errors/commands";
 import { type KubernetesApi, unlessPortError } from "../../ports";
 import { revisionOf, templateOf } from "../../workloads/templates";
-import { type Blame, type Round, emptyRound, orderRounds, reversible } from "../rollback/kubernetes-suspects";
+import {
+  type Blame,
+  type Round,
+  emptyRound,
+  orderRounds,
+  reversible,
+} from "../rollback/kubernetes-suspects";
 import type { PatchedNode } from "../rollback/revert-patch";
 import type { FailureFacts } from "./failure-facts";
 
@@ -19,7 +35,10 @@ import type { FailureFacts } from "./failure-facts";
  * The way back from a Kubernetes hop that no edit of the stack can undo: the rounds of its rollback, as commands.
  * `restored` are the add-ons that have their previous template again.
  */
-export function revertKubernetes(facts: FailureFacts, restored: readonly WorkloadRollout[]): readonly Message[] {
+export function revertKubernetes(
+  facts: FailureFacts,
+  restored: readonly WorkloadRollout[],
+): readonly Message[] {
   const { hop, snapshot } = facts;
   const change = hop?.kubernetes;
   if (hop === undefined || change === undefined) return [];
@@ -42,9 +61,11 @@ export function revertKubernetes(facts: FailureFacts, restored: readonly Workloa
   });
   const [first, ...later] = [undo(ofUser), ...rounds].filter(({ length }) => length > 0);
   const lines: Message[] = [];
-  if (first !== undefined) lines.push("To go back, run these commands once, one at a time:", ...first);
+  if (first !== undefined)
+    lines.push("To go back, run these commands once, one at a time:", ...first);
   if (ofUser.length > 0) lines.push("Also correct the manifest in the machine configuration.");
-  if (later.length > 0) lines.push("If that does not help, the next run prints what else can go back.");
+  if (later.length > 0)
+    lines.push("If that does not help, the next run prints what else can go back.");
   if (isIrreversible && hasRun) lines.push(explainMinorLimit(change.to));
   return lines;
 }
@@ -65,7 +86,11 @@ function recordedBlame(hop: BegunHop, change: KubernetesChange): Blame {
 }
 
 function listRounds({ hop, snapshot, diagnosis }: FailureFacts, blame: Blame): readonly Round[] {
-  const scope = { hop, snapshot, mayRevert: ({ from }: Pick<ChangedNode, "from">) => from !== hop?.replaces };
+  const scope = {
+    hop,
+    snapshot,
+    mayRevert: ({ from }: Pick<ChangedNode, "from">) => from !== hop?.replaces,
+  };
   let rounds = orderRounds(scope, blame);
   // The operator may have reverted the blamed kubelets already.
   if (rounds.length === 0) rounds = orderRounds(scope, { ...blame, kubelets: [] });

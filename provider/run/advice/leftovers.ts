@@ -21,16 +21,25 @@ type ClusterReader = Pick<KubernetesApi, "nodes" | "podsOnNode" | "objects">;
  * What runs have left in the cluster that still changes its behaviour, each with the command that removes it.
  * `observed` shows which of the cordoned nodes are unverified. Throws PortError.
  */
-export async function readLeftovers(kubernetes: ClusterReader, observed: readonly Node[] = []): Promise<readonly Finding[]> {
+export async function readLeftovers(
+  kubernetes: ClusterReader,
+  observed: readonly Node[] = [],
+): Promise<readonly Finding[]> {
   const nodes = await kubernetes.nodes();
   const contained = observed.filter(isContained).map(({ name }) => name);
   const drained = nodes.filter(({ annotations }) => cordonAnnotation in annotations);
-  const pods = await Promise.all(drained.map(({ name }) => unlessPortError(kubernetes.podsOnNode(name))));
-  const proxies = await unlessPortError(kubernetes.objects({ apiVersion: "apps/v1", ...kubeProxyWorkload }));
+  const pods = await Promise.all(
+    drained.map(({ name }) => unlessPortError(kubernetes.podsOnNode(name))),
+  );
+  const proxies = await unlessPortError(
+    kubernetes.objects({ apiVersion: "apps/v1", ...kubeProxyWorkload }),
+  );
   return [
     ...nodes.flatMap((node) => nodeLeftovers(node, contained.includes(node.name))),
     ...taintLeftovers(nodes),
-    ...pods.flatMap((each = []) => each.filter((pod) => pod.isDetached && isActive(pod))).map(detachedPod),
+    ...pods
+      .flatMap((each = []) => each.filter((pod) => pod.isDetached && isActive(pod)))
+      .map(detachedPod),
     ...(proxies ?? []).filter(isPausedByRun).map(pausedRollout),
   ];
 }
@@ -62,7 +71,13 @@ function nodeLeftovers(node: KubernetesNodeFacts, isUnverified: boolean): readon
     commands.push(`kubectl annotate node ${name} --overwrite ${annotations.join(" ")}`);
   }
   if (commands.length === 0) return [];
-  if (!isUnverified) return [leftover(`A run has left ${node.name} ${states.join(", and ")}.`, commands)];
+  if (!isUnverified)
+    return [
+      leftover(
+        `A run has left ${node.name} ${new Intl.ListFormat("en").format(states)}.`,
+        commands,
+      ),
+    ];
   return [
     {
       code: "node-contained",
@@ -77,7 +92,11 @@ function taintLeftovers(nodes: readonly KubernetesNodeFacts[]): readonly Finding
   const names = nodes.filter(({ hasWaitingTaint }) => hasWaitingTaint).map(({ name }) => name);
   if (names.length === 0) return [];
   const command = `kubectl taint nodes ${names.map(shellQuote).join(" ")} ${waitingTaint.key}:${waitingTaint.effect}-`;
-  return [leftover(`A run has left a taint on ${listed(names)}, so new pods prefer other nodes.`, [command])];
+  return [
+    leftover(`A run has left a taint on ${listed(names)}, so new pods prefer other nodes.`, [
+      command,
+    ]),
+  ];
 }
 
 function detachedPod(pod: PodFacts): Finding {
@@ -90,7 +109,9 @@ function pausedRollout(daemonSet: Fields): Finding {
   const { images } = revisionOf(templateOf(daemonSet));
   return leftover(
     `A run has paused the rollout of ${name} (OnDelete). Resuming it installs ${listed(images)} on all nodes, so first check that this image works.`,
-    [`kubectl patch daemonset ${name} --namespace ${namespace} --type merge --patch ${shellQuote(JSON.stringify(resumePatch))}`],
+    [
+      `kubectl patch daemonset ${name} --namespace ${namespace} --type merge --patch ${shellQuote(JSON.stringify(resumePatch))}`,
+    ],
   );
 }
 

@@ -9,7 +9,10 @@ import type { Placeholder } from "../../errors/message-parts";
 import { type FailureFacts, runsPreviousConfiguration } from "./failure-facts";
 
 /** A rollback of Talos would keep the configuration that the boot has activated. */
-export function restoreConfigurations(failed: readonly string[], facts: FailureFacts): Message | undefined {
+export function restoreConfigurations(
+  failed: readonly string[],
+  facts: FailureFacts,
+): Message | undefined {
   const { snapshot, before = snapshot, hop } = facts;
   const activated = hop?.nodes.filter(({ node, staged }) => staged && failed.includes(node)) ?? [];
   const nodes = activated.filter((node) => !runsPreviousConfiguration(node, facts));
@@ -54,4 +57,3 @@ export function stagedWarning({ snapshot }: FailureFacts, subject: string): read
     `${subject} is still staged on ${listed(waiting)}. Replace it there first, because any reboot activates it.`,
   ];
 }
-

@@ -1,4 +1,12 @@
-import { allowCommand, chain, configRemoveCommand, configSetCommand, nodeFlag, overrideName, pulumiUp } from "../../errors/commands";
+import {
+  allowCommand,
+  chain,
+  configRemoveCommand,
+  configSetCommand,
+  nodeFlag,
+  overrideName,
+  pulumiUp,
+} from "../../errors/commands";
 import { type Message, msg, uniqueMessages } from "../../errors/message";
 import { desiredSystem } from "../../model/desired-system";
 import { extensionsWithout } from "../../model/images";
@@ -19,7 +27,10 @@ interface Rollback {
 }
 
 /** The way back from a Talos hop: the previous version, or where that cannot work, overrides for the failed nodes. */
-export function restoreSystems(failed: readonly string[], facts: FailureFacts): Message | undefined {
+export function restoreSystems(
+  failed: readonly string[],
+  facts: FailureFacts,
+): Message | undefined {
   const { code } = facts.diagnosis;
   const edit = requestPreviousVersions(facts);
   const rollbacks = withoutConflicts(failed.flatMap((name) => rollbackOf(name, facts) ?? []));
@@ -71,7 +82,9 @@ function overrideAdvice(rollbacks: readonly Rollback[], facts: FailureFacts): Me
 function explainEtcdLimit(facts: FailureFacts): string | undefined {
   const { hop } = facts;
   if (!hop?.isUpgrade) return undefined;
-  const isHeld = hop.nodes.some((each) => each.isControlPlane && isHeldByEtcd({ ...each, to: hop.to }, facts));
+  const isHeld = hop.nodes.some(
+    (each) => each.isControlPlane && isHeldByEtcd({ ...each, to: hop.to }, facts),
+  );
   if (!isHeld) return undefined;
   return `There is no way back for the control plane, because etcd cannot return to its previous minor. If Talos ${hop.to} is the cause, request a fixed release.`;
 }
@@ -177,7 +190,10 @@ function overrideCommands(rollbacks: readonly Rollback[], { request }: FailureFa
 }
 
 /** Otherwise the run that rolls the nodes back would go on to install the same system on the others. */
-function holdCommands(names: readonly string[], { plan, request, snapshot, hop }: FailureFacts): Message[] {
+function holdCommands(
+  names: readonly string[],
+  { plan, request, snapshot, hop }: FailureFacts,
+): Message[] {
   const changes = [...plan.hops, ...(plan.waiting ?? [])].flatMap((hop) => hop.changes);
   // The plan omits a node that cannot be read, although the hop may still reach it.
   const unread = snapshot.unreadable.filter(

@@ -20,7 +20,10 @@ export function requestPreviousVersions(facts: FailureFacts): Message | undefine
   const previous = previousVersion(hop.kind, facts, hop);
   if (previous === undefined || previous === request[`${hop.kind}Version`]) return undefined;
   const other = hop.kind === "talos" ? "kubernetes" : "talos";
-  const commands = [configSetCommand(`${hop.kind}Version`, previous), ...holdCommands(other, facts)];
+  const commands = [
+    configSetCommand(`${hop.kind}Version`, previous),
+    ...holdCommands(other, facts),
+  ];
   if (!isFailureRecorded(facts)) {
     if (hop.kind === "kubernetes") return undefined;
     commands.push(allowCommand(allowEntries(request), downgradeEntry(hop.to)));
@@ -51,7 +54,11 @@ function isFailureRecorded({ hop, request, isUnreachable }: FailureFacts): boole
 }
 
 /** The version to which the planner lets the component return. */
-function previousVersion(component: Component, facts: FailureFacts, hop: BegunHop): Version | undefined {
+function previousVersion(
+  component: Component,
+  facts: FailureFacts,
+  hop: BegunHop,
+): Version | undefined {
   const version = lastStart(hop, component);
   if (version === undefined) return undefined;
   if (component === "talos") return undoesTalos(version, facts, hop) ? version : undefined;
@@ -74,7 +81,9 @@ function undoesTalos(previous: Version, facts: FailureFacts, hop: BegunHop): boo
   if (changed.some(({ schematic }) => schematic !== undefined)) return false;
   const following = followingNodes(facts);
   // An override may select a node that cannot be read, by its labels.
-  const hasOverride = facts.request.overrides?.some(({ talosVersion }) => talosVersion !== undefined);
+  const hasOverride = facts.request.overrides?.some(
+    ({ talosVersion }) => talosVersion !== undefined,
+  );
   const unread = hasOverride === true ? [] : facts.snapshot.unreadable;
   const reached = new Set([...following, ...unread].map(({ name }) => name));
   if (!changed.every(({ node }) => reached.has(node))) return false;

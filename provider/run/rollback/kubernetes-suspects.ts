@@ -136,7 +136,10 @@ function blamedFirst(
   return [...new Set([...patches.filter(({ node }) => blamed.includes(node.name)), ...patches])];
 }
 
-export function reversible(scope: RevertScope, changed: readonly ChangedNode[]): readonly PatchedNode[] {
+export function reversible(
+  scope: RevertScope,
+  changed: readonly ChangedNode[],
+): readonly PatchedNode[] {
   const { hop } = scope;
   return changed.flatMap((each) => {
     const node = findMachine(each, scope.snapshot.nodes);

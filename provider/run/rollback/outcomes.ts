@@ -31,12 +31,11 @@ export async function problemOf(verification: Promise<void>): Promise<UpgradeErr
 export function summarize({ code, values, explanation }: UpgradeError): Message {
   if (code === "CLUSTER_CALL_FAILED") return explanation;
   // What the error presumes about its cause is outdated once a rollback has tested that.
-  const { node = "", workload, symptom, others } = values;
+  const { node = "a changed node", workload, symptom, others } = values;
   if (symptom !== undefined) {
-    const subject = workload ?? node;
     const more = others === undefined ? "" : msg` Also failing: ${others}.`;
-    const where = workload === undefined || node === "" ? "" : msg` on ${node}`;
-    return msg`${subject}${where}: ${symptom}.${more} (${code})`;
+    const subject = workload === undefined ? msg`On ${node}` : msg`${workload} on ${node}`;
+    return msg`${subject}: ${symptom}.${more} (${code})`;
   }
   return msg`${explain(code, values).title} ${explanation} (${code})`;
 }

@@ -23,9 +23,9 @@ const exceptions: readonly Exception[] = [
     applies: (open) => {
       const { culprit, next } = open.row;
       if (!hasNewKubernetesMinor(open) || next === "fixed release") return false;
-      // Talos must go back nevertheless, and kubelets and add-ons have a remedy of their own.
+      // Talos must go back nevertheless, and the other components have a remedy of their own.
       if (next === "reverted commit") return culprit !== "Talos" || !open.isShowing();
-      return controlPlaneComponents.some((name) => name === culprit);
+      return culprit === "kube-apiserver";
     },
   },
   {
@@ -60,8 +60,8 @@ const exceptions: readonly Exception[] = [
   {
     promise: "way out",
     reason:
-      "Talos is blamed for another part's fault that first shows when it boots. Only the reverted commit undoes both.",
-    applies: (open) => open.row.next !== "reverted commit" && firstShowsWithTalos(open),
+      "Talos is blamed for another part's fault that first shows when it boots. Its fix must follow a way back.",
+    applies: (open) => open.row.next === "fixed release" && firstShowsWithTalos(open),
   },
   {
     promise: "no false hold",
@@ -78,6 +78,9 @@ const exceptions: readonly Exception[] = [
 ];
 
 export function findException(open: OpenRow, promise: Verdict["promise"]): string | undefined {
+  // Where there is no remedy, the error must say so.
+  const isAdmitted = open.jobs.some(({ text }) => text.includes("There is no way back"));
+  if (promise === "way out" && open.row.next === "printed remedy" && !isAdmitted) return undefined;
   return exceptions.find((each) => each.promise === promise && each.applies(open))?.reason;
 }
 

@@ -30,6 +30,7 @@ function unhindered(seed: number): Row {
 
 const beforeKubelets = installs("kubelet", 0);
 const manual = { rollbackOnFailure: false };
+const remedyOfMinor = { ...manual, step: "minor", next: "printed remedy" } as const;
 const crashingApiServer = {
   culprit: "kube-apiserver",
   symptom: "crashes later",
@@ -153,6 +154,30 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
   ],
   "a template that its owner replaces during a rollback holds no version": [unhindered(900)],
   "a rollback is not verified by pods that are between two crashes": [unhindered(686)],
+  "a controller manager of a new minor is reverted by the printed remedy": [
+    {
+      ...remedyOfMinor,
+      culprit: "kube-controller-manager",
+      symptom: "crashes later",
+      seconds: 60,
+      shape: "1+2",
+    },
+    fails,
+  ],
+  "a scheduler of a new minor stays reverted after the printed remedy": [
+    { ...remedyOfMinor, culprit: "kube-scheduler", symptom: "never starts", shape: "3+0" },
+    fails,
+  ],
+  "a minor's CNI that fails after a reboot is undone once going back to Talos has not helped": [
+    {
+      ...remedyOfMinor,
+      culprit: "CNI",
+      symptom: "shows after a reboot",
+      otherStep: "patch",
+      workload: "DaemonSet",
+    },
+    fails,
+  ],
   "the only API server is restored by the printed remedy": [
     { culprit: "kube-apiserver", shape: "1+0", ...manual, next: "printed remedy" },
     fails,

@@ -102,7 +102,7 @@ async function takeWayOut(
   if (open.row.next === "printed remedy") {
     // This part of the advice has no command, because the configuration has another owner.
     if (first.text.includes("still staged")) open.culprit.configure?.("previous");
-    return followRemedy(open, firstRemedy(first.text), request);
+    return followRemedy(open, firstRemedy(first.text), request, furtherRemedies(open.row));
   }
   const edited = { ...request, ...commit(open) };
   const job = await open.runJob(edited);
@@ -120,15 +120,23 @@ function commit({ row, culprit: { configure, fixedIn } }: OpenRow): Properties {
   return fixedIn === undefined ? {} : { [fixedIn]: fixedVersions(row)[fixedIn] };
 }
 
+/** A rollback takes several rounds if the symptom does not show which part is guilty, and so may the operator. */
+function furtherRemedies({ symptom }: Row): number {
+  return symptom === "never starts" || symptom === "crashes later" ? 0 : 2;
+}
+
 /** The hourly job runs afterwards in any case. It must succeed if the remedy has edited the stack. */
 async function followRemedy(
   open: OpenRow,
   commands: readonly string[],
   request: Properties,
+  further = 0,
 ): Promise<string | undefined> {
   const edited = await applyRemedy(open.stack, request, commands);
   const job = await open.runJob(edited);
   const damage = await remainingDamage(open);
+  if (damage !== undefined && commands.length > 0 && further > 0)
+    return followRemedy(open, firstRemedy(job.text), edited, further - 1);
   if (damage !== undefined) return commands.length === 0 ? "no remedy is printed" : damage;
   return job.hasSucceeded || edited === request ? undefined : "the job fails";
 }
