@@ -590,6 +590,8 @@ export interface TalosClusterVersionArgs {
    * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`,
    * `manual-step`, `small-boot-partition`. A plan with any other hazard is refused, and the error shows the command that
    * allows it. `downgrade-from:<version>` permits only the downgrade of nodes that run this Talos version.
+   * `overrule:<name>@<version>` turns a blocker, a check or a signal into a warning, in the upgrade to this requested version.
+   * `repair-from:<version>` upgrades a cluster that this running version of Talos or Kubernetes has broken.
    * `retry-fallback:<node>` accepts the image that failed on this node, and `retry-fallback:<version>` a Talos version that failed on any node.
    * `lose-workload:<namespace>/<name>` lets a workload go down that cannot start again, and does not wait for it.
    * `accept-loss:<signal>@<version>` lets nodes on this Talos version lose their `pod-network`, `link`, `bond-member`,
@@ -606,6 +608,8 @@ export interface TalosClusterVersionArgs {
       | `lose-workload:${string}`
       | `accept-loss:${string}`
       | `reset-manifest:${string}`
+      | `overrule:${string}`
+      | `repair-from:${string}`
     >[]
   >;
   /**

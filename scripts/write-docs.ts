@@ -30,6 +30,13 @@ import { type Member, readChoices, readDeclaration } from "./read-declaration";
 import { renovatePreset, renovatePresetPath } from "./renovate-preset";
 import { fieldsOf } from "../provider/model/fields";
 import { yamlValue } from "../provider/model/parse-yaml";
+import {
+  checkOverruling,
+  findingOverruling,
+  type Overruling,
+  signalOverruling,
+} from "../provider/model/overrulable";
+import { groupBy } from "../provider/model/text";
 
 /** Writes the generated pages, the Renovate preset and the plugin's schema into the repository. */
 async function writeDocs(root: string): Promise<void> {
@@ -312,6 +319,21 @@ function readSource(file: string): string {
   return readFileSync(join(projectRoot(), file), "utf8");
 }
 
+/** One line for each verdict, with its names. */
+function describeOverruling(definitions: Readonly<Record<string, Overruling>>): string[] {
+  const verdictOf = (overruling: Overruling): string => {
+    if (overruling === "overrulable") return "Can be overruled";
+    const { protects, ownEntry } = overruling;
+    return `Cannot, to protect ${protects}${ownEntry ? ` (see \`${ownEntry}\`)` : ""}`;
+  };
+  const groups = groupBy(Object.entries(definitions), ([, overruling]) => verdictOf(overruling));
+  return [...groups]
+    .map(
+      ([verdict, entries]) => `${verdict}: ${entries.map(([name]) => `\`${name}\``).join(", ")}.`,
+    )
+    .toSorted();
+}
+
 /** The page docs/reference.md: all steps, checks, hazards and errors, from the code. */
 function referencePage(): string {
   return [
@@ -325,6 +347,13 @@ function referencePage(): string {
     numbered(steps.last.map(titled)),
     "## Checks\n\nA check passes, fails with a reason, or is skipped with a reason.",
     bulleted(checks.map(titled)),
+    "## Overruling\n\nThe entry `overrule:<name>@<requested version>` in `allow` turns a [blocker](findings.md), a check or a signal into a warning. It applies to the whole upgrade that installs this version, and to later reboots on it. If a check is overruled, the built-in checks replace `talosctl health`. The signals `pod-network`, `endpoint` and `node-pressure` are not observed while they are overruled.",
+    "Checks:",
+    bulleted(describeOverruling(checkOverruling)),
+    "Signals:",
+    bulleted(describeOverruling(signalOverruling)),
+    "Blockers:",
+    bulleted(describeOverruling(findingOverruling)),
     "## Hazards\n\nA step with a hazard runs only if the argument `allow` lists that hazard.",
     bulleted(hazards.map(describeHazard)),
     "## Errors\n\nError codes are stable. A message has the actual names for placeholders such as `<node>`, says what has changed so far, and often gives a more specific remedy than this page. Prefer the commands of the message, which keep your settings. Those below are for a stack `prod` with the template's defaults. After a remedy for a failed `pulumi up`, run it again: it skips what is done. See also [Recovery](operations.md).",

@@ -25,7 +25,7 @@ import {
   viewAsJson,
 } from "../plan/view";
 import type { StackSource } from "../plan/find-stack";
-import { downgradeEntry } from "../../provider/model/allow";
+import { allowEntries } from "../../provider/model/allow";
 import { openScreen } from "../../provider/errors/screen";
 
 /** Plans an upgrade of a live cluster, like `pulumi preview`. Read-only. */
@@ -98,10 +98,9 @@ async function runPlan(
     return { exitCode, stdout: `${renderJson(viewAsJson(view), target)}\n`, stderr: "" };
   }
   const { stdout, stderr } = terminal;
-  const downgrades = (request.downgradeFrom ?? []).map(downgradeEntry);
   const screen = openScreen(target);
   const hints = {
-    allowed: [...request.allow, ...downgrades],
+    allowed: allowEntries({ ...request, retryFallback: [] }),
     retried: request.retryFallback,
     flagsFor,
     screen,

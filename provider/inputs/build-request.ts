@@ -139,6 +139,10 @@ function allowances(allowed: readonly Allowance[]): AllowFields {
   if (accepted.length > 0) entries = { ...entries, acceptedLosses: [...new Set(accepted)] };
   const reset = allowed.flatMap((one) => (one.kind === "reset-manifest" ? [one.entry] : []));
   if (reset.length > 0) entries = { ...entries, resetManifests: [...new Set(reset)] };
+  const overrules = allowed.flatMap((one) => (one.kind === "overrule" ? [one.overrule] : []));
+  if (overrules.length > 0) entries = { ...entries, overrules };
+  const broken = allowed.flatMap((one) => (one.kind === "repair-from" ? [one.version] : []));
+  if (broken.length > 0) entries = { ...entries, repairFrom: [...new Set(broken)] };
   if (ids.length > 0) entries = { ...entries, retryConfiguration: [...new Set(ids)] };
   return versions.length === 0 ? entries : { ...entries, downgradeFrom: [...new Set(versions)] };
 }

@@ -1,5 +1,11 @@
 import { z } from "zod";
-import { type Hazard, hazards, type MaintenanceWindow, weekdays } from "../model/request";
+import {
+  type Hazard,
+  hazards,
+  type MaintenanceWindow,
+  weekdays,
+  type Overrule,
+} from "../model/request";
 import { integerInRange, readSeconds } from "./fields";
 import { closestName } from "./validation-error";
 import { unlessThrown } from "../errors/unless-thrown";
@@ -10,10 +16,13 @@ import {
   configurationPrefix,
   lossPrefix,
   resetPrefix,
+  overrulePrefix,
+  repairPrefix,
 } from "../model/allow";
 import { parseVersion, type Version } from "../model/version";
 import { acceptableLosses } from "../model/unresolved";
 import { expandDays } from "./weekdays";
+import { overrulableNames, overrulingOf } from "../model/overrulable";
 
 const day = z.enum(weekdays, { error: `must be one of ${weekdays.join(", ")}` });
 
@@ -97,6 +106,8 @@ export const leaseSeconds = z.unknown().transform((value, context) => {
 export type Allowance =
   | { readonly kind: "hazard"; readonly hazard: Hazard }
   | { readonly kind: "downgrade-from"; readonly version: Version }
+  | { readonly kind: "repair-from"; readonly version: Version }
+  | { readonly kind: "overrule"; readonly overrule: Overrule }
   | { readonly kind: "accept-loss"; readonly entry: string }
   | { readonly kind: "reset-manifest"; readonly entry: string }
   | { readonly kind: "lose-workload"; readonly workload: string }
@@ -107,6 +118,12 @@ const retryPrefix = "retry-fallback:";
 
 /** Parses one entry of `allow`. Returns the reason as a string if it is invalid. */
 export function readAllowance(value: string): Allowance | string {
+  if (value.startsWith(overrulePrefix)) return readOverrule(value.slice(overrulePrefix.length));
+  if (value.startsWith(repairPrefix)) {
+    const version = parseVersion(value.slice(repairPrefix.length).trim());
+    if (version === undefined) return "needs the full running version, as in repair-from:1.13.2";
+    return { kind: "repair-from", version };
+  }
   if (value.startsWith(configurationPrefix)) {
     const id = value.slice(configurationPrefix.length).trim();
     if (!/^[0-9a-f]{8}$/.test(id))
@@ -143,10 +160,33 @@ export function readAllowance(value: string): Allowance | string {
     if (version === undefined) return "needs a full Talos version, as in downgrade-from:1.13.9";
     return { kind: "downgrade-from", version };
   }
+  return readHazard(value);
+}
+
+function readHazard(value: string): Allowance | string {
   const hazard = hazards.find((name) => name === value);
   if (hazard !== undefined) return { kind: "hazard", hazard };
   const suggestion = closestName(value, hazards);
   const hint = suggestion === undefined ? "" : `; did you mean "${suggestion}"?`;
   const known = `the hazards are ${hazards.join(", ")}, downgrade-from:<Talos version>, and retry-fallback:<node name>`;
   return `is not a hazard: ${known}${hint}`;
+}
+
+function readOverrule(text: string): Allowance | string {
+  const [name = "", ...rest] = text.trim().split("@");
+  const overruling = overrulingOf(name);
+  if (overruling === undefined) {
+    const suggestion = closestName(name, overrulableNames);
+    const hint = suggestion === undefined ? "" : `; did you mean "${suggestion}"?`;
+    return `names no blocker, check or signal that can be overruled${hint}`;
+  }
+  if (overruling !== "overrulable") {
+    const { protects, ownEntry } = overruling;
+    const hint = ownEntry === undefined ? "" : `; its own entry is ${ownEntry}`;
+    return `cannot overrule ${name}, which protects ${protects}${hint}`;
+  }
+  const version = parseVersion(rest.join("@"));
+  if (version === undefined)
+    return `needs the full requested version, as in overrule:${name}@1.13.9`;
+  return { kind: "overrule", overrule: { name, version } };
 }

@@ -1,6 +1,6 @@
 import type { Rejection } from "./fallback";
 import { installerContents } from "./images";
-import type { Request } from "./request";
+import type { Request, Overrule } from "./request";
 import { minorDistance, type Version } from "./version";
 import type { AcceptableLoss } from "./unresolved";
 
@@ -32,6 +32,22 @@ export function acceptLossEntry(signal: AcceptableLoss, version: Version): strin
   return `${acceptLossPrefix}${signal}@${version}`;
 }
 
+export const overrulePrefix = "overrule:";
+
+export function overruleEntry({ name, version }: Overrule): string {
+  return `${overrulePrefix}${name}@${version}`;
+}
+
+export const repairPrefix = "repair-from:";
+
+/** The entry of `allow` that makes the upgrade from this version of Talos or Kubernetes a repair. */
+export function repairEntry(version: Version): string {
+  return `${repairPrefix}${version}`;
+}
+
+/** The entries that a hold can store. They are printed as advice, so the Lease must not be able to suggest a hazard. */
+export const acceptingEntryPattern = /^(?:overrule|lose-workload):[\w./@-]{1,320}$/;
+
 export const resetPrefix = "reset-manifest:";
 
 /** The entry of `allow` that gives up the edits of a bootstrap manifest's object. */
@@ -54,6 +70,8 @@ export type AllowFields = Pick<
   | "loseWorkloads"
   | "acceptedLosses"
   | "resetManifests"
+  | "overrules"
+  | "repairFrom"
 >;
 
 /** The argument `allow`, as a user writes it. */
@@ -68,6 +86,8 @@ export function allowEntries(request: AllowFields): readonly string[] {
     ...(request.loseWorkloads ?? []).map(lossEntry),
     ...(request.acceptedLosses ?? []),
     ...(request.resetManifests ?? []),
+    ...(request.overrules ?? []).map(overruleEntry),
+    ...(request.repairFrom ?? []).map(repairEntry),
   ];
 }
 
@@ -84,6 +104,17 @@ export function acceptingNames({
 
 export function isAccepted(rejection: Rejection, retryFallback: readonly string[]): boolean {
   return acceptingNames(rejection).some((name) => retryFallback.includes(name));
+}
+
+/** The entries that advice offers for a hold. Unlike `retry-fallback`, those of its failure leave rollbacks enabled. */
+export function releasingEntries(rejection: Rejection): readonly string[] {
+  return rejection.acceptedBy ?? [`retry-fallback:${acceptingNames(rejection)[0]}`];
+}
+
+/** Whether `allow` accepts the change itself, or the failure for which it is held back. */
+export function isReleased(rejection: Rejection, request: AllowFields): boolean {
+  if (isAccepted(rejection, request.retryFallback)) return true;
+  return rejection.acceptedBy?.every((entry) => allowEntries(request).includes(entry)) === true;
 }
 
 /** A node that runs a newer Talos than it should. */

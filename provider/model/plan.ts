@@ -171,6 +171,8 @@ export interface Hop {
   /** The parts of `reason`, if it has several. See `joinClauses`. */
   readonly clauses?: readonly ReasonClause[];
   readonly hazards: readonly Hazard[];
+  /** The running versions that it replaces and that `repair-from` declares broken. Absent if there are none. */
+  readonly repairs?: readonly Version[];
   /** One change of Kubernetes, or the nodes: control-plane nodes first, each kind sorted by name. */
   readonly changes: readonly (UpgradeKubernetes | UpgradeNode)[];
 }

@@ -191,6 +191,10 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly loseWorkloads?: readonly string[];
   /** The entries `accept-loss:<signal>@<version>` of `allow`. */
   readonly acceptedLosses?: readonly string[];
+  /** The entries `overrule:<name>@<version>` of `allow`. */
+  readonly overrules?: readonly Overrule[];
+  /** The running versions that are declared broken: `repair-from:<version>` in `allow`. */
+  readonly repairFrom?: readonly Version[];
   /** The `reset-manifest` entries of `allow`, with their prefix. */
   readonly resetManifests?: readonly string[];
   readonly onUnreachable: "warn" | "fail";
@@ -332,4 +336,10 @@ export interface MaintenanceWindow {
   readonly end: number;
   /** An IANA time zone, such as `Europe/Berlin`. */
   readonly timeZone: string;
+}
+
+/** Turns a finding, a check or a signal into a warning, in the upgrade to one requested version. */
+export interface Overrule {
+  readonly name: string;
+  readonly version: Version;
 }

@@ -23,15 +23,18 @@ import {
 import { refuse } from "./refusal";
 import { byName } from "../model/text";
 import { parseVersion } from "../model/version";
-import { acceptingNames, isAccepted } from "../model/allow";
+import { acceptingNames, type AllowFields, isReleased } from "../model/allow";
 
 /** The rejections, and the fallbacks that they do not cover, sorted by node name. */
 export function heldChanges(
   fallbacks: readonly Fallback[],
   rejected: readonly Rejection[],
 ): readonly Rejection[] {
-  const isListed = ({ node, image }: Fallback): boolean =>
-    rejected.some((each) => each.node === node && each.image === storableImage(image));
+  // Entries that accept one failure do not accept the fallback of a later attempt.
+  const isListed = ({ node, image, kind }: Fallback): boolean =>
+    rejected
+      .filter((each) => each.acceptedBy === undefined || each.kind === kind)
+      .some((each) => each.node === node && each.image === storableImage(image));
   return [...rejected, ...fallbacks.filter((each) => !isListed(each))].toSorted((left, right) =>
     left.node < right.node ? -1 : 1,
   );
@@ -41,14 +44,14 @@ export function heldChanges(
 export function blockingFallbacks(
   hops: readonly Hop[],
   held: readonly Rejection[],
-  { retryFallback, talosVersion }: Pick<Request, "retryFallback" | "talosVersion">,
+  request: AllowFields & Pick<Request, "talosVersion">,
 ): readonly Rejection[] {
   const changes = hops.flatMap((hop) => hop.changes);
   // CoreDNS and Flannel come with Talos, so another Talos may be the fix. The run keeps their old templates meanwhile.
   const holdsVersion = (each: Rejection): boolean =>
-    each.templates === undefined || (isSameRequest(each, talosVersion) && !each.isRetried);
+    each.templates === undefined || (isSameRequest(each, request.talosVersion) && !each.isRetried);
   return held
-    .filter((each) => holdsVersion(each) && !isAccepted(each, retryFallback))
+    .filter((each) => holdsVersion(each) && !isReleased(each, request))
     .filter((each) => changes.some((change) => repeats(change, each)));
 }
 
@@ -109,8 +112,9 @@ export function fallbackRefusals(
         ...(rejection.part && { part: rejection.part }),
         image: describeImage(rejection),
         line,
+        ...(rejection.acceptedBy && { keepsRollback: "yes" }),
       },
-      retry: acceptingNames(rejection)[0],
+      ...(rejection.acceptedBy === undefined && { retry: acceptingNames(rejection)[0] }),
     });
   });
 }

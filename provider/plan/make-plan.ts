@@ -51,12 +51,13 @@ import { planHops, planUngated } from "./plan-hops";
 import { rebootEtcdRefusals, revertedRefusals, stagedRefusals } from "./reboot-refusals";
 import type { ChangedNode, WayBack } from "../model/unresolved";
 import type { PendingInstallation, Rejection } from "../model/fallback";
-import { installationRefusals } from "./pending-installations";
-import { acceptingNames, allowEntries } from "../model/allow";
+import { installationRefusals, bootableInstallations } from "./pending-installations";
+import { allowEntries, releasingEntries } from "../model/allow";
 import { downgradesOnlyFrom, takesOnlyRequestedBack } from "./path/downgrades";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { markIrreversible } from "./irreversible";
 import { withBrokenNodesFirst } from "./repair-order";
+import { markRepairs, withTalosRepairFirst } from "./declared-repair";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
@@ -109,18 +110,21 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
   const held = heldChanges(fallbacks, context.rejected ?? []);
   const planInput = { snapshot, request };
   const pathFacts = { snapshot, matrix, wayBack: context.wayBack };
-  const path = findPathOrWayBack(pathRequest(snapshot, request), pathFacts);
+  const requested = pathRequest(snapshot, request);
+  const shortest = findPathOrWayBack(requested, pathFacts);
+  const path = withTalosRepairFirst(shortest, requested, {
+    repairFrom: request.repairFrom,
+    matrix,
+  });
   const { hops: unmarked, refusals: imageRefusals } = planHops(path.hops, {
     ...planInput,
     matrix,
     suspects: context.suspects,
     corrected: context.corrected,
+    bootable: bootableInstallations(installations, held, context.changed),
   });
-  const hops = markIrreversible(withBrokenNodesFirst(unmarked, pathFacts), {
-    ...planInput,
-    matrix,
-    held,
-  });
+  const ordered = withBrokenNodesFirst(markRepairs(unmarked, planInput), pathFacts);
+  const hops = markIrreversible(ordered, { ...planInput, matrix, held });
   const changes = changesOf(hops, { snapshot: observed, request, context });
   const hazards = sortHazards(hops.flatMap((hop) => hop.hazards));
   const reboots = planUngated({ ...planInput, matrix });
@@ -178,17 +182,17 @@ function allowRefusals(
   hops: readonly Hop[],
   { snapshot, request, held, wayBack }: AllowParts,
 ): readonly Refusal[] {
-  const { retryFallback } = request;
   const allow = [...request.allow];
   const isWayBack =
     wayBack !== undefined && takesOnlyWayBack(hops, pathRequest(snapshot, request), wayBack);
   if (isWayBack || areDowngradesNamed(hops, snapshot, request)) allow.push("downgrade");
   const blocking = blockingFallbacks(hops, held, request);
-  const retried = [...retryFallback, ...blocking.map((each) => acceptingNames(each)[0])];
   const wanted = sortHazards([...request.allow, ...missingHazards(hops, allow)]);
-  const line = allowListLine(
-    allowEntries({ ...request, allow: wanted, retryFallback: [...new Set(retried)] }),
-  );
+  const entries = [
+    ...allowEntries({ ...request, allow: wanted }),
+    ...blocking.flatMap(releasingEntries),
+  ];
+  const line = allowListLine([...new Set(entries)]);
   return [
     ...fallbackRefusals(blocking, { nodes: [...snapshot.nodes, ...snapshot.unreadable], line }),
     ...hazardRefusals(hops, allow, line).map((refusal) =>

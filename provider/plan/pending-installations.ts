@@ -1,6 +1,6 @@
 import { explain } from "../errors/catalogue";
 import { maskImage } from "../errors/redact";
-import type { PendingInstallation } from "../model/fallback";
+import type { PendingInstallation, Rejection } from "../model/fallback";
 import { installerContents } from "../model/images";
 import {
   type Finding,
@@ -12,6 +12,8 @@ import {
 } from "../model/plan";
 import { refuse } from "./refusal";
 import { render } from "../errors/render";
+import type { ChangedNode } from "../model/unresolved";
+import { isOlder, minorOf, type Version } from "../model/version";
 
 /** Whether the change asks for the image that is installed already, so that a reboot completes it. */
 export function finishes(
@@ -19,6 +21,32 @@ export function finishes(
   installation: PendingInstallation,
 ): boolean {
   return image !== "" && [image, maskImage(image)].includes(installation.image);
+}
+
+/** The installations that may be booted on the way to a newer version: those whose own version has not failed. */
+export function bootableInstallations(
+  installations: readonly PendingInstallation[],
+  held: readonly Rejection[],
+  changed: readonly ChangedNode[] = [],
+): readonly PendingInstallation[] {
+  const suspects = changed.filter(({ hasFailed, isSuspect }) => hasFailed ?? isSuspect);
+  const failed = new Set(
+    [...held, ...suspects].map(({ image }) => installerContents(image).version),
+  );
+  return installations.filter(({ image }) => !failed.has(installerContents(image).version));
+}
+
+/**
+ * The version of the installation, if it lies between the running and the planned one. It has the minor of either, so
+ * the path has been checked for it.
+ */
+export function versionOnTheWay(
+  { image }: PendingInstallation,
+  { from, to }: Pick<UpgradeNode, "from" | "to">,
+): Version | undefined {
+  const { version } = installerContents(image);
+  if (version === undefined || isOlder(version, from) || !isOlder(version, to)) return undefined;
+  return [minorOf(from), minorOf(to)].includes(minorOf(version)) ? version : undefined;
 }
 
 /** A plain reboot would boot an image that is not requested, and another installer would delete the running system. */

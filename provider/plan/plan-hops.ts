@@ -1,6 +1,12 @@
 import { render } from "../errors/render";
 import type { Node } from "../model/node";
-import type { Hop, Refusal, UpgradeKubernetes, UpgradeNode } from "../model/plan";
+import {
+  type Hop,
+  type Refusal,
+  type UpgradeKubernetes,
+  type UpgradeNode,
+  rebootedNames,
+} from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Hazard, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
@@ -22,6 +28,9 @@ import { desiredSystem } from "../model/desired-system";
 import { needsLegacyPath, requestedNodes, waitsForImage, inGroups } from "./requested";
 import { withEtcdHazards } from "./reboot-refusals";
 import { withReboots } from "./reboots";
+import { finishes, versionOnTheWay } from "./pending-installations";
+import type { PendingInstallation } from "../model/fallback";
+import { groupBy } from "../model/text";
 
 interface PlannedHops {
   readonly hops: readonly Hop[];
@@ -76,11 +85,46 @@ function addKubernetesHop(state: PlanState, path: PathHop, context: PlanInput): 
   return { ...state, hops: [...state.hops, { ...path, hazards, changes }] };
 }
 
+/** A second installer would delete a node's running system, so a pending installation gets a hop of its own first. */
 function addTalosHop(state: PlanState, path: PathHop, context: PlanInput): PlanState {
-  const { request, matrix = builtInMatrix } = context;
   const { moving: _, ...hop } = path;
+  const moving = state.nodes.filter(takesPartIn(path, context.request));
+  const changed = new Set(state.hops.flatMap(({ changes }) => rebootedNames(changes)));
+  const unchanged = moving.filter(({ name }) => !changed.has(name));
+  const byNextVersion = groupBy(
+    unchanged,
+    (node) => pendingVersion(node, hop.to, context) ?? hop.to,
+  );
+  let next = state;
+  for (const [to, nodes] of byNextVersion) {
+    if (to === hop.to) continue;
+    const reason = "an unfinished run has installed it";
+    const pending: PathHop = { kind: "talos", from: hop.from, to, reason, hazards: hop.hazards };
+    next = addHopOfNodes(next, pending, nodes, context);
+  }
+  return addHopOfNodes(next, hop, moving, context);
+}
+
+/** The image is derived from the request, so that an annotation cannot choose what a node runs. */
+function pendingVersion(node: Node, to: Version, context: PlanInput): Version | undefined {
+  const installation = context.bootable?.find((each) => each.node === node.name);
+  if (installation === undefined) return undefined;
+  const version = versionOnTheWay(installation, { from: node.talosVersion, to });
+  if (version === undefined) return undefined;
+  const image = installerImage(node, context.request, version);
+  return typeof image === "string" && finishes({ image }, installation) ? version : undefined;
+}
+
+function addHopOfNodes(
+  state: PlanState,
+  hop: PathHop,
+  nodes: readonly Pick<Node, "name">[],
+  context: PlanInput,
+): PlanState {
+  const { request, matrix = builtInMatrix } = context;
+  const names = new Set(nodes.map(({ name }) => name));
   const eligible = state.nodes.filter(({ name }) => !state.refusals.has(name));
-  const moving = eligible.filter(takesPartIn(path, request));
+  const moving = eligible.filter(({ name }) => names.has(name));
   const isRollback = moving.some(({ talosVersion }) => isOlder(hop.to, talosVersion));
   const planned = planNodes(isRollback ? suspectsFirst(moving, context) : moving, request, hop.to);
   const refusals = new Map([...state.refusals, ...planned.refusals]);
@@ -151,6 +195,8 @@ export interface PlanInput {
   readonly matrix?: SupportMatrix;
   readonly suspects?: readonly string[] | undefined;
   readonly corrected?: readonly string[] | undefined;
+  /** The pending installations that a newer version may follow. Default: none. */
+  readonly bootable?: readonly PendingInstallation[];
 }
 
 /** The hazards of the path's hop plus those of its changes. `nodes` maps names to their state before the hop. */

@@ -18,7 +18,7 @@ export function withBrokenNodesFirst(hops: readonly Hop[], facts: FailureFacts):
   const { snapshot } = facts;
   const all = next.changes.filter((change) => "node" in change);
   const repairs = all.filter(
-    (change) => change.repairsConfiguration ?? leavesFailedVersion(change, facts),
+    (change) => change.repairsConfiguration ?? leavesFailedVersion(change, next, facts),
   );
   const member = repairs.find((change) => hasFailedMember(change, snapshot));
   const unhealthy = snapshot.nodes.filter((node) => !isHealthyNode(node)).map(({ name }) => name);
@@ -35,13 +35,18 @@ export function withBrokenNodesFirst(hops: readonly Hop[], facts: FailureFacts):
 }
 
 /** A new minor keeps its order, in which the control plane goes first. */
-function leavesFailedVersion({ from, to }: UpgradeNode, { wayBack }: FailureFacts): boolean {
+function leavesFailedVersion(
+  { from, to }: UpgradeNode,
+  { repairs = [] }: Hop,
+  { wayBack }: FailureFacts,
+): boolean {
   const failed = wayBack?.upgrades.findLast((each) => each.kind === "talos" && each.to !== to);
-  return isOlder(to, from) || (from === failed?.to && minorDistance(from, to) === 0);
+  const hasFailed = from === failed?.to || repairs.includes(from);
+  return isOlder(to, from) || (hasFailed && minorDistance(from, to) === 0);
 }
 
 /** On the legacy path, Talos itself refuses an upgrade unless every member is healthy. */
-function hasFailedMember(change: UpgradeNode, snapshot: ClusterSnapshot): boolean {
+export function hasFailedMember(change: UpgradeNode, snapshot: ClusterSnapshot): boolean {
   if (change.kind === "upgrade-worker" || takesLegacyPath(change)) return false;
   const responds = snapshot.etcd.some(({ node }) => node === change.node);
   return !responds && survivesLoss(voterCount(snapshot));

@@ -1,14 +1,22 @@
 import { configMergeCommand } from "../errors/commands";
 import { msg } from "../errors/message";
-import { allowEntries, coversDowngrade, downgradeEntry, lossEntry } from "../model/allow";
+import {
+  allowEntries,
+  coversDowngrade,
+  downgradeEntry,
+  lossEntry,
+  overruleEntry,
+  repairEntry,
+} from "../model/allow";
 import type { Finding, Planned } from "../model/plan";
-import type { Hazard, Request } from "../model/request";
+import type { Hazard, Request, Overrule } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
-import type { BegunHop } from "../model/unresolved";
+import type { BegunHop, Unresolved } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import { talosDowngrades } from "./path/downgrades";
 import { pathRequest } from "./requested";
 import { isUpgradeInProgress } from "../model/concurrent-run";
+import { activeOverrules } from "./overruled";
 
 /** The hazards that are accepted for one occasion, and what a later run would do if they stayed. */
 const oneTimeHazards: Partial<Readonly<Record<Hazard, string>>> = {
@@ -25,6 +33,7 @@ interface PlannedRequest {
   readonly snapshot: ClusterSnapshot;
   readonly planned: Planned;
   readonly findings: readonly Finding[];
+  readonly state?: { readonly unresolved: Unresolved };
   /** The cluster in Pulumi's state; undefined if there is none, or if it is not known. */
   readonly storedUid: string | undefined;
 }
@@ -45,6 +54,12 @@ export function unusedAllowFindings(input: PlannedRequest): readonly Finding[] {
     if (downgrades.some((each) => coversDowngrade(version, each))) continue;
     risks.set(downgradeEntry(version), `undo a manual upgrade to Talos ${version}`);
   }
+  for (const version of request.repairFrom ?? []) {
+    if (planned.plan.hops.some(({ repairs }) => repairs?.includes(version))) continue;
+    risks.set(repairEntry(version), `upgrade an unhealthy cluster that runs ${version}`);
+  }
+  for (const overrule of unusedOverrules(input))
+    risks.set(overruleEntry(overrule), `ignore ${overrule.name} with ${overrule.version}`);
   if (planned.plan.changes.length === 0) {
     for (const workload of request.loseWorkloads ?? [])
       risks.set(lossEntry(workload), `leave ${workload} down`);
@@ -65,6 +80,17 @@ export function unusedAllowFindings(input: PlannedRequest): readonly Finding[] {
       remedy: msg`Remove ${unused.length === 1 ? "it" : "them"}: ${command}`,
     },
   ];
+}
+
+function unusedOverrules({
+  request,
+  planned: { plan },
+  state,
+}: PlannedRequest): readonly Overrule[] {
+  const unresolved = state?.unresolved;
+  const isIdle = plan.changes.length === 0 && unresolved?.isUnverified !== true;
+  const active = isIdle ? [] : activeOverrules({ request, plan, unresolved });
+  return request.overrules?.filter((each) => !active.includes(each)) ?? [];
 }
 
 function mayBeNeeded(hazard: Hazard, { snapshot, planned, storedUid }: PlannedRequest): boolean {

@@ -1,4 +1,4 @@
-import { acceptingNames, isAccepted } from "../model/allow";
+import { acceptingNames, isReleased } from "../model/allow";
 import { isKubeProxy, isSameWorkload } from "../model/changes/kubernetes-change";
 import type { WorkloadRollout } from "../model/unresolved";
 import { areShipped, shippedWorkloads } from "../workloads/shipped-workloads";
@@ -27,10 +27,7 @@ export function findHeldManifests(
   }
   const held = unresolved?.heldTemplates
     ?.filter((each) => !isTriedAgain(each, request))
-    .find(
-      (each) =>
-        !isAccepted(each, request.retryFallback) && areShipped(each.templates ?? [], workloads),
-    );
+    .find((each) => !isReleased(each, request) && areShipped(each.templates ?? [], workloads));
   return (
     held && { templates: held.templates ?? [], restored: [], acceptedAs: acceptingNames(held)[0] }
   );

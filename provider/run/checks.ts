@@ -12,9 +12,10 @@ import {
   type NamedResult,
   remedyOf,
   runChecks,
+  failedNames,
 } from "../verify/check";
 import { checks as allChecks, diagnostics } from "../verify/checks";
-import { type PollResult, waitFor, type Wait } from "../verify/wait-for";
+import { type PollResult, waitFor, type Wait, asWaiting } from "../verify/wait-for";
 import {
   describeFailedCheck,
   runHealthChecks,
@@ -38,6 +39,8 @@ import { isRebootOnly } from "../model/plan";
 import { isPatch } from "../model/changes/parts";
 import { scopeOf } from "../model/changes/patch-traits";
 import { pendingDamage } from "./damage";
+import { overruleCommand, overruledIn, warnOverruled } from "./overruling";
+import { isOverrulable } from "../model/overrulable";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -120,15 +123,31 @@ export async function waitForChecks(
       progress.confirmed = { at: clock.now(), leaderAndTerm, isComplete: true };
     return results;
   }
-  throw checksFailedError(awaited, result.lastReason, result.remedy);
+  const accept = offerToOverrule(run, (await findFailingChecks(run, checks)) ?? []);
+  throw checksFailedError(awaited, result.lastReason, result.remedy, accept);
+}
+
+/** The names of the checks that fail now. Undefined if the cluster cannot be read. */
+export async function findFailingChecks(
+  run: RunState,
+  checks: readonly Check[],
+): Promise<readonly string[] | undefined> {
+  const checked = await checkNow(run, checks).catch((error: unknown) => void asWaiting(error));
+  return checked && failedNames(checked.results);
+}
+
+/** Empty unless one command gets past all of these checks. */
+export function offerToOverrule(run: RunState, failing: readonly string[]): Message {
+  return failing.length > 0 && failing.every(isOverrulable) ? overruleCommand(run, failing) : "";
 }
 
 export function checksFailedError(
   { what, node = "" }: Pick<AwaitedChecks, "what" | "node">,
   reasons: string,
   remedy: Message,
+  accept: Message = "",
 ): UpgradeError {
-  return new UpgradeError("CHECKS_FAILED", { values: { what, node, reasons, remedy } });
+  return new UpgradeError("CHECKS_FAILED", { values: { what, node, reasons, remedy, accept } });
 }
 
 export async function pollChecks(
@@ -191,10 +210,12 @@ async function checkOnce(run: RunState, checks: readonly Check[], focus?: Focus)
     talos,
     kubernetes,
   };
-  return {
-    results: await runChecks(checks, subject),
-    leaderAndTerm: leadershipFingerprint(snapshot.etcd),
-  };
+  const results = await runChecks(checks, subject);
+  for (const { name, result } of results) {
+    if (result.kind === "skipped" && result.overruledFailure !== undefined)
+      warnOverruled(run, name, result.overruledFailure);
+  }
+  return { results, leaderAndTerm: leadershipFingerprint(snapshot.etcd) };
 }
 
 /**
@@ -220,6 +241,7 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
     kubernetesVersion: run.progress.kubernetesVersion ?? requestedIfReached(run),
     inFlight: withNewNodes(new Set(run.progress.nodes.skipped), run.snapshot, now),
     damage: pendingDamage(run, now),
+    overruled: overruledIn(run),
   };
 }
 

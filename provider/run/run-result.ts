@@ -26,6 +26,8 @@ export interface RunFacts {
   readonly pending: readonly string[];
   /** What this run changed: one sentence per change, without a full stop. */
   readonly changed: readonly string[];
+  /** The findings, checks and signals that `allow` has overruled. Default: none. */
+  readonly overruled?: readonly string[];
   readonly backup: BackupState | undefined;
   readonly talosctl: TalosctlState | undefined;
   /** Milliseconds since 1970. */

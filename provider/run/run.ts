@@ -42,6 +42,12 @@ import { isRollback } from "../state/repair";
 import { hasKind } from "./failure/error-kinds";
 import { withCorrectedManifests } from "../observe/corrected-manifests";
 import { verifyBeforeStop } from "./steps/verify-before-stop";
+import { announceOverruled, overruledIn } from "./overruling";
+import {
+  recordingAcceptingEntries,
+  rememberAcceptingEntries,
+  withAcceptingEntries,
+} from "./advice/accepting-entries";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -58,6 +64,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     ? maintainSilence(run, () => areAlertsExpected(run))
     : undefined;
   try {
+    announceOverruled(run);
     await finishRollbacks(run);
     await restoreEdits(run);
     // These steps release contained nodes, also outside the maintenance windows.
@@ -76,11 +83,12 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     return { kind: "done", ...factsOf(run, started) };
   } catch (error) {
     const failure = blameOtherWriter(run, await verifyBeforeStop(run, toUpgradeError(error)));
+    rememberAcceptingEntries(run, failure);
     const outcome = await rollBackAfter(run, failure).catch((reason: unknown) => {
       run.ports.reporter.warn(msg`The rollback failed: ${withoutChanges(toUpgradeError(reason))}`);
       return failure;
     });
-    return await failed(run, outcome, started);
+    return await failed(run, withAcceptingEntries(run, outcome), started);
   } finally {
     await cancelEarlyPulls(run);
     run.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: undefined });
@@ -104,6 +112,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
       ...upgrade.ports,
       kubernetes: withUnevictedPods(kubernetes, upgrade.request, strandedPods({ progress })),
     },
+    record: recordingAcceptingEntries(upgrade.record, { progress }),
     observe,
     plan: (snapshot) =>
       upgrade.plan(withoutOwnProtection(withoutOwnTaints(snapshot, { progress }), progress)),
@@ -273,6 +282,7 @@ function factsOf(run: RunState, started: number): RunFacts {
     finished: run.ports.clock.now(),
     durations: meanDurations(progress.timings),
     checks: progress.checks,
+    overruled: overruledIn(run),
     fallbacks: [...progress.fallbacks.values()],
     cleared: [...progress.cleared],
     hop: progress.hop,

@@ -17,7 +17,9 @@ export function findDamage(repair: Repair, { hops, nodes, before = nodes }: Dama
   const replacedBy = ({ kind }: Hop) =>
     kind === hops[0]?.kind ? repair.replaces : repair.precedes;
   const leaves = (hop: Hop, version: Version): boolean =>
-    version === replacedBy(hop) || (isRollback(hop) && isOlder(hop.to, version));
+    version === replacedBy(hop) ||
+    hop.repairs?.includes(version) === true ||
+    (isRollback(hop) && isOlder(hop.to, version));
 
   const ofTalos = new Set(reconfiguredNodes(hops));
   for (const hop of hops.filter(({ kind }) => kind === "talos"))

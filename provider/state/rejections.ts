@@ -16,6 +16,7 @@ import { orAbsent, validItems } from "./lenient-schemas";
 import { version } from "./recorded-hop";
 import { findOperatorRejection, isKubernetesStillHeld } from "./held-kubernetes";
 import { heldTemplatesSchema } from "./recorded-rollouts";
+import { acceptingEntryPattern } from "../model/allow";
 
 /** An eighth of the run record. */
 const maxLength = 8_192;
@@ -29,6 +30,7 @@ export const rejectionsSchema = validItems(
     from: orAbsent(version),
     extensions: orAbsent(validItems(z.string())),
     needsOwnName: orAbsent(z.literal(true)),
+    acceptedBy: orAbsent(z.array(z.string().regex(acceptingEntryPattern)).min(1)),
     part: orAbsent(z.enum(patchKinds)),
     isRetried: orAbsent(z.literal(true)),
     templates: heldTemplatesSchema.optional(),

@@ -30,6 +30,7 @@ export interface Repair {
 /**
  * The next hop is a repair if it rolls a node back, if it replaces the version, the machine configuration or the
  * add-on on which a run failed with a newly requested one, or if it precedes such a replacement. A stop or a kill is no failure.
+ * An entry `repair-from` in `allow` counts as a failure of its version.
  */
 export function findRepair(facts: RepairFacts): Repair | undefined {
   const [next, ...later] = facts.hops;
@@ -157,6 +158,7 @@ function suspectVersion(
 
 function replacedVersion(facts: RepairFacts, hop: Hop): Version | undefined {
   const { last } = facts;
+  if (hop.repairs !== undefined) return hop.repairs[0];
   // No new version fixes what a reboot broke, and an upgrade would spread a staged configuration.
   if (hop.kind === "reboot" || last?.kind === "reboot") return undefined;
   const replaces = ifSameHop(last, hop)?.replaces;

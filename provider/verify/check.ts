@@ -5,6 +5,7 @@ import type { ClusterSnapshot } from "../model/snapshot";
 import type { Version } from "../model/version";
 import type { KubernetesApi, TalosApi } from "../ports";
 import type { Damage } from "../model/damage";
+import type { CheckName } from "../model/overrulable";
 
 export type CheckResult =
   | { readonly kind: "passed" }
@@ -22,6 +23,8 @@ export type CheckResult =
       readonly isPostponed?: true;
       /** This run or this cluster has nothing for it to check. */
       readonly isInapplicable?: true;
+      /** Why it has failed, if it is skipped because `allow` overrules it. */
+      readonly overruledFailure?: string;
     };
 
 /** The expected state of the cluster at this point of the run. */
@@ -44,6 +47,8 @@ export interface Expectation {
   readonly inFlight: ReadonlySet<string>;
   /** Nodes that are checked, but that a run keeps cordoned. Default: none. */
   readonly outOfService?: ReadonlySet<string>;
+  /** The names that `allow` overrules. Default: none. */
+  readonly overruled?: readonly string[];
   /** Present during a repair. */
   readonly damage?: Damage | undefined;
 }
@@ -57,7 +62,7 @@ export interface CheckSubject {
 }
 
 export interface Check {
-  readonly name: string;
+  readonly name: CheckName;
   /** What holds when it passes. */
   readonly title: string;
   readonly run: (subject: CheckSubject) => CheckResult | Promise<CheckResult>;
@@ -99,8 +104,22 @@ export async function runChecks(
   subject: CheckSubject,
 ): Promise<readonly NamedResult[]> {
   const results: NamedResult[] = [];
-  for (const { name, run } of checks) results.push({ name, result: await run(subject) });
+  for (const { name, run } of checks) {
+    const result = await run(subject);
+    const isOverruled = subject.expected.overruled?.includes(name) === true;
+    results.push({ name, result: isOverruled ? overrule(result) : result });
+  }
   return results;
+}
+
+function overrule(result: CheckResult): CheckResult {
+  if (result.kind !== "failed") return result;
+  const reason = `allow overrules its failure (${result.reason})`;
+  return { kind: "skipped", reason, overruledFailure: result.reason };
+}
+
+export function failedNames(results: readonly NamedResult[]): readonly string[] {
+  return results.filter(({ result }) => result.kind === "failed").map(({ name }) => name);
 }
 
 /** `name: reason` of each check that failed. */

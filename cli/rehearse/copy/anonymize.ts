@@ -13,7 +13,7 @@ import { withoutNames } from "./not-simulated";
 import type { ClusterCopy, CopiedNode, CopiedWorkload } from "./schema";
 import { selectionArguments } from "./copy-selection";
 import { formatSavedChange, parseSavedChange } from "../saved-plan";
-import { downgradeEntry } from "../../../provider/model/allow";
+import { downgradeEntry, overruleEntry, repairEntry } from "../../../provider/model/allow";
 
 type Rename = (name: string) => string;
 
@@ -176,6 +176,12 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
   }),
   retryFallback: ({ retryFallback }, names) => ({
     allow: retryFallback.map((node) => `retry-fallback:${names.node(node)}`),
+  }),
+  overrules: ({ overrules = [] }) => ({
+    allow: overrules.map(({ name, version }) => overruleEntry({ name, version: release(version) })),
+  }),
+  repairFrom: ({ repairFrom = [] }) => ({
+    allow: repairFrom.map((version) => repairEntry(release(version))),
   }),
   retryConfiguration: () => ({}),
   loseWorkloads: () => ({}),

@@ -8,6 +8,7 @@ import {
 } from "../commands";
 import { joinMessages, type Message, msg } from "../message";
 import { optional, optionalMessage } from "../error-entry";
+import { acceptAdvice } from "./accept-advice";
 
 const again = msg`run ${pulumiUp} again: it skips what is done.`;
 
@@ -46,6 +47,7 @@ export const rebootErrors = {
     why: ({ node = "", reason = msg`` }) => msg`It is staged on ${node}. ${reason}`,
     next: ({ node = "<node>" }) =>
       msg`Stage a corrected one: talosctl apply-config ${nodeFlag(node)} --mode=staged --file <file>. Then ${again}`,
+    accept: acceptAdvice,
   },
   STAGED_CONFIGURATION_CHANGED: {
     title: "A node's staged machine configuration changed just before its turn.",
@@ -252,7 +254,7 @@ export const rollErrors = {
       `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. The change is the likely cause, because ${evidence}.`,
     next: ({ needsPod = optional() }) =>
       `No run continues the change until the node is repaired.${needsPod && " To show that it is, uncordon it, and start a pod with an HTTP readiness probe there."}`,
-    accept: ({ accept = allowCommand([], "accept-loss:<signal>@<version>") }) =>
+    accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) =>
       msg`To continue although every node may lose the same:\n  ${accept}`,
   },
   CHANGED_NODE_DEGRADED: {
@@ -260,7 +262,7 @@ export const rollErrors = {
     why: ({ node = "", change = "", component = "", from = "", symptom = "" }) =>
       `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. It is not known whether the change is the cause.`,
     next: () => msg`Repair the node or its network, and run ${pulumiUp} again.`,
-    accept: ({ accept = allowCommand([], "accept-loss:<signal>@<version>") }) =>
+    accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) =>
       msg`If the loss is intended, accept it for all nodes:\n  ${accept}`,
   },
   CHANGED_NODE_UNHEALTHY: {
@@ -282,6 +284,7 @@ export const rollErrors = {
       `${node} passed its verification with ${change}, and has since booted again without a request from this tool.`,
     next: ({ node = "<node>" }) =>
       msg`Check the console of ${node} for a kernel panic or a watchdog reset. The next ${pulumiUp} continues once the node stays up.`,
+    accept: acceptAdvice,
   },
   CLUSTER_KEEPS_CHANGING: {
     title: "New nodes that need the upgrade keep joining the cluster.",

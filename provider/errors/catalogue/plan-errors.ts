@@ -276,7 +276,10 @@ export const planErrors = {
       address = "<address>",
       kind = optional(),
       line = msg`allow: ["retry-fallback:<node>"]`,
+      keepsRollback = optional(),
     }) => {
+      if (keepsRollback)
+        return msg`Request another version. Or, to upgrade despite that failure, set: ${line}`;
       if (kind === "removed")
         return msg`Request another version or image. Or, if the change was not the cause, set: ${line}`;
       if (kind === "rolled-back")

@@ -2,6 +2,7 @@ import { pulumiUp } from "../commands";
 import { msg } from "../message";
 import { optional } from "../error-entry";
 import { render } from "../render";
+import { acceptAdvice } from "./accept-advice";
 
 /** How a run with `rollbackOnFailure` ends. `failure` is the error that caused the rollback. */
 export const rollbackErrors = {
@@ -17,6 +18,7 @@ export const rollbackErrors = {
       released
         ? msg`The recovery does not show that the change was the cause, so the next ${pulumiUp} tries it once more.`
         : msg`Find the cause. For as long as the change is requested or staged, ${pulumiUp} refuses it, and prints how to accept it by name.`,
+    accept: acceptAdvice,
   },
   ROLLBACK_DID_NOT_HELP: {
     title: "A change was rolled back, and the rollback did not help.",
@@ -32,6 +34,7 @@ export const rollbackErrors = {
         ? msg`Fix what still fails. ${pulumiUp} continues the upgrade only once that works again.`
         : msg`The version is not held back. Fix what still fails. The next ${pulumiUp} then continues the upgrade.`;
     },
+    accept: acceptAdvice,
   },
   ROLLBACK_CANCELLED: {
     title: "An unfinished rollback was cancelled, because its reason is gone.",

@@ -1,6 +1,7 @@
 import { allowCommand, cliCommand, configSetCommand, pulumiUp } from "../commands";
 import { type Message, msg } from "../message";
 import { optional, type OptionalText, optionalMessage } from "../error-entry";
+import { repairOrAcceptAdvice, acceptAdvice } from "./accept-advice";
 
 const again = msg`run ${pulumiUp} again: it skips what is done.`;
 
@@ -51,6 +52,7 @@ export const runErrors = {
     title: "The cluster is not healthy, so the upgrade did not start.",
     why: ({ reason = "" }) => `talosctl health: ${reason}.`,
     next: () => msg`Repair the cluster until talosctl health passes, then ${again}`,
+    accept: repairOrAcceptAdvice,
   },
   HEALTH_CHECK_CLOSED: {
     title: "One of your health checks is failing.",
@@ -87,6 +89,7 @@ export const runErrors = {
       remedy === ""
         ? msg`Fix the cause or wait until it clears, then ${again}`
         : msg`${remedy} Then ${again}`,
+    accept: repairOrAcceptAdvice,
   },
   BACKUP_MISSING: {
     title: "The run reached its first change without a backup.",
@@ -115,6 +118,7 @@ export const runErrors = {
     title: "A bootstrap manifest has an image that the nodes cannot run.",
     why: ({ reason = "" }) => reason,
     next: ({ remedy = msg`Correct the manifest.` }) => msg`${remedy} Then ${again}`,
+    accept: acceptAdvice,
   },
   CONFIGURATION_DAMAGED: {
     title: "More than the Kubernetes images changed in a machine configuration.",
@@ -232,6 +236,7 @@ export const runErrors = {
     title: "More than one worker failed.",
     why: ({ reasons = "" }) => reasons,
     next: ({ nodes = "the workers" }) => msg`Repair ${nodes}, then ${again}`,
+    accept: acceptAdvice,
   },
   STILL_PENDING: {
     title: "Changes are still pending after all steps.",

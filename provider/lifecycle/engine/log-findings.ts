@@ -24,6 +24,9 @@ const forecasts: readonly string[] = ["last-replica", "no-room-elsewhere"];
 /** These repeat the failure that the user is rolling back. */
 const reasonsToRollBack: readonly string[] = ["last-run-failed", "health-check-closed"];
 
+/** The run logs these itself, so that its report has them. */
+const loggedByRun: readonly string[] = ["overruled", "repair-declared"];
+
 /** Logs warnings, then notes, each where it can be acted on. Blockers become failures instead. */
 export function logFindings(
   reporter: Pick<Reporter, "info" | "warn">,
@@ -50,6 +53,7 @@ function formOf({ code, severity }: Finding, occasion: Occasion): "full" | "summ
   if (occasion === undefined || neverRoutine.includes(code)) return "full";
   if (occasion === "refusal" && forecasts.includes(code)) return "omitted";
   if (occasion === "rollback" && reasonsToRollBack.includes(code)) return "omitted";
+  if (occasion === "update" && loggedByRun.includes(code)) return "omitted";
   if (severity === "warning") return "full";
   // Without the holds, an update that succeeds would look as if every node ran the requested versions.
   return showsNotes(occasion) || code === nodesHeld ? "summary" : "omitted";

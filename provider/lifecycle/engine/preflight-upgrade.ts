@@ -27,6 +27,8 @@ import { startupFindings } from "../../preflight/startup-findings";
 import { kubeletDrainNames } from "../../model/changes/node-patches";
 import { findDamage } from "../../state/damage";
 import { networkCoverage } from "../../preflight/network-coverage";
+import { applyOverrules, overruledFindings } from "../../plan/overruled";
+import { repairFindings } from "../../plan/declared-repair";
 
 export interface PreflightDependencies {
   readonly clock: Pick<Clock, "now">;
@@ -80,7 +82,7 @@ export async function preflightUpgrade(
     unlessPortError(startupFindings({ ...input, kubernetes: cluster.kubernetes, pods, now })),
     unlessPortError(networkCoverage({ ...input, kubernetes: cluster.kubernetes, pods })),
   ]);
-  const findings = sortFindings([
+  const findings = [
     ...onCluster,
     ...applications,
     // The newer patch is usually the one that a rollback removes.
@@ -94,11 +96,10 @@ export async function preflightUpgrade(
     ...(startup ?? []),
     ...(network ?? []),
     ...advisories.map(advisoryFinding),
-  ]);
-  return findings.map((each) => ({
-    ...each,
-    remedy: withAllowCommand(each.remedy, request.allow),
-  }));
+    ...overruledFindings(input),
+    ...repairFindings(input.plan.hops),
+  ].map((each) => ({ ...each, remedy: withAllowCommand(each.remedy, request.allow) }));
+  return sortFindings(applyOverrules(findings, input));
 }
 
 /** Looks for talosctl while the cluster is being read. Only configuration validation waits for it. */

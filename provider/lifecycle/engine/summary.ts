@@ -6,8 +6,12 @@ import { counted, describeDuration, groupBy, listed } from "../../model/text";
 import type { RunFacts } from "../../run/run-result";
 import { highestVersion, isOlder, type Version } from "../../model/version";
 import { isSameMachine, type Node } from "../../model/node";
+import { describeOverruled } from "../../plan/overruled";
 
-interface Succeeded extends Pick<RunFacts, "before" | "snapshot" | "started" | "finished"> {
+interface Succeeded extends Pick<
+  RunFacts,
+  "before" | "snapshot" | "started" | "finished" | "overruled"
+> {
   readonly report: Partial<Pick<UpgradeReport, "runs" | "backups">> | undefined;
 }
 
@@ -18,6 +22,7 @@ export function describeSuccess({
   started,
   finished,
   report,
+  overruled = [],
 }: Succeeded): Message {
   const { runs = [], backups = [] } = report ?? {};
   const took = describeDuration(finished - started);
@@ -27,10 +32,12 @@ export function describeSuccess({
   );
   const kubernetes = [...new Set(kubernetesVersionsOf(snapshot))].join(" and ");
   const running = `${talos.join(", ")}, Kubernetes ${kubernetes}`;
+  const caveats = overruled.length === 0 ? [] : [describeOverruled(overruled)];
   const rolledBack = nodesRolledBack({ before, snapshot });
   if (rolledBack.length > 0) {
     return [
       `Done in ${took}: ${running}.`,
+      ...caveats,
       "To continue later, request a fixed release, and remove any setting that holds nodes back.",
       `Rolled back: ${listed(rolledBack, 10)}.`,
     ].join("\n");
@@ -38,6 +45,7 @@ export function describeSuccess({
   return joinMessages(
     [
       `Done in ${took}${resumed}: ${running}.`,
+      ...caveats,
       ...backups.map(
         ({ path, beforeUpgrade }) =>
           `Backup from ${beforeUpgrade ? "before" : "during"} the upgrade: ${path}`,

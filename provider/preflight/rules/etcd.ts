@@ -11,6 +11,8 @@ import { type Facts, nodeMoves } from "../facts";
 import { listed } from "../../model/text";
 import { fateOfStaged } from "../../plan/reboot-refusals";
 import { permanentProblems } from "../../plan/etcd-refusals";
+import { withRepairAdvice } from "../../plan/declared-repair";
+import { hasFailedMember } from "../../plan/repair-order";
 
 /**
  * The etcd problems that a preview reports, with their finding codes. All others are transient or refuse the plan.
@@ -26,15 +28,21 @@ const codes: Partial<Readonly<Record<EtcdFact, string>>> = {
 };
 
 /** A degraded etcd is a blocker if the plan reboots a control-plane node. */
-export function etcdHealth({ snapshot, plan, damage }: Facts): readonly Finding[] {
+export function etcdHealth(facts: Facts): readonly Finding[] {
+  const { snapshot, plan, damage } = facts;
   const rebootsControlPlane = nodeMoves(plan).some(
     ({ kind }) => kind === "upgrade-control-plane-node",
   );
   const problems = findOtherEtcdProblems(snapshot, damage?.member);
-  return problems.flatMap(({ fact, severity, node, what, remedy }) => {
+  return problems.flatMap(({ fact, severity, node, what, remedy: fix }) => {
     const code = codes[fact];
     if (code === undefined) return [];
     const message = `${what}.`;
+    const isRepairable = nodeMoves(plan).some(
+      (move) => move.node === node && hasFailedMember(move, snapshot),
+    );
+    const remedy =
+      isRepairable && code === "etcd-member-missing" ? withRepairAdvice(fix, facts) : fix;
     return [{ code, severity: rebootsControlPlane ? "blocker" : severity, node, message, remedy }];
   });
 }

@@ -12,6 +12,8 @@ import { keepsConfigurations } from "../../backup/previous-configurations";
 import { fateOfStaged } from "../../plan/reboot-refusals";
 import { describeFields, talosctlCordonAnnotation } from "../../model/node";
 import { coversDowngrade } from "../../model/allow";
+import { withRepairAdvice } from "../../plan/declared-repair";
+import { overruledNames } from "../../plan/overruled";
 
 /**
  * A Lease is renewed every quarter of its 40 s (Kubernetes: pkg/kubelet/apis/config/v1beta1/defaults.go,
@@ -120,16 +122,21 @@ const stuckAfterMs = 300_000;
  * Nodes that have not finished booting, which fail the run's first health check. A boot in progress is only a
  * warning, since the run waits for it.
  */
-export function bootingNodes({ snapshot, now, damage }: Facts): readonly Finding[] {
+export function bootingNodes(facts: Facts): readonly Finding[] {
+  const { snapshot, now, damage } = facts;
   return snapshot.nodes
     .filter(({ name, stage }) => stage === "booting" && !damage?.nodes.has(name))
-    .map((node) => ({
-      code: "node-booting",
-      severity: isStuck(node, now) ? "blocker" : "warning",
-      node: node.name,
-      message: `${describeStage(node)}. The upgrade starts only when every node is running.`,
-      remedy: bootRemedy([node]) || `Check with: talosctl services -n ${node.address}.`,
-    }));
+    .map((node) => {
+      const isBlocker = isStuck(node, now);
+      const remedy = bootRemedy([node]) || `Check with: talosctl services -n ${node.address}.`;
+      return {
+        code: "node-booting",
+        severity: isBlocker ? "blocker" : "warning",
+        node: node.name,
+        message: `${describeStage(node)}. The upgrade starts only when every node is running.`,
+        remedy: isBlocker ? withRepairAdvice(remedy, facts) : remedy,
+      };
+    });
 }
 
 /** After an interrupted run, the node that it rebooted gets the usual time for its extension services too. */
@@ -142,13 +149,17 @@ function isStuck({ pendingServices = [], attempt }: Node, now: number): boolean 
 }
 
 /** Only a warning: the run waits for them, and one such as an unapproved kubelet certificate may clear by then. */
-export function activeDiagnostics({ snapshot, diagnostics }: Facts): readonly Finding[] {
+export function activeDiagnostics(facts: Facts): readonly Finding[] {
+  const { snapshot, diagnostics } = facts;
+  const effect = overruledNames(facts).includes("diagnostics")
+    ? "continues although"
+    : "does not start while";
   return snapshot.nodes.flatMap(({ name, address }) =>
     (diagnostics?.get(name) ?? []).map((problem) => ({
       code: "talos-diagnostic",
       severity: "warning",
       node: name,
-      message: `The upgrade does not start while Talos reports this problem: ${problem.replace(/\.$/, "")}.`,
+      message: `The upgrade ${effect} Talos reports this problem: ${problem.replace(/\.$/, "")}.`,
       remedy: `Fix its cause. For details, run: talosctl get diagnostics -o yaml -n ${address}.`,
     })),
   );

@@ -16,6 +16,7 @@ import { assessNodes, awaitsRepair, type NodeAssessment } from "../assess-nodes"
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { describeSurgeObstacles, isOpenedBySurge, surgeAdvice } from "../surge";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
+import { withRepairAdvice } from "../../plan/declared-repair";
 
 /**
  * PodDisruptionBudgets that would hold up a drain (tuppr#575, ionfury/homelab#1647,
@@ -101,6 +102,7 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
     const workloads = pods.map(workloadName);
     let advice = pdbRemedy(blocking, facts.request);
     if (isOpenedBySurge(facts, node, blocking)) advice = msg`${surgeAdvice(workloads)} ${advice}`;
+    if (outlook === "degraded") advice = withRepairAdvice(advice, facts);
     const ofDeployments = pods.filter((pod) => isKind(workloadOf(pod), "Deployment"));
     const message = finding.message + describeSurgeObstacles(facts, node, ofDeployments);
     return { ...finding, message, ...verdict(facts, advice, isCertain) };

@@ -1,4 +1,4 @@
-import { joinMessages, msg } from "../../errors/message";
+import { joinMessages, msg, type Message } from "../../errors/message";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Node } from "../../model/node";
 import { readStaged } from "../../observe/configuration-reader";
@@ -8,6 +8,8 @@ import { modeOf, redactValues, validateConfiguration } from "../../preflight/rea
 import { followNode } from "../follow-node";
 import { perRun, type RunState } from "../run-state";
 import type { Condition } from "../../verify/await-conditions";
+import { isOverruled } from "../overruling";
+import { offerToOverrule } from "../checks";
 
 /** A configuration that is being tried makes the one on disk look staged, by default for a minute. */
 const tryModeMs = 90_000;
@@ -59,13 +61,24 @@ async function validateStaged(run: RunState, node: Node): Promise<UpgradeError |
   const text = await run.ports.talos.persistentConfiguration(node.address);
   if (text === undefined) return undefined;
   const problem = await validateConfiguration(run.ports.talosctl, text, modeOf(node));
-  const reasons =
-    problem === undefined ? [] : [msg`The target's talosctl rejects it: ${redactValues(problem)}.`];
   const findings =
     (await run.checkStaged?.({ ...run.snapshot, nodes: [node] }, run.planned.plan)) ?? [];
-  for (const { severity, message } of findings) if (severity === "blocker") reasons.push(message);
-  if (reasons.length === 0) return undefined;
+  const blockers: { code: string; message: Message }[] = findings.filter(
+    ({ severity }) => severity === "blocker",
+  );
+  if (problem !== undefined) {
+    const message = msg`The target's talosctl rejects it: ${redactValues(problem)}.`;
+    blockers.unshift({ code: "configuration-rejected", message });
+  }
+  const remaining = blockers.filter(({ code }) => !isOverruled(run, code));
+  if (remaining.length === 0) return undefined;
+  const reasons = remaining.map(({ message }) => message);
+  const codes = remaining.map(({ code }) => code);
   return new UpgradeError("STAGED_CONFIGURATION_REJECTED", {
-    values: { node: node.name, reason: joinMessages(reasons, " ") },
+    values: {
+      node: node.name,
+      reason: joinMessages(reasons, " "),
+      accept: offerToOverrule(run, codes),
+    },
   });
 }

@@ -6,6 +6,7 @@ import { describeWorkloadChange, workloadChanges } from "../../preflight/workloa
 import { throwIfStopped } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 import type { LiveRun } from "./saved-edits";
+import { isOverruled, overruleCommand } from "../overruling";
 
 /**
  * Checks and logs the workloads that the manifests are about to change. After a Talos hop, no preview has seen them.
@@ -26,8 +27,12 @@ export async function announceManifests(
 async function requireUsable(run: LiveRun, found: ManifestImage): Promise<void> {
   const { nodes } = run.snapshot;
   const blocker = imageFindings(found, nodes).find(({ severity }) => severity === "blocker");
-  if (blocker !== undefined) {
-    const values = { reason: blocker.message, remedy: blocker.remedy };
+  if (blocker !== undefined && !isOverruled(run, blocker.code)) {
+    const values = {
+      reason: blocker.message,
+      remedy: blocker.remedy,
+      accept: overruleCommand(run, [blocker.code]),
+    };
     throw new UpgradeError("MANIFEST_IMAGE_UNUSABLE", { values });
   }
   const { workload, image, lookup } = found;

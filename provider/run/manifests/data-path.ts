@@ -13,11 +13,9 @@ import { newestPods } from "./rollout-status";
 import type { DataPathBaseline } from "../../model/unresolved";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { unlessPortError } from "../../ports";
-import { acceptLossEntry, allowEntries } from "../../model/allow";
-import { msg } from "../../errors/message";
-import { allowCommand } from "../../errors/commands";
 import { checksFailedError } from "../checks";
 import { concludeRegression } from "../failure/regressions";
+import { overruleCommand } from "../overruling";
 
 /**
  * Measures how kube-proxy and the pod network work before a Kubernetes hop.
@@ -105,9 +103,7 @@ export async function awaitPodNetwork(
     },
   });
   if (result.kind === "passed") return undefined;
-  const entry = acceptLossEntry("pod-network", run.progress.hop?.to ?? "");
-  const remedy = msg`If a new network policy is the cause, run: ${allowCommand(allowEntries(run.request), entry)}`;
-  return checksFailedError({ what }, result.lastReason, remedy);
+  return checksFailedError({ what }, result.lastReason, "", overruleCommand(run, ["pod-network"]));
 }
 
 /** In a Kubernetes hop, requires the pod network of all nodes, or of one with a new kubelet. Throws UpgradeError CHECKS_FAILED. */

@@ -1,6 +1,6 @@
 import { allowCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
-import { acceptingNames, allowEntries, isAccepted } from "../../model/allow";
+import { acceptingNames, allowEntries, isReleased } from "../../model/allow";
 import { isKubeProxy } from "../../model/changes/kubernetes-change";
 import { isTriedAgain, type Rejection } from "../../model/fallback";
 import { listed } from "../../model/text";
@@ -32,7 +32,7 @@ export async function holdFailedTemplates(
   if (areShipped(suspects, workloads)) await holdSuspects(run, suspects);
 
   for (const rejection of [...added(run), ...(run.unresolved.heldTemplates ?? [])]) {
-    if (isAccepted(rejection, run.request.retryFallback)) continue;
+    if (isReleased(rejection, run.request)) continue;
     if (!isTriedAgain(rejection, run.request) && areShipped(rejection.templates ?? [], workloads)) {
       warnOfHold(run, rejection);
       return true;

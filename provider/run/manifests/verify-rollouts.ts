@@ -1,7 +1,7 @@
 import { isLossAccepted } from "../../disruption/startup/exemptions";
 import { allowCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { acceptLossEntry, allowEntries, lossEntry } from "../../model/allow";
+import { allowEntries, lossEntry } from "../../model/allow";
 import {
   describeRollout,
   isKubeProxy,
@@ -25,6 +25,7 @@ import { findRolloutProblem, type RolloutProblem } from "./rollout-status";
 import { revisionOf, templateOf } from "../../workloads/templates";
 import { unlessPortError } from "../../ports";
 import { resumeKubeProxy } from "./restore-add-ons";
+import { overruleCommand } from "../overruling";
 
 const intervalMs = 3_000;
 /** Longer than kube-proxy's retry of a sync, and than the backoff of a container's first two crashes. */
@@ -195,15 +196,15 @@ export function concludeRollout(
       evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
       mayBeTransient: affects === "image-pull" || affects === "termination",
     });
-  const entries = isOfNetwork
-    ? [acceptLossEntry("pod-network", run.progress.hop?.to ?? "")]
-    : suspects.map((each) => lossEntry(nameOf(each)));
+  const entries = suspects.map((each) => lossEntry(nameOf(each)));
   const { kind = "", namespace = "", name = "" } = suspects.at(-1) ?? {};
   const values = {
     rollouts: suspects.map(describeRollout).join(", "),
     reason,
     logs: `kubectl logs --namespace ${namespace} ${kind.toLowerCase()}/${name}`,
-    accept: allowCommand(allowEntries(run.request), ...entries),
+    accept: isOfNetwork
+      ? overruleCommand(run, ["pod-network"])
+      : allowCommand(allowEntries(run.request), ...entries),
   };
   return new UpgradeError("ROLLOUT_FAILED", { values });
 }

@@ -1,9 +1,8 @@
-import { allowCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { acceptLossEntry, allowEntries } from "../../model/allow";
 import type { AcceptableLoss, ChangedNode } from "../../model/unresolved";
 import type { RunState } from "../run-state";
 import { describeChange, runsChange } from "./changed-nodes";
+import { overruleCommand } from "../overruling";
 
 interface LastingLoss {
   readonly changed: ChangedNode;
@@ -20,7 +19,6 @@ export function lossError(
   { changed, signal, symptom, detail, needsPod }: LastingLoss,
   state: "open" | "confirmed",
 ): UpgradeError {
-  const entry = acceptLossEntry(signal, run.progress.hop?.to ?? "");
   const isOfChange = state === "confirmed" || runsChange(run, changed);
   const values = {
     node: changed.node,
@@ -29,7 +27,7 @@ export function lossError(
     component: changed.patched ? "Kubernetes" : "Talos",
     symptom,
     ...(needsPod && { needsPod: "yes" }),
-    accept: allowCommand(allowEntries(run.request), entry),
+    accept: overruleCommand(run, [signal]),
   };
   if (state === "open") return new UpgradeError("CHANGED_NODE_DEGRADED", { values });
   return new UpgradeError("CHANGE_BREAKS_NODE", { values: { ...values, evidence: detail } });

@@ -15,6 +15,7 @@ import { perRun, type RunState } from "../run-state";
 import { isProxyForbidden, measureNetwork, probeNetwork } from "./network-paths";
 import type { Regression } from "../../model/regression";
 import { findRegression } from "../failure/regressions";
+import { isOverruled } from "../overruling";
 
 /** Something that a node had before its change, and lacks now. */
 export interface NodeLoss {
@@ -80,10 +81,10 @@ export async function completeNodeBaseline(run: RunState, node: Node): Promise<v
     nodeBaselines.set(node.name, { ...before, network });
 }
 
-/** Whether `allow` accepts this kind of loss with the Talos version of the current hop. */
-export function isLossAllowed({ request, progress }: RunState, signal: AcceptableLoss): boolean {
-  const entry = acceptLossEntry(signal, progress.hop?.to ?? "");
-  return request.acceptedLosses?.includes(entry) === true;
+/** Whether `allow` accepts this kind of loss in this upgrade, or with the version of the current hop. */
+export function isLossAllowed(run: RunState, signal: AcceptableLoss): boolean {
+  const entry = acceptLossEntry(signal, run.progress.hop?.to ?? "");
+  return isOverruled(run, signal) || run.request.acceptedLosses?.includes(entry) === true;
 }
 
 /** Compares a node with its baseline once, and warns of harmless losses. Throws no PortError. */
@@ -100,7 +101,8 @@ export async function compareNode(
   const losses = failures
     .map((loss) => ({ signal: signalOf(loss), symptom: describeLoss(loss), inventory: loss }))
     .filter(({ signal }) => !isLossAllowed(run, signal));
-  for (const loss of warnings)
+  const allowed = failures.filter((loss) => isLossAllowed(run, signalOf(loss)));
+  for (const loss of [...warnings, ...allowed])
     reportOnce(run, "warn", `${name}: since its change, ${describeLoss(loss)}`);
   const isNetworkIntact = network === "intact";
   const isInventoryIntact = losses.length === 0 && unchecked.length === 0;

@@ -6,7 +6,7 @@ import { type KubernetesNodeFacts, type ReadSource, timeOfDay } from "../../port
 import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
-import { findRegression, reportRegression } from "../failure/regressions";
+import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
 import type { RunState } from "../run-state";
 import { abortError } from "../stopping";
 import {
@@ -17,6 +17,7 @@ import {
   unchangedNodes,
 } from "./changed-nodes";
 import type { Selection, Signal, SignalReport } from "./signal";
+import { isOverruled, overruleCommand, warnOverruled } from "../overruling";
 
 /** A changed node must not reboot by itself. */
 export const bootSignal: Signal = { observe };
@@ -41,12 +42,21 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   for (const observed of changed.filter((each) => needsWait(each, before))) {
     const bootId = before.get(observed.node)?.bootId ?? observed.verified.bootId;
     recordUnrequestedBoot(run, observed, bootId);
+    if (isOverruled(run, signal)) {
+      warnOverruled(run, signal, `${observed.node} has rebooted without a request`);
+      reportWorking(run, { signal, subject: observed.node });
+      continue;
+    }
     const regression = await awaitStableBoot(run, observed, bootId);
     reportRegression(run, regression);
     if (regression.evidence.withChange === "works") continue;
     const after = await readNodes(run, "live");
     const evidence = { ...regression.evidence, ...compareNodes(run, changed, { before, after }) };
-    const values = { node: observed.node, change: describeChange(run, observed) };
+    const values = {
+      node: observed.node,
+      change: describeChange(run, observed),
+      accept: overruleCommand(run, [signal]),
+    };
     const toError = (): UpgradeError => new UpgradeError("CHANGED_NODE_REBOOTED", { values });
     // The nodes that were changed later have had less time to fail. A parallel worker may have finished during the wait.
     const exposed = [...observedNodes(run, stage).map(({ node }) => node), ...changingNodes(run)];

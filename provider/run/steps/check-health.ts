@@ -1,4 +1,4 @@
-import { UpgradeError } from "../../errors/upgrade-error";
+import { UpgradeError, hasCode, withValues } from "../../errors/upgrade-error";
 import { disables, type Node, type Role } from "../../model/node";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { bootRemedy, describeStage } from "../../ports/pending-services";
@@ -13,8 +13,9 @@ import {
   machinesRunning,
   nodesReady,
   servicesHealthy,
+  coredns,
 } from "../../verify/checks";
-import { waitForChecks } from "../checks";
+import { waitForChecks, findFailingChecks, offerToOverrule } from "../checks";
 import { hasClusterChanges } from "../../model/plan";
 import {
   requireControlPlaneNode,
@@ -25,6 +26,9 @@ import {
 import { throwIfStopped, stopError } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 import { isRepairing } from "../begun-hop";
+import { withRepairAdvice } from "../../plan/declared-repair";
+import { overruledIn } from "../overruling";
+import { checkOverruling } from "../../model/overrulable";
 
 // With a cordoned node, `talosctl health` always runs into its timeout. The earlier checks have finished by this time.
 const cordonedMs = 60_000;
@@ -45,6 +49,16 @@ const builtInChecks = [
  */
 const insteadOfTalosctl = [servicesHealthy, diagnostics, kubeProxy];
 
+/** The checks that a bad release can fail, and that a repair does not require. */
+const repairableChecks = [
+  nodesReady,
+  machinesRunning,
+  servicesHealthy,
+  controlPlaneComponents,
+  kubeProxy,
+  coredns,
+];
+
 export const checkHealth: Step = {
   name: "check-health",
   title: "Check the health of the cluster",
@@ -53,21 +67,41 @@ export const checkHealth: Step = {
   isDue: ({ planned }) => hasClusterChanges(planned.plan),
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.healthMs,
-  action: async (run, deadlineMs) => {
-    // talosctl cannot leave out what the failed version has broken.
-    if (isRepairing(run)) {
-      await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
-      return;
-    }
-    const unsupported = await runTalosctlHealth(run, deadlineMs);
-    if (unsupported === undefined) return;
-    run.ports.reporter.info(
-      `talosctl health cannot be used on this cluster: ${unsupported}. Using the built-in checks instead.`,
-    );
-    await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
-  },
-  verify: (run, deadlineMs) => waitUntilHealthy(run, deadlineMs, builtInChecks),
+  action: (run, deadlineMs) => offeringEntries(run, checkWithTalosctl(run, deadlineMs)),
+  verify: (run, deadlineMs) =>
+    offeringEntries(run, waitUntilHealthy(run, deadlineMs, builtInChecks)),
 };
+
+async function checkWithTalosctl(run: RunState, deadlineMs: number): Promise<void> {
+  // talosctl cannot leave out what the failed version has broken, or a single check.
+  if (isRepairing(run) || overruledIn(run).some((name) => name in checkOverruling)) {
+    await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
+    return;
+  }
+  const unsupported = await runTalosctlHealth(run, deadlineMs);
+  if (unsupported === undefined) return;
+  run.ports.reporter.info(
+    `talosctl health cannot be used on this cluster: ${unsupported}. Using the built-in checks instead.`,
+  );
+  await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
+}
+
+/** Adds the entries of `allow` that get past a failure. It runs all checks, because talosctl names only the first. */
+async function offeringEntries(run: RunState, checking: Promise<unknown>): Promise<void> {
+  try {
+    await checking;
+  } catch (error) {
+    if (!hasCode(error, "HEALTH_CHECK_FAILED", "CHECKS_FAILED")) throw error;
+    const failing = await findFailingChecks(run, [...builtInChecks, ...insteadOfTalosctl, coredns]);
+    if (failing === undefined) throw error;
+    const isOnlyTalosctl = failing.length === 0 && error.code === "HEALTH_CHECK_FAILED";
+    const mayNeedRepair = repairableChecks.some(({ name }) => failing.includes(name));
+    throw withValues(error, {
+      repair: mayNeedRepair ? withRepairAdvice("", { ...run, plan: run.planned.plan }) : "",
+      accept: offerToOverrule(run, isOnlyTalosctl ? ["talosctl-health"] : failing),
+    });
+  }
+}
 
 function waitUntilHealthy(
   run: RunState,

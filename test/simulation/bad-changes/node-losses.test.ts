@@ -129,7 +129,7 @@ describe("a release that takes something from a node whose pods stay ready", () 
     assert.deepEqual([changedNodes(stack), cordonedNodes(stack)], [[workers[0]], [workers[0]]]);
     const others = ["accept-loss:pod-network@1.13.3", `accept-loss:link@${badVersion}`];
     await assertEnds(stack, { ...request, allow: others }, "CHANGE_BREAKS_NODE");
-    await assertEnds(stack, { ...request, allow: text.match(/accept-loss:[\w@.-]+/g) }, "done");
+    await assertEnds(stack, { ...request, allow: text.match(/overrule:[\w@.-]+/g) }, "done");
   });
 
   it("refuses an acceptance that lacks a known signal or a version", async () => {

@@ -27,9 +27,12 @@ function slots({ node }: Stack, name = worker) {
   return [node(name).running.talosVersion, node(name).fallback?.talosVersion];
 }
 
-async function killDuringInstallation({ at, clock, kill, up, wait }: Stack): Promise<void> {
+async function killDuringInstallation(
+  { at, clock, kill, up, wait }: Stack,
+  name = worker,
+): Promise<void> {
   at("lifecycle-upgrade", 1, () => clock.after(1_000, kill));
-  assert.equal((await up(upgrade)).code, "killed");
+  assert.equal((await up({ ...upgrade, nodes: [name] })).code, "killed");
   await wait(300_000);
 }
 
@@ -73,6 +76,32 @@ describe("an installation that no boot has followed", () => {
       assert.deepEqual(slots(stack), ["1.13.4", "1.13.0"]);
       assert.equal(nodeAnnotations(stack.sim, worker)[attemptAnnotation], undefined);
     });
+
+  for (const [name, bump] of [
+    [worker, { talosVersion: "1.13.5" }],
+    [member, { talosVersion: "1.13.5", kubernetesVersion: "1.35.4" }],
+  ] as const)
+    it(`is booted before a newer patch is installed on ${name}`, async () => {
+      const stack = await existingStack();
+      await killDuringInstallation(stack, name);
+      const { code, text } = await stack.up(bump);
+      assert.equal(code, "done", text);
+      assert.equal(steps(stack, name), "installed down installed down");
+      for (const each of stack.names)
+        assert.deepEqual(slots(stack, each), ["1.13.5", each === name ? "1.13.4" : "1.13.0"]);
+    });
+
+  it("keeps the old system if it fails on the way to a newer patch", async () => {
+    const stack = await existingStack();
+    const request = { ...upgrade, talosVersion: "1.13.5" };
+    const repair = armFault(stack.sim, { kind: "boot-fallback", node: worker });
+    await killDuringInstallation(stack);
+    assert.equal((await stack.up(request)).code, "NODE_FELL_BACK");
+    repair();
+    await stack.wait(600_000);
+    assert.equal((await stack.up(request)).code, "done");
+    assert.deepEqual(slots(stack), ["1.13.5", "1.13.0"]);
+  });
 
   it("is waited for while the installer of a killed run is still running", async () => {
     const stack = await existingStack({ durations: { install: 1_200_000 } });
@@ -184,7 +213,7 @@ describe("an installation that no boot has followed", () => {
     for (const text of [lines.join("\n"), describeStatus(status, 0)])
       assert.match(text, new RegExp(`v1\\.13\\.4[^]*talosctl rollback -n ${node(worker).address}`));
 
-    for (const request of [{ rebootRequest: "firmware" }, { talosVersion: "1.13.5" }])
+    for (const request of [{ rebootRequest: "firmware" }, { talosVersion: "1.13.3" }])
       assert.equal((await up(request)).code, "INSTALLATION_PENDING");
     assert.deepEqual(stack.boots(), [0, 0, 0, 0]);
 

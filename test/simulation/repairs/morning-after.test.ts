@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import { withConfigCommands } from "../runner/config-commands";
+import { withConfigCommands, withPrintedEntry } from "../runner/config-commands";
 import { bad, before, fixed, type RepairStack, repairStack } from "./repair-stack";
 import { byHand } from "../bad-changes/operator";
 
@@ -53,8 +53,19 @@ describe("after an update that has succeeded, with a dead application", () => {
     assert.deepEqual(stack.boots(), boots);
   });
 
-  it("a newer release is a routine upgrade, which its PDB refuses", async () => {
+  it("its PDB refuses a newer release, until the printed entry makes that a repair", async () => {
     const stack = await withDeadApplication({ talosVersion });
-    await stack.ends(fixed, "drain-blocked-by-budget");
+    const refusal = await stack.ends(fixed, "drain-blocked-by-budget");
+    const repair = withPrintedEntry(fixed, refusal, "repair-from");
+    assert.deepEqual(repair["allow"], [`repair-from:${talosVersion}`]);
+    await stack.ends(repair, "done");
+    stack.assertHealthyOn(fixed);
+  });
+
+  it("such a repair still respects the PDB of a working application", async () => {
+    const stack = await withDeadApplication({ talosVersion });
+    stack.inject({ kind: "budget-without-disruptions", node: "demo-worker-1" });
+    const repair = { ...fixed, allow: [`repair-from:${talosVersion}`], drain: { surge: false } };
+    await stack.ends(repair, "drain-blocked-by-budget");
   });
 });

@@ -1,13 +1,15 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 
-/** The request after the user has pasted every `pulumi config set` command of the text. */
+/** The request after the user has pasted every `pulumi config set` command of the text, except those that dispute a check. */
 export function withConfigCommands(request: Properties, text: string): Properties {
   const commands = text.matchAll(
     /pulumi config set (?:--path )?'?([\w.[\]]+)'? (?:'([^']*)'|([^\s']*\w))/g,
   );
   return withSettings(
     request,
-    [...commands].map(([, path = "", quoted, bare]) => [path, quoted ?? bare ?? ""]),
+    [...commands]
+      .filter(([command]) => !/overrule:|repair-from:/.test(command))
+      .map(([, path = "", quoted, bare]) => [path, quoted ?? bare ?? ""]),
   );
 }
 
@@ -42,4 +44,12 @@ export function overrideCommandsIn(text: string): string | undefined {
 /** The same for any rollback of Talos, with or without an override. */
 export function rollbackCommandsIn(text: string): string | undefined {
   return overrideCommandsIn(text) ?? /pulumi config set talosVersion \S+/.exec(text)?.[0];
+}
+
+/** The request after the user has pasted only the first command that contains this entry of `allow`. */
+export function withPrintedEntry(request: Properties, text: string, entry: string): Properties {
+  const lists = [...text.matchAll(/pulumi config set allow '([^']*)'/g)];
+  const [, list] = lists.find(([command]) => command.includes(entry)) ?? [];
+  if (list === undefined) throw new Error(`No command sets ${entry}:\n${text}`);
+  return withSettings(request, [["allow", list]]);
 }

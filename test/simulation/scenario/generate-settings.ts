@@ -3,6 +3,7 @@ import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import description from "../../support/invented-add-on.json";
 import { happens } from "./choose";
 import type { Scenario } from "./scenario";
+import { overrulableNames } from "../../../provider/model/overrulable";
 
 // Keeps these random numbers apart from the others. With this value, no regression seed in seeds.test.ts gets a setting.
 const streamOffset = 11_000_053;
@@ -68,4 +69,16 @@ export function withKubeletDrains(scenario: Scenario): Scenario {
   if (kubelets === undefined) return scenario;
   const drain = { ...(scenario.request["drain"] as Properties | undefined), kubelets };
   return { ...scenario, request: { ...scenario.request, drain } };
+}
+
+/** Adds every `overrule` entry, for both requested versions. */
+export function withEverythingOverruled(scenario: Scenario): Scenario {
+  const { talosVersion, kubernetesVersion, allow = [] } = scenario.request;
+  const entries = [talosVersion, kubernetesVersion]
+    .filter((version) => typeof version === "string")
+    .flatMap((version) => overrulableNames.map((name) => `overrule:${name}@${version}`));
+  return {
+    ...scenario,
+    request: { ...scenario.request, allow: [...(allow as string[]), ...entries] },
+  };
 }

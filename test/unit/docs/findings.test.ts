@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { projectRoot } from "../../../scripts/project-root";
+import { findingOverruling } from "../../../provider/model/overrulable";
 
 const read = (path: string) => readFileSync(join(projectRoot(), path), "utf8");
 
@@ -15,5 +16,12 @@ describe("docs/findings.md", () => {
       codes.filter((code) => !page.includes(`\`${code}\``)),
       [],
     );
+  });
+
+  it("lists exactly the blockers that state whether they can be overruled", () => {
+    const page = read("docs/findings.md").replace(/## Rehearsal[^]*?\n## /, "");
+    const rows = page.matchAll(/^\| \[?`([\w-]+)`[^|]*\|[^|]*blocker/gm);
+    const codes = [...rows].map(([, code]) => code);
+    assert.deepEqual(codes.toSorted(), Object.keys(findingOverruling).toSorted());
   });
 });

@@ -33,17 +33,17 @@ describe("check", () => {
 });
 
 const bad: Check = {
-  name: "bad",
+  name: "coredns",
   title: "Fails",
   run: () => ({ kind: "failed", reason: "broken" }),
 };
 const idle: Check = {
-  name: "idle",
+  name: "kube-proxy",
   title: "Is skipped",
   run: () => ({ kind: "skipped", reason: "unasked" }),
 };
 const good: Check = {
-  name: "good",
+  name: "diagnostics",
   title: "Passes",
   run: () => Promise.resolve({ kind: "passed" }),
 };
@@ -53,12 +53,12 @@ describe("runChecks", () => {
     const results = await runChecks([bad, idle, good], subjectFor(buildSnapshot()));
     assert.deepEqual(
       results.map(({ name, result }) => `${name} ${result.kind}`),
-      ["bad failed", "idle skipped", "good passed"],
+      ["coredns failed", "kube-proxy skipped", "diagnostics passed"],
     );
   });
 
   it("counts only failures as failures", async () => {
     const results = await runChecks([idle, bad, good], subjectFor(buildSnapshot()));
-    assert.deepEqual(failuresOf(results), ["bad: broken"]);
+    assert.deepEqual(failuresOf(results), ["coredns: broken"]);
   });
 });
