@@ -399,6 +399,8 @@ export interface KubernetesApi extends PodProxy, DryRuns {
   objects(selection: ObjectSelection): Promise<readonly Fields[] | undefined>;
   /** Updates an object as it was read, by default under our own field manager. PortError `conflict` if it has changed since. */
   replaceObject(object: Fields, manager?: "talos"): Promise<void>;
+  /** A forced server-side apply under Talos' field manager, as `upgrade-k8s` makes it. */
+  applyAsTalos(object: Fields): Promise<void>;
   /** Sets unschedulable, annotations and labels in one patch. */
   patchNode(
     node: string,

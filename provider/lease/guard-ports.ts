@@ -101,6 +101,10 @@ function guardKubernetes(
       guarded(`a change of a ${String(object["kind"])}`, freshMs, () =>
         kubernetes.replaceObject(object, manager),
       ),
+    applyAsTalos: (object) =>
+      guarded(`a change of a ${String(object["kind"])}`, freshMs, () =>
+        kubernetes.applyAsTalos(object),
+      ),
     evict: (pod) =>
       guarded(`the eviction of ${pod.namespace}/${pod.name}`, freshMs, () => kubernetes.evict(pod)),
     setPodDetached: (pod, isDetached) =>

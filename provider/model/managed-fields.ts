@@ -95,3 +95,26 @@ export function digestSecret({ data, stringData }: Fields): Fields {
     ]);
   return Object.fromEntries([...digests(data, "base64"), ...digests(stringData, "utf8")]);
 }
+
+/**
+ * The object with the fields of the manager's updates moved to its applies, so that its next apply removes those that
+ * it lacks. Undefined unless the manager has done both.
+ */
+export function withUpdatesAsApplied(object: Fields, manager: string): Fields | undefined {
+  const metadata = fieldsOf(object["metadata"]);
+  const entries = listOf(metadata["managedFields"]);
+  const own = entries.filter((each) => each["manager"] === manager && !each["subresource"]);
+  const applied = own.find(({ operation }) => operation === "Apply");
+  const updated = own.find(({ operation }) => operation === "Update");
+  if (applied === undefined || updated === undefined) return undefined;
+  const merged = { ...applied, fieldsV1: unionOf(applied["fieldsV1"], updated["fieldsV1"]) };
+  const others = entries.filter((each) => each !== applied && each !== updated);
+  return { ...object, metadata: { ...metadata, managedFields: [merged, ...others] } };
+}
+
+function unionOf(left: unknown, right: unknown): Fields {
+  const keys = Object.keys({ ...fieldsOf(left), ...fieldsOf(right) });
+  return Object.fromEntries(
+    keys.map((key) => [key, unionOf(fieldsOf(left)[key], fieldsOf(right)[key])]),
+  );
+}

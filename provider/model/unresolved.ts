@@ -123,6 +123,8 @@ export type IpFamily = (typeof ipFamilies)[number];
 export interface DataPathBaseline {
   /** The families for which kube-proxy could not sync already. */
   readonly unsynced: readonly IpFamily[];
+  /** kube-proxy responded on its health port, and its next version is configured to do so too. */
+  readonly hasHealthPort?: boolean | undefined;
   /** The workloads whose pods responded to an API server on another node. */
   readonly workloads: readonly string[];
   /** The nodes on which they did not. */

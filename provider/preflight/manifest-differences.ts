@@ -1,6 +1,7 @@
-import { type Fields, fieldsOf, isFields } from "../model/fields";
+import { type Fields, fieldsOf, isFields, listOf } from "../model/fields";
 import { parseImageReference } from "../model/images";
 import { parseQuantity } from "../model/kubernetes-objects";
+import { isTalosManager } from "../model/managed-fields";
 
 /** Field names from the root down. A list entry is identified by its name, if it has one. */
 export type FieldPath = readonly string[];
@@ -110,4 +111,32 @@ export function isSameQuantity(
 function amountOf(text: string): number | undefined {
   const amount = parseQuantity(text);
   return amount && Math.round(amount * 1_000);
+}
+
+/**
+ * Whether Talos was the last to write a field, according to `metadata.managedFields`. False if the object has no
+ * managed fields. An absent field has no owner and is assumed to be added by a newer Talos.
+ */
+export function wasWrittenByTalos(live: Fields, path: FieldPath): boolean {
+  const entries = listOf(fieldsOf(live.metadata).managedFields);
+  if (entries.length === 0) return false;
+  const owners = entries.filter(({ fieldsV1 }) => owns(fieldsV1, path));
+  return owners.every(({ manager }) => isTalosManager(String(manager)));
+}
+
+/** A field set that ends before the path does owns everything below it. */
+function owns(fields: unknown, path: FieldPath): boolean {
+  const [name, ...rest] = path;
+  if (!isFields(fields)) return false;
+  if (name === undefined) return true;
+  const below = Object.keys(fields).filter((key) => key !== ".");
+  const key = below.find((each) => each === `f:${name}` || isEntryNamed(each, name));
+  if (key === undefined) return false;
+  const inner = fieldsOf(fields[key]);
+  return Object.keys(inner).length === 0 || owns(inner, rest);
+}
+
+/** `k:{"name":"coredns"}`. */
+function isEntryNamed(key: string, name: string): boolean {
+  return key.startsWith("k:") && key.includes(`"name":${JSON.stringify(name)}`);
 }

@@ -58,6 +58,7 @@ import { nodesUnderPressure } from "./rules/pressure";
 import { irreversibleMinor, undrainedKubelets } from "./rules/kubernetes-minors";
 import {
   changedWorkloads,
+  changedSettings,
   possibleReverts,
   kubeProxyRevert,
   reducedDefinitions,
@@ -136,6 +137,7 @@ export const rules: readonly Rule[] = [
   kubeProxyRevert,
   skippedManifests,
   changedWorkloads,
+  changedSettings,
   reducedDefinitions,
   unknownManifests,
   unusableImages,

@@ -48,6 +48,7 @@ import {
   rememberAcceptingEntries,
   withAcceptingEntries,
 } from "./advice/accepting-entries";
+import { completeManualUndo } from "./manifests/restore-add-ons";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -67,6 +68,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     announceOverruled(run);
     await finishRollbacks(run);
     await restoreEdits(run);
+    await completeManualUndo(run);
     // These steps release contained nodes, also outside the maintenance windows.
     const mayRelease = run.progress.nodes.outOfService.size > 0;
     const where = mayRelease ? "before it took any node down" : "before it changed anything";

@@ -1,3 +1,4 @@
+import { redactValues } from "../preflight/read-rejected";
 import type { Clock, CommandOptions, CommandResult } from "../ports";
 import { lastErrorLines } from "../ports/file-error";
 import { describeDuration } from "../model/text";
@@ -99,6 +100,12 @@ export function describeOutcome(result: CommandResult): string {
     return errorLines === "" ? describeExit(result) : `${describeExit(result)}: ${errorLines}`;
   }
   return `${describeExit(result)}: ${explanation}${errorLines === "" ? "" : ` (${errorLines})`}`;
+}
+
+/** For a command that has sent a machine configuration, which Talos quotes if it rejects it. */
+export function describeRedactedOutcome(result: CommandResult): string {
+  // YAML is recognized by its lines, which `describeOutcome` joins.
+  return redactValues(describeOutcome({ ...result, stderr: redactValues(result.stderr) }));
 }
 
 /**

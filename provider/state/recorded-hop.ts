@@ -112,7 +112,12 @@ const kubernetesChange = z.object({
   controlPlane: validItems(patchedNode),
   rollouts: workloadRolloutsSchema,
   dataPath: orAbsent(
-    z.object({ unsynced: validItems(z.enum(ipFamilies)), workloads: names, isolatedNodes: names }),
+    z.object({
+      unsynced: validItems(z.enum(ipFamilies)),
+      workloads: names,
+      isolatedNodes: names,
+      hasHealthPort: orAbsent(z.boolean()),
+    }),
   ),
   wasRetried: orAbsent(z.literal(true)),
 });

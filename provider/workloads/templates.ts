@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { storableImage } from "../errors/redact";
 import { type Fields, fieldsOf, isFields, listOf, textIn } from "../model/fields";
 import type { TemplateRevision } from "../model/unresolved";
+import type { Version } from "../model/version";
 
 /** The pod template of a workload, of a ReplicaSet, or of the `data` of a ControllerRevision. */
 export function templateOf(object: Fields): Fields {
@@ -46,4 +47,16 @@ export function mountedConfigMaps(template: Fields): readonly string[] {
     .map(({ configMap }) => fieldsOf(configMap))
     .filter(({ optional }) => optional !== true)
     .flatMap(({ name }) => textIn(name) ?? []);
+}
+
+/** An object or a pod template with these annotations added. */
+export function withAddedAnnotations(object: Fields, added: Fields): Fields {
+  const metadata = fieldsOf(object["metadata"]);
+  const annotations = { ...fieldsOf(metadata["annotations"]), ...added };
+  return { ...object, metadata: { ...metadata, annotations } };
+}
+
+/** Whether one of the images has this Kubernetes version as its tag. */
+export function hasImageVersion({ images }: TemplateRevision, version: Version): boolean {
+  return images.some((image) => image.replace(/@.*/, "").endsWith(`:v${version}`));
 }

@@ -38,6 +38,10 @@ export function withCallLogging<Ports extends ActingPorts>(
         record(`updates a ${String(object["kind"])}`);
         return kubernetes.replaceObject(object, manager);
       },
+      applyAsTalos: (object) => {
+        record(`applies a ${String(object["kind"])}`);
+        return kubernetes.applyAsTalos(object);
+      },
       evict: (pod) => {
         record(`evicts ${pod.namespace}/${pod.name}`);
         return kubernetes.evict(pod);

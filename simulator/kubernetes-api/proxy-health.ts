@@ -5,6 +5,7 @@ import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster } from "../cluster/types";
 import type { LeaseSetting } from "./kubelet-leases";
 import type { NamedRequest } from "./verbs/write-objects";
+import { defectsOfKind } from "../cluster/defects/passive-defects";
 
 /**
  * The response of kube-proxy's port 10256 to a request through `pods/proxy`, or undefined for any other target
@@ -20,6 +21,15 @@ export function proxyHealth(
   const pod = sim.kubernetes.get("Pod", request.namespace, name);
   const sync = pod && proxySyncOf(sim, pod);
   if (pod === undefined || sync === undefined) return undefined;
+  if (
+    defectsOfKind(sim, "proxy-opens-no-port").some(
+      (each) => each.kubernetesVersion === sync.version,
+    )
+  ) {
+    const { address = "" } = sim.nodes.get(nodeNameOf(pod) ?? "") ?? {};
+    const message = `error trying to reach service: dial tcp ${address}:${port}: connect: connection refused`;
+    return { code: 503, body: { kind: "Status", status: "Failure", message, code: 503 } };
+  }
   const endpoint = /\/proxy\/(healthz|livez)$/.exec(pathname)?.[1];
   if (endpoint === undefined) return { code: 404, body: "404 page not found\n" };
 

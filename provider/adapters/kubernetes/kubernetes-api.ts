@@ -51,7 +51,7 @@ import {
 } from "./facts";
 import { dryRuns } from "./dry-runs";
 import { podFacts } from "./pod-facts";
-import { objectLister, objectReplacer, checkPermission } from "./kubernetes-inspection";
+import { objectLister, objectWriters, checkPermission } from "./kubernetes-inspection";
 import { serviceProxy } from "./service-proxy";
 import { createWatches, type Watches } from "./watches";
 import { groupBy, nameOf } from "../../model/text";
@@ -87,7 +87,7 @@ export function kubernetesApi(
     watch: () => (access.watches = createWatches({ client, read, clock: options.clock })),
     objectCounts: () => objectCounts(read),
     objects: objectLister(read),
-    replaceObject: objectReplacer(access),
+    ...objectWriters(access),
     setPodDetached: async (pod, isDetached) => {
       await unlessAbsent(setPodDetached(access, pod, isDetached));
     },

@@ -99,9 +99,12 @@ export function objectFinder(read: ReadCluster): KubernetesInspection["object"] 
   };
 }
 
-export function objectReplacer({ client, read }: LazyClient): KubernetesApi["replaceObject"] {
+export function objectWriters({
+  client,
+  read,
+}: LazyClient): Pick<KubernetesApi, "replaceObject" | "applyAsTalos"> {
   const resourceOf = resourceFinder(read);
-  return async (body, manager) => {
+  const locate = async (body: Fields): Promise<{ call: string; path: string }> => {
     const reference: ObjectReference = {
       apiVersion: String(body["apiVersion"]),
       kind: String(body["kind"]),
@@ -112,13 +115,29 @@ export function objectReplacer({ client, read }: LazyClient): KubernetesApi["rep
     const resource = await resourceOf(reference);
     if (resource === undefined)
       throw new PortError({ kind: "not-found", message: `${call}: the kind is not served` });
-    const path = `${pathOf(reference, resource)}?fieldManager=${manager ?? "pulumi-talos-upgrade"}`;
-    await writeOnce(client, call, { method: "PUT", path, body });
+    return { call, path: pathOf(reference, resource) };
+  };
+  return {
+    replaceObject: async (body, manager) => {
+      const { call, path } = await locate(body);
+      const query = `fieldManager=${manager ?? "pulumi-talos-upgrade"}`;
+      await writeOnce(client, call, { method: "PUT", path: `${path}?${query}`, body });
+    },
+    applyAsTalos: async (body) => {
+      const { call, path } = await locate(body);
+      const contentType = "application/apply-patch+yaml";
+      await writeOnce(client, call, {
+        method: "PATCH",
+        contentType,
+        path: `${path}?${asTalos}`,
+        body,
+      });
+    },
   };
 }
 
 /** As `upgrade-k8s` of 1.13 writes it (v1.13.0 pkg/machinery/constants/constants.go, KubernetesFieldManagerName). */
-const dryRun = "dryRun=All&force=true&fieldManager=talos";
+const asTalos = "force=true&fieldManager=talos";
 
 /** Unprocessable Entity: the object is invalid. */
 const invalid = 422;
@@ -128,7 +147,7 @@ function refusalFinder(read: ReadCluster): KubernetesInspection["refusal"] {
   return async (manifest) => {
     const resource = await resourceOf(manifest);
     if (resource === undefined) return undefined;
-    const path = `${pathOf(manifest, resource)}?${dryRun}`;
+    const path = `${pathOf(manifest, resource)}?dryRun=All&${asTalos}`;
     try {
       await read(`dry-run ${manifest.kind} ${manifest.name}`, ({ query }) =>
         query({

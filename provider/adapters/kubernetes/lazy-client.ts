@@ -69,12 +69,12 @@ export async function readWithRetries<T>(
 export async function writeOnce(
   client: LazyClient["client"],
   call: string,
-  request: Omit<KubernetesWrite, "contentType">,
+  request: Omit<KubernetesWrite, "contentType"> & Partial<KubernetesWrite>,
 ): Promise<string> {
   const { write } = await client();
   const contentType =
     request.method === "PATCH" ? "application/strategic-merge-patch+json" : "application/json";
-  return write({ ...request, contentType }).catch((error: unknown) => {
+  return write({ contentType, ...request }).catch((error: unknown) => {
     throw toPortError(error, call);
   });
 }

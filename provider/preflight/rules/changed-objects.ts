@@ -1,4 +1,4 @@
-import { type Fields, fieldsOf, isFields, listOf } from "../../model/fields";
+import { fieldsOf } from "../../model/fields";
 import type { Finding } from "../../model/plan";
 import { counted, listed, nameOf } from "../../model/text";
 import type { Facts, ManifestPair } from "../facts";
@@ -10,11 +10,11 @@ import {
   type ManifestChange,
   manifestDowngrades,
 } from "../manifest-downgrades";
-import { differencesOf, type FieldPath } from "../manifest-differences";
+import { differencesOf, type FieldPath, wasWrittenByTalos } from "../manifest-differences";
 import { allowCommand, configSetCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { allowEntries, resetEntry } from "../../model/allow";
-import { fieldNames, isTalosManager } from "../../model/managed-fields";
+import { fieldNames } from "../../model/managed-fields";
 import {
   decideEdits,
   describeEdits,
@@ -159,34 +159,6 @@ function isIdleJob({ manifest, live = {} }: ManifestPair): boolean {
     manifest.kind === "Job" &&
     (fieldsOf(live["status"])["active"] ?? 0) === 0
   );
-}
-
-/**
- * Whether Talos was the last to write a field, according to `metadata.managedFields`. False if the object has no
- * managed fields. An absent field has no owner and is assumed to be added by a newer Talos.
- */
-export function wasWrittenByTalos(live: Fields, path: FieldPath): boolean {
-  const entries = listOf(fieldsOf(live.metadata).managedFields);
-  if (entries.length === 0) return false;
-  const owners = entries.filter(({ fieldsV1 }) => owns(fieldsV1, path));
-  return owners.every(({ manager }) => isTalosManager(String(manager)));
-}
-
-/** A field set that ends before the path does owns everything below it. */
-function owns(fields: unknown, path: FieldPath): boolean {
-  const [name, ...rest] = path;
-  if (!isFields(fields)) return false;
-  if (name === undefined) return true;
-  const below = Object.keys(fields).filter((key) => key !== ".");
-  const key = below.find((each) => each === `f:${name}` || isEntryNamed(each, name));
-  if (key === undefined) return false;
-  const inner = fieldsOf(fields[key]);
-  return Object.keys(inner).length === 0 || owns(inner, rest);
-}
-
-/** `k:{"name":"coredns"}`. */
-function isEntryNamed(key: string, name: string): boolean {
-  return key.startsWith("k:") && key.includes(`"name":${JSON.stringify(name)}`);
 }
 
 /** An image of tuppr's controller (home-operations/tuppr charts/tuppr/README.md). */

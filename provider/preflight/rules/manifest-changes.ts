@@ -8,7 +8,7 @@ import { describeObject, isBuiltIn, keepObjectAdvice } from "../manifest-downgra
 import { imageFindings } from "../manifest-images";
 import { manifestSyncs } from "../manifest-sync";
 import { versionChanges } from "../version-changes";
-import { describeWorkloadChange } from "../workload-changes";
+import { describeWorkloadChange, describeSettingChanges } from "../workload-changes";
 import { allowEntries } from "../../model/allow";
 import { begunRollouts, describeRollout, isKubeProxy } from "../../model/changes/kubernetes-change";
 import { describeWorkload } from "../../workloads/workload";
@@ -27,6 +27,16 @@ export function changedWorkloads(facts: Facts): readonly Finding[] {
         : msg`If you do not intend this, prevent it as follows. ${keepObjectAdvice(facts, change.manifest)}`,
     };
   });
+}
+
+/** If Talos goes first, its manifests are not known yet, and the run logs their changes. */
+export function changedSettings(facts: Facts): readonly Finding[] {
+  const isKnown =
+    manifestSyncs(facts)[0]?.laterTalos === undefined && facts.heldManifests === undefined;
+  const message = isKnown ? describeSettingChanges(facts.manifests ?? []) : undefined;
+  if (message === undefined) return [];
+  const remedy = "No action is needed: Talos or the machine configuration ships these settings.";
+  return [{ code: "manifest-changes-workload", severity: "note", message, remedy }];
 }
 
 export function skippedManifests({ heldManifests, request }: Facts): readonly Finding[] {

@@ -2,7 +2,11 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import type { ManifestImage, ManifestPair } from "../../preflight/facts";
 import { isBuiltIn } from "../../preflight/manifest-downgrades";
 import { imageFindings, lookUpImages, nodesByArchitecture } from "../../preflight/manifest-images";
-import { describeWorkloadChange, workloadChanges } from "../../preflight/workload-changes";
+import {
+  describeWorkloadChange,
+  workloadChanges,
+  describeSettingChanges,
+} from "../../preflight/workload-changes";
 import { throwIfStopped } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 import type { LiveRun } from "./saved-edits";
@@ -22,6 +26,8 @@ export async function announceManifests(
   const images = registry === undefined ? [] : await lookUpImages(changes, registry);
   for (const image of images) await requireUsable(run, image);
   for (const change of changes) run.ports.reporter.info(describeWorkloadChange(change));
+  const settings = describeSettingChanges(pairs);
+  if (settings !== undefined) run.ports.reporter.info(settings);
 }
 
 async function requireUsable(run: LiveRun, found: ManifestImage): Promise<void> {

@@ -19,13 +19,7 @@ import {
 import { readStale } from "../../preflight/read-manifests";
 import { withRetry } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
-import {
-  clearSavedEdits,
-  type LiveRun,
-  readSavedEdits,
-  type SavedObject,
-  saveEdits,
-} from "./saved-edits";
+import { type LiveRun, type SavedObject, isLive, writeSaved, readSaved } from "./saved-edits";
 import { appliesServerSide } from "../../preflight/manifest-sync";
 import type { ManifestPair } from "../../preflight/facts";
 import { announceManifests } from "./announce-manifests";
@@ -55,7 +49,7 @@ export async function keepingEdits<Result>(
   const saved = edited.map(({ manifest, edits }) => ({ ...manifest, edits }));
   await withRetry(run.ports, {
     what: "the edits of Talos' manifests to be saved",
-    request: () => saveEdits(run, saved),
+    request: () => writeSaved(run, "edits", saved),
   });
   const applying = apply(mayPrune);
   const ended = succeeds(applying).then(() => true);
@@ -77,7 +71,7 @@ export async function keepingEdits<Result>(
 export async function restoreEdits(run: RunState): Promise<void> {
   if (!isLive(run)) return;
   const what = "the saved edits of Talos' manifests";
-  const saved = await withRetry(run.ports, { what, request: () => readSavedEdits(run) });
+  const saved = await withRetry(run.ports, { what, request: () => readSaved(run, "edits") });
   if (saved.length === 0) return;
   const manifests = await readManifests(run);
   for (const object of saved) {
@@ -93,7 +87,13 @@ export async function restoreEdits(run: RunState): Promise<void> {
         ),
     });
   }
-  await withRetry(run.ports, { what, request: () => clearSavedEdits(run) });
+  await withRetry(run.ports, { what, request: () => writeSaved(run, "edits", []) });
+}
+
+/** Within `keepingEdits`, restores the edits without waiting for its next poll. Throws PortError. */
+export async function restoreEditsNow(run: LiveRun): Promise<void> {
+  const manifests = await run.manifestAccess.talos.manifests();
+  for (const object of await readSaved(run, "edits")) await restoreObject(run, object, manifests);
 }
 
 /**
@@ -116,11 +116,10 @@ function keepableEdits(run: RunState, pairs: readonly ManifestPair[]): readonly 
   return edited;
 }
 
-function isLive(run: RunState): run is LiveRun {
-  return run.manifestAccess !== undefined;
-}
-
-function readManifests({ ports, manifestAccess }: LiveRun): Promise<readonly ManifestFacts[]> {
+export function readManifests({
+  ports,
+  manifestAccess,
+}: LiveRun): Promise<readonly ManifestFacts[]> {
   return withRetry(ports, {
     what: "Talos' manifests",
     request: () => manifestAccess.talos.manifests(),

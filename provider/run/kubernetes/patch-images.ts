@@ -4,14 +4,13 @@ import type { NodePatch } from "../../model/changes/parts";
 import { type KubernetesImages, lockAnnotation, type Node } from "../../model/node";
 import { configurationReader, readStaged } from "../../observe/configuration-reader";
 import type { CommandOptions } from "../../ports";
-import { redactValues } from "../../preflight/read-rejected";
 import { withRetry } from "../../verify/wait-for";
 import { recordChange, updateChangedNode, updateControlPlane } from "../begun-hop";
 import { readNode } from "../drain/cordon";
 import { followNode, ownBootId } from "../follow-node";
 import type { RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
-import { describeOutcome } from "../talosctl-command";
+import { describeRedactedOutcome } from "../talosctl-command";
 import { whyPatchIsIrreversible } from "../../plan/irreversible";
 import { type ChangedNode, type RecordedPatch, changedNodes } from "../../model/unresolved";
 import { guardedPatch } from "./guarded-patch";
@@ -135,9 +134,8 @@ export async function setImages(
     if (imageEntries(images).every(([name, image]) => configured[name] === image)) return undefined;
     if (result.exitCode === 0)
       return { outcome: "talosctl reported no failure", wasAccepted: true };
-    // Talos quotes a configuration that it rejects.
     if (attempt === maxAttempts)
-      return { outcome: redactValues(describeOutcome(result)), wasAccepted: false };
+      return { outcome: describeRedactedOutcome(result), wasAccepted: false };
     await clock.sleep(retryDelayMs);
   }
 }

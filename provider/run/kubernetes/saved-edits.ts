@@ -15,13 +15,26 @@ const savedObject = z.object({
   namespace: z.string(),
   name: z.string(),
   edits: z.array(z.object({ path: z.array(z.string()).readonly(), value: z.unknown() })).readonly(),
+  /** For a ConfigMap of one of Talos' add-ons: its data, and the digest of the pod template that ran with it. */
+  previous: z.object({ digest: z.string(), data: z.unknown() }).optional(),
 });
 
-/** The edits of one object, from just before `upgrade-k8s` until they are restored. */
+/** Either the edits of an object, until they are restored, or its previous data, until a run succeeds. */
 export type SavedObject = z.infer<typeof savedObject>;
 
 /** A run on a live cluster. */
 export type LiveRun = RunState & Required<Pick<RunState, "manifestAccess">>;
+
+export function isLive(run: RunState): run is LiveRun {
+  return run.manifestAccess !== undefined;
+}
+
+/** The two kinds of entries, which are written independently. */
+type Section = "edits" | "previous";
+
+function sectionOf({ previous }: SavedObject): Section {
+  return previous === undefined ? "edits" : "previous";
+}
 
 function annotationOf({ manifestAccess, request }: LiveRun): LeaseAnnotation {
   return leaseAnnotation(manifestAccess.leases, request.lease, editsAnnotation);
@@ -40,8 +53,7 @@ async function readSecret(run: LiveRun): Promise<string> {
   });
 }
 
-/** Throws PortError. */
-export async function readSavedEdits(run: LiveRun): Promise<readonly SavedObject[]> {
+async function readAll(run: LiveRun): Promise<readonly SavedObject[]> {
   const encrypted = await annotationOf(run).read();
   if (encrypted === undefined) return [];
   const text = decryptEdits(encrypted, await readSecret(run));
@@ -50,17 +62,23 @@ export async function readSavedEdits(run: LiveRun): Promise<readonly SavedObject
   run.ports.reporter.warn(
     "The manifest edits that an earlier run saved on the Lease cannot be decrypted, as after a rotation of Talos' CA. Check your edits of the objects that Talos ships, such as CoreDNS' ConfigMap.",
   );
-  await clearSavedEdits(run);
+  await annotationOf(run).write("");
   return [];
 }
 
-/** Stores only the fields of `SavedObject`. Throws PortError. */
-export async function saveEdits(run: LiveRun, objects: readonly SavedObject[]): Promise<void> {
-  const text = JSON.stringify(objects.map((object) => savedObject.parse(object)));
-  await annotationOf(run).write(encryptEdits(text, await readSecret(run)));
+/** Throws PortError. */
+export async function readSaved(run: LiveRun, section: Section): Promise<readonly SavedObject[]> {
+  return (await readAll(run)).filter((each) => sectionOf(each) === section);
 }
 
-/** Throws PortError. */
-export function clearSavedEdits(run: LiveRun): Promise<void> {
-  return annotationOf(run).write("");
+/** Replaces the section. Stores only the fields of `SavedObject`. Throws PortError. */
+export async function writeSaved(
+  run: LiveRun,
+  section: Section,
+  objects: readonly SavedObject[],
+): Promise<void> {
+  const others = (await readAll(run)).filter((each) => sectionOf(each) !== section);
+  const all = [...others, ...objects.map((object) => savedObject.parse(object))];
+  const text = all.length === 0 ? "" : encryptEdits(JSON.stringify(all), await readSecret(run));
+  await annotationOf(run).write(text);
 }

@@ -8,7 +8,7 @@ import { configuredVersion, imageAt } from "../../model/changes/kubernetes-image
 import { customRepositories, imageFlags } from "../../model/images";
 import type { UpgradeKubernetes } from "../../model/plan";
 import type { Version } from "../../model/version";
-import { type CommandResult, unlessPortError } from "../../ports";
+import { unlessPortError } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import { updateKubernetesChange, isRepairing } from "../begun-hop";
 import { guardEtcd } from "../etcd/quorum";
@@ -17,7 +17,7 @@ import { readConfigured } from "../kubernetes/patch-images";
 import { replaceImages } from "../kubernetes/replace-images";
 import { requireControlPlaneVersion } from "../other-writers";
 import { requireControlPlaneNode, type RunState } from "../run-state";
-import { throwIfStopped, stopError } from "../stopping";
+import { throwIfStopped, ignoringGracefulStops, abortError } from "../stopping";
 import { describeOutcome, type StartedCommand, waitForExit } from "../talosctl-command";
 import { findUndone, holdFailedTemplates } from "./held-templates";
 import {
@@ -27,9 +27,9 @@ import {
   recordedRollouts,
   recordRevisions,
 } from "./record-rollouts";
-import { setKubeProxyImage, isRestorable, restoreAddOn } from "./restore-add-ons";
-import { revisionOf, templateOf } from "../../workloads/templates";
-import { startUpgradeK8s } from "./upgrade-k8s";
+import { setKubeProxyImage, isRestorable, restoreIfPossible } from "./restore-add-ons";
+import { revisionOf, templateOf, hasImageVersion } from "../../workloads/templates";
+import { startUpgradeK8s, type StartedUpgrade } from "./upgrade-k8s";
 import {
   concludeRollout,
   lastingFailureFinder,
@@ -44,6 +44,8 @@ import { refusalError } from "../../plan/refusal";
 import { fallbackRefusals } from "../../plan/fallbacks";
 import type { WorkloadRollout } from "../../model/unresolved";
 import { tryNewProxy } from "./proxy-canary";
+import { undoUnfinishedTrial } from "./trial-template";
+import { restartForNewSettings, saveAddOnSettings } from "./add-on-settings";
 
 const maxAttempts = 3;
 const retryDelayMs = 5_000;
@@ -67,12 +69,13 @@ export async function prepareManifests(
   run: RunState,
   change: UpgradeKubernetes,
 ): Promise<PreparedManifests> {
+  await undoUnfinishedTrial(run, change.to);
   const proxy = recordedRollouts(run)
     .filter(isRestorable)
     .find((each) => isKubeProxy(each) && each.isSuspect);
-  if (proxy !== undefined && hasVersion(proxy.after?.images ?? [], change.to))
+  if (proxy?.after !== undefined && hasImageVersion(proxy.after, change.to))
     await requireNotUndone(run, proxy, change);
-  else if (proxy !== undefined && isRepairing(run)) await restoreAddOn(run, proxy);
+  else if (proxy !== undefined && isRepairing(run)) await restoreIfPossible(run, proxy);
   const isHeld = await holdFailedTemplates(run, await readShippedWorkloads(run));
   if (!isHeld) await checkManifests(run);
   return { change, isHeld };
@@ -88,16 +91,20 @@ export async function applyManifests(
   { change, isHeld }: PreparedManifests,
   deadlineMs: number,
 ): Promise<void> {
+  // The trial needs the new manifest, and talosctl may read it before Talos has rendered talosctl's own patch.
+  if (isHeld || run.snapshot.kubeProxy.length > 0) {
+    await requireNotReverted(run, change.to);
+    await configureKubeProxy(run, change.to);
+  }
   await recordRevisions(run, await readShippedWorkloads(run));
-  await tryNewProxy(run, change);
-  if (isHeld) await setOnlyKubeProxy(run, change.to);
-  else
-    await keepingEdits(run, change, (prune) =>
-      runUntilApplied(run, { ...change, prune }, deadlineMs),
-    );
+  if (isHeld) await setOnlyKubeProxy(run, change);
+  else await applyAll(run, change, deadlineMs);
   await withRetry(run.ports, {
     what: "the workloads of Talos' manifests to be read",
-    request: () => noteRollouts(run),
+    request: async () => {
+      await noteRollouts(run);
+      if (!isHeld) await restartForNewSettings(run);
+    },
   });
   const rollouts = begunRollouts(run.progress.hop?.kubernetes);
   updateKubernetesChange(run, { rollouts });
@@ -122,10 +129,22 @@ async function requireNotUndone(
   throw refusalError(fallbackRefusals([rejection], { nodes: run.snapshot.nodes, line }));
 }
 
-async function setOnlyKubeProxy(run: RunState, version: Version): Promise<void> {
-  await configureKubeProxy(run, version);
+async function applyAll(
+  run: RunState,
+  change: UpgradeKubernetes,
+  deadlineMs: number,
+): Promise<void> {
+  await saveAddOnSettings(run);
+  await keepingEdits(run, change, async (prune) => {
+    await tryNewProxy(run, change, { isHeld: false });
+    await runUntilApplied(run, { ...change, prune }, deadlineMs);
+  });
+}
+
+async function setOnlyKubeProxy(run: RunState, change: UpgradeKubernetes): Promise<void> {
+  await tryNewProxy(run, change, { isHeld: true });
   if (run.snapshot.kubeProxy.length > 0)
-    await setKubeProxyImage(run, imageAt(requireControlPlaneNode(run), "kube-proxy", version));
+    await setKubeProxyImage(run, imageAt(requireControlPlaneNode(run), "kube-proxy", change.to));
 }
 
 /** Sets kube-proxy's image in the machine configurations. Throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST. */
@@ -157,27 +176,30 @@ async function runUntilApplied(
   const until = clock.now() + deadlineMs;
   for (let attempt = 1; ; attempt += 1) {
     await requireNotReverted(run, to);
-    const started = clock.now();
-    const result = await runTalosctl(run, change, Math.min(attemptMs, until - clock.now()));
+    const command = await runTalosctl(run, change, Math.min(attemptMs, until - clock.now()));
+    const result = command.result();
     if (result?.exitCode !== 0 && run.stopping.signal.aborted)
       throwIfStopped(
         run,
         `during the upgrade of Kubernetes to ${to}, when talosctl was interrupted`,
       );
     const hasProxy = await hasKubeProxyImage(run, to);
-    if (hasProxy && result?.exitCode === 0) return;
+    // The trial sets that image too, so it is necessary, but no evidence.
+    if (hasProxy && result?.exitCode === 0 && command.hasReachedManifests()) return;
     const outcome = result === undefined ? "talosctl did not exit" : describeOutcome(result);
-    const hasHung = clock.now() - started >= attemptMs;
-    if (attempt === maxAttempts || (hasHung && hasProxy) || clock.now() + retryDelayMs >= until) {
-      const values = { from, to, outcome, missing: "the new image in the DaemonSet kube-proxy" };
-      if (!hasProxy) throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values });
+    if (attempt === maxAttempts || clock.now() + retryDelayMs >= until) {
       // A manifest that is rejected, such as a changed Job, blocks those after it (siderolabs/talos#11603).
-      warnOfManifests(run, to, `${outcome}. Fix the cause, then run`);
-      return;
+      const missing = hasProxy
+        ? "Talos' manifests, such as CoreDNS"
+        : "the new image in the DaemonSet kube-proxy";
+      const remedy = "Fix what keeps talosctl from applying the manifests.";
+      throw new UpgradeError("KUBERNETES_NOT_UPGRADED", {
+        values: { from, to, outcome, missing, remedy },
+      });
     }
     reporter.info(`The manifests may not be applied yet; running talosctl again: ${outcome}`);
     await clock.sleep(retryDelayMs);
-    await guardEtcd(run);
+    await guardEtcd(ignoringGracefulStops(run));
   }
 }
 
@@ -190,12 +212,12 @@ async function requireNotReverted(run: RunState, version: Version): Promise<void
   requireControlPlaneVersion(await Promise.all(reads), version);
 }
 
-/** Undefined if talosctl does not exit. Throws UpgradeError ROLLOUT_FAILED. */
+/** The command has no result if it does not exit. Throws UpgradeError ROLLOUT_FAILED. */
 async function runTalosctl(
   run: RunState,
   change: UpgradeKubernetes,
   deadlineMs: number,
-): Promise<CommandResult | undefined> {
+): Promise<StartedUpgrade> {
   const controller = new AbortController();
   const command = startUpgradeK8s(run, change, { deadlineMs, signal: controller.signal });
   try {
@@ -207,7 +229,7 @@ async function runTalosctl(
   }
   const error = command.failure();
   if (error !== undefined) throw error;
-  return command.result();
+  return command;
 }
 
 /** Returns when talosctl exits or the time is up, or with a failure that it would keep waiting for. */
@@ -242,17 +264,10 @@ async function hasKubeProxyImage(run: RunState, version: Version): Promise<boole
   const live = await withRetry(run.ports, {
     what: "the DaemonSet kube-proxy to be read",
     deadlineMs: run.request.timeouts.verifyMs,
-    interruption: () =>
-      run.stopping.signal.aborted
-        ? stopError(run, `during the upgrade of Kubernetes to ${version}`)
-        : undefined,
+    interruption: () => abortError(run, `during the upgrade of Kubernetes to ${version}`),
     request: () => readObject(run, kubeProxyWorkload),
   });
-  return live === undefined || hasVersion(revisionOf(templateOf(live)).images, version);
-}
-
-function hasVersion(images: readonly string[], version: Version): boolean {
-  return images.some((image) => image.replace(/@.*/, "").endsWith(`:v${version}`));
+  return live === undefined || hasImageVersion(revisionOf(templateOf(live)), version);
 }
 
 export function warnOfManifests(run: RunState, to: Version, advice: string): void {

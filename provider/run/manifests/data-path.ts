@@ -16,6 +16,7 @@ import { unlessPortError } from "../../ports";
 import { checksFailedError } from "../checks";
 import { concludeRegression } from "../failure/regressions";
 import { overruleCommand } from "../overruling";
+import { measureHealthPort, hasLostHealthPort } from "./proxy-health-port";
 
 /**
  * Measures how kube-proxy and the pod network work before a Kubernetes hop.
@@ -25,18 +26,17 @@ import { overruleCommand } from "../overruling";
 export function measureDataPath(run: RunState): Promise<DataPathBaseline> {
   const request = async (): Promise<DataPathBaseline> => {
     const pods = await run.ports.kubernetes.listPods({}, "watch");
-    const [unsynced, probes] = await Promise.all([
-      readUnsyncedFamilies(
-        run,
-        pods.filter((pod) => isKubeProxy(workloadOf(pod))),
-      ),
+    const proxies = pods.filter((pod) => isKubeProxy(workloadOf(pod)));
+    const [unsynced, hasHealthPort, probes] = await Promise.all([
+      readUnsyncedFamilies(run, proxies),
+      measureHealthPort(run, proxies),
       probeAcrossNodes(run, () => true),
     ]);
     const reached = probes.filter(({ result }) => result === "reached");
     const workloads = [...new Set(reached.map(({ pod }) => workloadName(pod)))];
     const ofReached = probes.filter(({ pod }) => workloads.includes(workloadName(pod)));
     const isolatedNodes = failuresByNode(ofReached).map(({ pod }) => pod.node);
-    return { unsynced, workloads, isolatedNodes };
+    return { unsynced, hasHealthPort, workloads, isolatedNodes };
   };
   return withRetry(run.ports, { what: "the pod network to be measured", request });
 }
@@ -48,11 +48,13 @@ function failuresByNode(probes: readonly Probe[]): readonly Probe[] {
     .flatMap((group) => group.find(({ result }) => result === "unreachable") ?? []);
 }
 
-/** A clause, if the newest of these pods of kube-proxy cannot write rules that their predecessors could. */
+/** A clause, if the newest of these pods of kube-proxy do not work as their predecessors did. */
 export async function findSyncFailure(
   run: RunState,
   pods: readonly PodFacts[],
 ): Promise<string | undefined> {
+  if (await hasLostHealthPort(run, newestPods(pods)))
+    return "its pods are ready, but do not open their health port";
   const { unsynced = [] } = run.progress.hop?.kubernetes?.dataPath ?? {};
   const families = await readUnsyncedFamilies(run, newestPods(pods));
   const family = families.find((each) => !unsynced.includes(each));
@@ -79,7 +81,17 @@ async function findFailedProbes(run: RunState, node?: string): Promise<readonly 
       !isolatedNodes.includes(pod.node) &&
       pod.node === (node ?? pod.node),
   );
-  return failuresByNode(probes);
+  const failed = failuresByNode(probes);
+  const areUp = await Promise.all(failed.map(({ pod }) => isNodeUp(run, pod.node)));
+  return failed.filter((_, index) => areUp[index]);
+}
+
+/** The pods of a node that has lost power stay ready for most of a minute. */
+export async function isNodeUp({ ports, snapshot }: RunState, node: string): Promise<boolean> {
+  const { address } = snapshot.nodes.find(({ name }) => name === node) ?? {};
+  return (
+    address !== undefined && (await unlessPortError(ports.talos.services(address))) !== undefined
+  );
 }
 
 /** Time for a network agent that has lost its API server or its kubelet to restart. */

@@ -11,7 +11,7 @@ import { describeWorkload } from "../../workloads/workload";
 import { isRepairing } from "../begun-hop";
 import { perRun, requireControlPlaneNode, type RunState } from "../run-state";
 import { readObject, recordedRollouts } from "./record-rollouts";
-import { isRestorable, restoreAddOn } from "./restore-add-ons";
+import { isRestorable, restoreIfPossible } from "./restore-add-ons";
 import { revisionOf, templateOf } from "../../workloads/templates";
 import { areShipped, type ShippedWorkload } from "../../workloads/shipped-workloads";
 
@@ -50,7 +50,7 @@ async function holdSuspects(run: RunState, suspects: readonly WorkloadRollout[])
   const rejection = templateRejection(requireControlPlaneNode(run).name, failed, suspects);
   run.record.note({ kind: "rejected", rejection });
   added(run).push(rejection);
-  for (const rollout of restorable) await restoreAddOn(run, rollout);
+  for (const rollout of restorable) await restoreIfPossible(run, rollout);
 }
 
 /** One of these that has its previous template again. Throws UpgradeError CLUSTER_CALL_FAILED. */

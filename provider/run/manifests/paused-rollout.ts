@@ -10,7 +10,11 @@ export function isPausedByRun({ metadata }: Fields): boolean {
 
 /** False if the user decides when its pods are replaced. */
 export function canPause(daemonSet: Fields): boolean {
-  return isPausedByRun(daemonSet) || strategyOf(daemonSet)["type"] === "RollingUpdate";
+  return isPausedByRun(daemonSet) || isRolling(daemonSet);
+}
+
+export function isRolling(daemonSet: Fields): boolean {
+  return strategyOf(daemonSet)["type"] === "RollingUpdate";
 }
 
 export function paused(daemonSet: Fields): Fields {

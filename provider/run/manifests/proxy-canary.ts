@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
 import { readLoadBalancers, targetRole } from "../../disruption/load-balancers";
 import { isLossAccepted } from "../../disruption/startup/exemptions";
 import {
@@ -6,24 +5,22 @@ import {
   kubeProxyWorkload,
   isSameWorkload,
 } from "../../model/changes/kubernetes-change";
-import { imageAt } from "../../model/changes/kubernetes-images";
-import { type Fields, fieldsOf, listOf } from "../../model/fields";
+import type { Fields } from "../../model/fields";
 import type { UpgradeKubernetes } from "../../model/plan";
 import { isOlder } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { watched } from "../../ports/requests";
 import { type PollResult, waitFor } from "../../verify/wait-for";
-import { isActive, type PodFacts, restartCount } from "../../workloads/pod";
-import { templateOf, withImage, withTemplate, revisionOf } from "../../workloads/templates";
+import { isActive, type PodFacts } from "../../workloads/pod";
+import { templateOf, revisionOf, hasImageVersion } from "../../workloads/templates";
 import { workloadOf } from "../../workloads/workload";
 import { isRepairing } from "../begun-hop";
 import { whyPatchStays } from "../kubernetes/patch-images";
 import { workingMs } from "../observation/pod-history";
 import { minSteadyMs } from "../observation/pod-symptoms";
-import { requireControlPlaneNode, type RunState } from "../run-state";
-import { canPause, isPausedByRun, paused } from "./paused-rollout";
+import type { RunState } from "../run-state";
 import { noteRollouts, readObject, recordedRollouts } from "./record-rollouts";
-import { resumeKubeProxy, writeAsTalos } from "./restore-add-ons";
+import { resumeKubeProxy } from "./restore-add-ons";
 import {
   concludeRollout,
   describeFailure,
@@ -31,13 +28,23 @@ import {
   observeRollouts,
   type RolloutFailure,
   requireRollouts,
+  blamesRollout,
+  explainTimeout,
 } from "./verify-rollouts";
-import { stopError } from "../stopping";
-import { isUnobserved } from "./rollout-status";
-import type { UpgradeError } from "../../errors/upgrade-error";
+import { abortError } from "../stopping";
+import { isUnobserved, hasSettled } from "./rollout-status";
+import { UpgradeError } from "../../errors/upgrade-error";
+import {
+  type TrialTemplate,
+  undoUnfinishedTrial,
+  findPausedProxy,
+  pauseWithNewTemplate,
+} from "./trial-template";
+import { differences } from "../../preflight/manifest-differences";
+import { expectsHealthPort, probeHealthPort } from "./proxy-health-port";
 
-/** After this time, a pod that has neither worked nor failed is left to the verification of the whole rollout. */
-const deadlineMs = 180_000;
+/** For a crash loop to show, and to last. */
+const minDeadlineMs = 180_000;
 /** How long a failed request is retried. The last API server has only just restarted. */
 const retryMs = 30_000;
 const intervalMs = 2_000;
@@ -49,31 +56,41 @@ const intervalMs = 2_000;
  *
  * @throws UpgradeError ROLLOUT_FAILED, after which the rollback resumes the DaemonSet; CLUSTER_CALL_FAILED, RUN_STOPPED.
  */
-export async function tryNewProxy(run: RunState, change: UpgradeKubernetes): Promise<void> {
-  if (!wouldBeRolledBack(run, change)) return;
-  const node = await startTrial(run, change);
-  if (node === undefined) return;
+export async function tryNewProxy(
+  run: RunState,
+  change: UpgradeKubernetes,
+  { isHeld }: Pick<TrialTemplate, "isHeld">,
+): Promise<void> {
+  if (isLossAccepted(run.request, kubeProxyWorkload)) return undoUnfinishedTrial(run);
+  if (!wouldBeRolledBack(run, change) && (await findPausedProxy(run)) === undefined) return;
+  const node = await startTrial(run, change, { version: change.to, isHeld });
+  if (node === undefined) return undoUnfinishedTrial(run);
   const failure = await findFailure(run, node).catch((error: unknown) => {
-    // Resuming it here would give the untried version to every node.
-    run.progress.notes.push(
-      "the rollout of kube-proxy is paused (OnDelete) until a run finishes or reverts the hop",
-    );
+    notePause(run);
     throw error;
   });
-  if (failure !== undefined) throw concludeRollout(run, failure);
+  if (failure !== undefined) {
+    if (!blamesRollout(failure) || !wouldBeRolledBack(run, change)) notePause(run);
+    throw concludeRollout(run, failure);
+  }
   await resumeKubeProxy(run);
-  if ((await unlessPortError(willOtherImagesChange(run))) ?? true) await finishRollout(run);
+  if ((await unlessPortError(willOtherPodsChange(run))) ?? true) await finishRollout(run);
+}
+
+/** Resuming it would give the untried version to every node. */
+function notePause({ progress }: RunState): void {
+  progress.notes.push("the rollout of kube-proxy is paused (OnDelete) until the next run");
 }
 
 /** Throws PortError. */
-async function willOtherImagesChange(run: RunState): Promise<boolean> {
+async function willOtherPodsChange(run: RunState): Promise<boolean> {
   const manifests = (await run.manifestAccess?.talos.manifests()) ?? [];
-  return recordedRollouts(run).some((rollout) => {
-    const manifest = manifests.find((each) => isSameWorkload(each, rollout));
-    if (manifest === undefined || isKubeProxy(rollout)) return false;
-    const { images } = revisionOf(templateOf(manifest.object));
-    return !isDeepStrictEqual(images, rollout.before?.images);
-  });
+  for (const rollout of recordedRollouts(run).filter((each) => !isKubeProxy(each))) {
+    const shipped = manifests.find((each) => isSameWorkload(each, rollout))?.object ?? {};
+    const live = (await readObject(run, rollout)) ?? {};
+    if (differences(templateOf(shipped), templateOf(live), []).length > 0) return true;
+  }
+  return false;
 }
 
 /** A node keeps its old rules while its kube-proxy restarts, and would send queries to a CoreDNS that has been replaced. */
@@ -83,11 +100,15 @@ async function finishRollout(run: RunState): Promise<void> {
   await run.ports.clock.sleep(minSteadyMs);
 }
 
-/** Returns the node to try, once the DaemonSet is paused with the new image. */
-async function startTrial(run: RunState, change: UpgradeKubernetes): Promise<string | undefined> {
+/** Returns the node to try, once the DaemonSet is paused with the new template. */
+async function startTrial(
+  run: RunState,
+  change: UpgradeKubernetes,
+  template: TrialTemplate,
+): Promise<string | undefined> {
   const poll = async (): Promise<PollResult<string | undefined>> => {
     const node = await chooseNode(run, change);
-    const isPaused = node !== undefined && (await pauseWithNewImage(run, change));
+    const isPaused = node !== undefined && (await pauseWithNewTemplate(run, template));
     return { kind: "passed", value: isPaused ? node : undefined };
   };
   const what = "the rollout of kube-proxy to be paused";
@@ -108,14 +129,14 @@ async function startTrial(run: RunState, change: UpgradeKubernetes): Promise<str
 /** A first sync can fail by chance, and is not always retried, so a second pod must fail too. */
 async function findFailure(run: RunState, node: string): Promise<RolloutFailure | undefined> {
   const first = await replacePod(run, node, (failures) => failures[0]);
-  return first && replacePod(run, node, lastingFailureFinder(run));
+  return first?.kind === "failing" ? replacePod(run, node, lastingFailureFinder(run)) : first;
 }
 
 /** Otherwise a failure would leave the DaemonSet paused, and `kubectl rollout undo` would replace no pod. */
 function wouldBeRolledBack(run: RunState, { from, to }: UpgradeKubernetes): boolean {
   if (!run.request.rollbackOnFailure || !isOlder(from, to) || isRepairing(run)) return false;
   const rollout = recordedRollouts(run).find(isKubeProxy);
-  if (!rollout?.isOfTalos || isLossAccepted(run.request, rollout)) return false;
+  if (!rollout?.isOfTalos) return false;
   return whyPatchStays(run, { node: "Kubernetes", from }) === undefined;
 }
 
@@ -128,7 +149,8 @@ async function chooseNode(
   if (snapshot.kubeProxy.length < 2) return undefined;
   // A killed run has chosen one already.
   const begun = snapshot.kubeProxy.find(({ version }) => version !== from);
-  if (begun !== undefined) return begun.node;
+  if (snapshot.nodes.some(({ name, kubernetesReady }) => name === begun?.node && kubernetesReady))
+    return begun?.node;
   const services = (await unlessPortError(readLoadBalancers(kubernetes), "not-permitted")) ?? [];
   const nodes = await watched(kubernetes).nodes();
   const pods = await kubernetes.listPods({}, "watch");
@@ -141,79 +163,87 @@ async function chooseNode(
   return (dispensable ?? candidates[0])?.name;
 }
 
-/** Returns whether it has done so. Throws PortError. */
-async function pauseWithNewImage(run: RunState, { to }: UpgradeKubernetes): Promise<boolean> {
-  const live = await readObject(run, kubeProxyWorkload);
-  if (live === undefined || !canPause(live)) return false;
-  const image = imageAt(requireControlPlaneNode(run), "kube-proxy", to);
-  if (!isPausedByRun(live) && !(await changesOnlyTag(run, live, image))) return false;
-  const template = withImage(templateOf(live), "kube-proxy", image);
-  await writeAsTalos(run, kubeProxyWorkload, paused(withTemplate(live, template)));
-  return true;
-}
-
-/** The new version may need the manifest's new flags, and an image that the user has set is kept. Throws PortError. */
-async function changesOnlyTag(run: RunState, live: Fields, image: string): Promise<boolean> {
-  const running = invocationOf(live);
-  if (running["image"] === image) return false;
-  const shipped = (await run.manifestAccess?.talos.manifests())?.find(isKubeProxy);
-  return isDeepStrictEqual(running, invocationOf(shipped?.object ?? live));
-}
-
-function invocationOf(daemonSet: Fields): Fields {
-  const [{ image, command, args } = {}] = listOf(
-    fieldsOf(templateOf(daemonSet)["spec"])["containers"],
-  );
-  return { image, command, args };
-}
-
-/** Returns the failure of the node's new pod that `select` picks. Undefined if it works, or if the test is inconclusive. */
+/** Returns the failure of the node's new pod that `select` picks, or why it is late. Undefined only if it works. */
 async function replacePod(
   run: RunState,
   node: string,
   select: (failures: readonly RolloutFailure[]) => RolloutFailure | undefined,
 ): Promise<RolloutFailure | undefined> {
-  let replaced: PodFacts | undefined;
+  let replaced: ReplacedPod | undefined;
+  let problems: readonly RolloutFailure[] = [];
   const poll = async (): Promise<PollResult<RolloutFailure | undefined>> => {
+    // If the last poll cannot read the cluster, nothing is blamed.
+    problems = [];
+    const daemonSet = (await readObject(run, kubeProxyWorkload)) ?? {};
+    const error = findOverwrite(run, daemonSet);
+    if (error !== undefined) return { kind: "failed", error };
     const pod = await readPod(run, node);
-    if (replaced === undefined && pod !== undefined && (await isTemplateObserved(run))) {
-      await noteRollouts(run);
-      const result = await unlessPortError(run.ports.kubernetes.evict(pod), "not-permitted");
-      if (result?.kind !== "accepted") return { kind: "passed", value: undefined };
-      replaced = pod;
-    }
-    if (replaced === undefined || pod === undefined || pod.uid === replaced.uid)
+    // Until the controller has seen the template, it would start another pod of the old one.
+    if (pod !== undefined && !isUnobserved(daemonSet)) replaced ??= await removePod(run, pod);
+    if (replaced === undefined) return { kind: "waiting", reason: "its pod is being replaced" };
+    problems = await observeRollouts(run, recordedRollouts(run).filter(isKubeProxy));
+    if (pod === undefined || pod.uid === replaced.uid)
       return { kind: "waiting", reason: "its pod is being replaced" };
 
-    const problems = await observeRollouts(run, recordedRollouts(run).filter(isKubeProxy));
     const failures = problems.filter(({ kind }) => kind === "failing");
     const selected = select(failures);
     if (selected !== undefined) return { kind: "passed", value: selected };
-    if (failures[0] !== undefined) return { kind: "waiting", reason: describeFailure(failures[0]) };
-    if (restartCount(pod) > 0 || workingMs(run, pod) < minSteadyMs)
-      return { kind: "waiting", reason: `pod ${pod.name} must stay ready` };
-    return { kind: "passed", value: undefined };
+    const reason = failures.map(describeFailure)[0] ?? (await whyUnproven(run, pod, replaced));
+    return reason === undefined
+      ? { kind: "passed", value: undefined }
+      : { kind: "waiting", reason };
   };
-  const what = `the new kube-proxy to work on ${node}`;
   const result = await waitFor(run.ports, {
-    what,
-    deadlineMs,
+    what: `the new kube-proxy to work on ${node}`,
+    deadlineMs: Math.max(minDeadlineMs, run.request.timeouts.verifyMs),
     intervalMs,
     interruption: () => interruptionOf(run),
     poll,
   });
-  return result.kind === "passed" ? result.value : undefined;
+  if (result.kind === "passed") return result.value;
+  return explainTimeout(run, problems, result.lastReason);
+}
+
+interface ReplacedPod {
+  readonly uid: string;
+  readonly hadHealthPort: boolean;
+}
+
+async function removePod(run: RunState, pod: PodFacts): Promise<ReplacedPod> {
+  const { kubernetes } = run.ports;
+  const hadHealthPort = expectsHealthPort(run) && (await probeHealthPort(run, pod)) === "open";
+  await noteRollouts(run);
+  const result = await unlessPortError(kubernetes.evict(pod), "not-permitted");
+  // No PDB applies to the rollout of a DaemonSet, whose controller would delete the pod too.
+  if (result?.kind !== "accepted") await kubernetes.deletePod(pod);
+  return { uid: pod.uid, hadHealthPort };
+}
+
+async function whyUnproven(
+  run: RunState,
+  pod: PodFacts,
+  replaced: ReplacedPod,
+): Promise<string | undefined> {
+  if (!hasSettled(pod, { workingMs: (each) => workingMs(run, each) }))
+    return `pod ${pod.name} must stay ready`;
+  if (replaced.hadHealthPort && (await probeHealthPort(run, pod)) !== "open")
+    return `pod ${pod.name} does not respond on its health port`;
+  return undefined;
+}
+
+/** A pod of someone else's template says nothing about the new version. */
+function findOverwrite({ progress }: RunState, daemonSet: Fields): UpgradeError | undefined {
+  const { from = "", to = "" } = progress.hop?.kubernetes ?? {};
+  if (hasImageVersion(revisionOf(templateOf(daemonSet)), to)) return undefined;
+  const outcome = "someone else has changed the DaemonSet kube-proxy during its trial";
+  const remedy = "Suspend the tool that manages it, or give it the new version there.";
+  return new UpgradeError("KUBERNETES_NOT_UPGRADED", {
+    values: { from, to, outcome, missing: "its new image", remedy },
+  });
 }
 
 function interruptionOf(run: RunState): UpgradeError | undefined {
-  return run.stopping.signal.aborted
-    ? stopError(run, "while it tried the new kube-proxy")
-    : undefined;
-}
-
-/** Until then, the controller would replace the pod with one of the old template. */
-async function isTemplateObserved(run: RunState): Promise<boolean> {
-  return !isUnobserved((await readObject(run, kubeProxyWorkload)) ?? {});
+  return abortError(run, "while it tried the new kube-proxy");
 }
 
 async function readPod({ ports }: RunState, node: string): Promise<PodFacts | undefined> {

@@ -20,15 +20,23 @@ export async function readUnsyncedFamilies(
   run: RunState,
   pods: readonly PodFacts[],
 ): Promise<readonly IpFamily[]> {
-  const sample = pods.filter(({ ready }) => ready).slice(0, maxPods);
+  const sample = sampleProxies(pods);
   return unsyncedFamilies(await Promise.all(sample.map((pod) => readReport(run, pod))));
+}
+
+export function sampleProxies(pods: readonly PodFacts[]): readonly PodFacts[] {
+  return pods.filter(({ ready }) => ready).slice(0, maxPods);
+}
+
+/** /healthz also fails on a node that is being deleted. */
+export function queryLivez({ ports }: RunState, pod: PodFacts): Promise<PodResponse | undefined> {
+  return ports.kubernetes.queryPod(pod, 10_256, "/livez");
 }
 
 async function readReport(run: RunState, pod: PodFacts): Promise<ProxyReport> {
   const [log, livez] = await Promise.all([
     unlessPortError(readLog(run, pod)),
-    // /healthz also fails on a node that is being deleted.
-    run.ports.kubernetes.queryPod(pod, 10_256, "/livez"),
+    queryLivez(run, pod),
   ]);
   return { log, livez };
 }

@@ -1,14 +1,20 @@
 import { isDeepStrictEqual } from "node:util";
-import { kubeProxyWorkload } from "../../model/changes/kubernetes-change";
+import { kubeProxyWorkload, isSameWorkload } from "../../model/changes/kubernetes-change";
 import { type Fields, fieldsOf, listOf } from "../../model/fields";
 import { metadataOf } from "../../model/kubernetes-objects";
 import { templateHashLabel } from "../../model/surge";
 import { listed } from "../../model/text";
 import type { TemplateRevision, WorkloadRollout } from "../../model/unresolved";
-import { callFailedError, withRetry } from "../../verify/wait-for";
-import { describeWorkload, type WorkloadRef } from "../../workloads/workload";
+import { callFailedError, withRetry, type PollResult, waitFor } from "../../verify/wait-for";
+import { describeWorkload, type WorkloadRef, workloadOf } from "../../workloads/workload";
 import type { RunState } from "../run-state";
-import { configMapReference, findSavedAddOn, readConfigMaps, readObject } from "./record-rollouts";
+import {
+  configMapReference,
+  findSavedAddOn,
+  readConfigMaps,
+  readObject,
+  recordedRollouts,
+} from "./record-rollouts";
 import {
   mountedConfigMaps,
   revisionOf,
@@ -17,6 +23,9 @@ import {
   withTemplate,
 } from "../../workloads/templates";
 import { isPausedByRun, resumed } from "./paused-rollout";
+import { withUpdatesAsApplied } from "../../model/managed-fields";
+import { findChangedSettings } from "./add-on-settings";
+import { minSteadyMs } from "../observation/pod-symptoms";
 
 /** A rollout that a run may undo. */
 export interface RestorableRollout extends WorkloadRollout {
@@ -34,28 +43,83 @@ export function describeRestored(rollout: RestorableRollout): string {
 }
 
 /**
- * Gives the add-on its previous pod template, unless someone has installed other images since.
+ * Gives the add-on its previous pod template and ConfigMaps, unless someone has installed other images since.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST.
  */
 export async function restoreAddOn(run: RunState, rollout: RestorableRollout): Promise<void> {
-  const name = describeWorkload(rollout);
-  const request = async (): Promise<void> => {
-    const live = await readObject(run, rollout);
-    if (live === undefined) return;
-    const { digest, images } = revisionOf(templateOf(live));
-    if (digest === rollout.before.digest || !isDeepStrictEqual(images, rollout.after?.images))
-      return;
-    const saved = findSavedAddOn(run, rollout.before.digest);
-    const previous = saved?.template ?? (await findRevision(run, rollout, live));
-    if (previous === undefined) throw callFailedError(`${name} has no previous revision`);
-    for (const configMap of saved?.configMaps ?? []) await restoreConfigMap(run, configMap);
-    const template = await withoutPrunedVolumes(run, previous, templateOf(live));
-    await writeAsTalos(run, rollout, resumed(withTemplate(live, template)));
-    run.ports.reporter.warn(`Rolling back ${describeRestored(rollout)}`);
-    run.progress.notes.push(`${name} was rolled back to ${listed(rollout.before.images)}`);
+  if (!(await restoreIfPossible(run, rollout)))
+    throw callFailedError(`${describeWorkload(rollout)} has no previous revision`);
+}
+
+/** Like `restoreAddOn`, but returns false if the previous template is gone. */
+export function restoreIfPossible(run: RunState, rollout: RestorableRollout): Promise<boolean> {
+  const what = `${describeWorkload(rollout)} to be restored`;
+  return withRetry(run.ports, { what, request: () => restoreOnce(run, rollout) });
+}
+
+async function restoreOnce(run: RunState, rollout: RestorableRollout): Promise<boolean> {
+  const { before, after } = rollout;
+  const live = await readObject(run, rollout);
+  if (live === undefined) return true;
+  const { digest, images } = revisionOf(templateOf(live));
+  if (digest === before.digest || !isDeepStrictEqual(images, after?.images)) {
+    if (isPausedByRun(live)) await writeAsTalos(run, rollout, resumed(live));
+    return true;
+  }
+  const previous =
+    findSavedAddOn(run, before.digest)?.template ?? (await findRevision(run, rollout, live));
+  if (previous === undefined) return false;
+  await restoreSettings(run, rollout);
+  const template = await withoutPrunedVolumes(run, previous, templateOf(live));
+  await writeAsTalos(run, rollout, resumed(withTemplate(live, template)));
+  run.ports.reporter.warn(`Rolling back ${describeRestored(rollout)}`);
+  run.progress.notes.push(
+    `${describeWorkload(rollout)} was rolled back to ${listed(before.images)}`,
+  );
+  await handOverFields(run, rollout);
+  return true;
+}
+
+/**
+ * `kubectl rollout undo` restores no ConfigMap, so the next run does that for a suspect that has its previous template again.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST.
+ */
+export async function completeManualUndo(run: RunState): Promise<void> {
+  const suspects = recordedRollouts(run)
+    .filter(isRestorable)
+    .filter(({ isSuspect }) => isSuspect);
+  for (const rollout of suspects) {
+    const what = `the settings of ${describeWorkload(rollout)} to be restored`;
+    const request = async (): Promise<boolean> => {
+      const live = (await readObject(run, rollout)) ?? {};
+      const isUndone = revisionOf(templateOf(live)).digest === rollout.before.digest;
+      return isUndone && restoreSettings(run, rollout);
+    };
+    if ((await withRetry(run.ports, { what, request })) && rollout.kind === "DaemonSet")
+      await withRetry(run.ports, { what, request: () => restartPods(run, rollout) });
+  }
+}
+
+/** Its pods may have started with the new settings. Another template would hide that it was undone. */
+async function restartPods({ ports }: RunState, workload: WorkloadRollout): Promise<void> {
+  const pods = await ports.kubernetes.listPods({});
+  for (const pod of pods.filter((each) => isSameWorkload(workloadOf(each), workload))) {
+    await ports.kubernetes.evict(pod);
+    await ports.clock.sleep(minSteadyMs);
+  }
+}
+
+/** An apply never removes what an update has added, such as a restored container. A failure does not undo the restore. */
+async function handOverFields(run: RunState, workload: WorkloadRef): Promise<void> {
+  const poll = async (): Promise<PollResult<undefined>> => {
+    const object = withUpdatesAsApplied((await readObject(run, workload)) ?? {}, "talos");
+    if (object !== undefined) await writeAsTalos(run, workload, object);
+    return { kind: "passed", value: undefined };
   };
-  await withRetry(run.ports, { what: `${name} to be restored`, request });
+  const what = `Talos to own the restored fields of ${describeWorkload(workload)}`;
+  await waitFor(run.ports, { what, deadlineMs: 10_000, intervalMs: 1_000, poll });
 }
 
 /** Changes only the image of the DaemonSet. Throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST. */
@@ -69,7 +133,7 @@ export function setKubeProxyImage(run: RunState, image: string): Promise<void> {
   return withRetry(run.ports, { what: "the image of kube-proxy to be set", request });
 }
 
-/** Ends a pause that this run or an earlier one has set. Throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST. */
+/** Gives every node the current template, so call it only after a passed trial. Throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST. */
 export function resumeKubeProxy(run: RunState): Promise<void> {
   const request = async (): Promise<void> => {
     const live = await readObject(run, kubeProxyWorkload);
@@ -127,12 +191,15 @@ function templateIn(revision: Fields): Fields {
   return { metadata: { ...fieldsOf(metadata), labels }, spec };
 }
 
-/** An old CoreDNS would otherwise load the new Corefile. */
-async function restoreConfigMap(run: RunState, previous: Fields): Promise<void> {
-  const reference = configMapReference(metadataOf(previous, "name"));
-  const live = await readObject(run, reference);
-  if (live === undefined || isDeepStrictEqual(live["data"], previous["data"])) return;
-  await writeAsTalos(run, reference, { ...live, data: previous["data"] });
+/** An old CoreDNS would otherwise load the new Corefile. Returns whether any had changed. */
+async function restoreSettings(run: RunState, rollout: WorkloadRollout): Promise<boolean> {
+  const changed = await findChangedSettings(run, rollout);
+  for (const configMap of changed) {
+    const reference = configMapReference(metadataOf(configMap, "name"));
+    await writeAsTalos(run, reference, configMap);
+    run.progress.notes.push(`${describeWorkload(reference)} was restored`);
+  }
+  return changed.length > 0;
 }
 
 /** Talos 1.14 names kube-proxy's ConfigMap after its content, so pruning may have deleted the previous one. */

@@ -93,7 +93,7 @@ function describeFailing(pod: PodFacts): string {
 const maxShortRunMs = 300_000;
 
 /** A pod without a readiness probe is ready between its crashes, so it must outlive its previous run. */
-function hasSettled(pod: PodFacts, { workingMs }: RolloutFacts): boolean {
+export function hasSettled(pod: PodFacts, { workingMs }: Pick<RolloutFacts, "workingMs">): boolean {
   const lastRunMs = lastRunMsOf(pod);
   return workingMs(pod) >= minSteadyMs + (lastRunMs > maxShortRunMs ? 0 : lastRunMs);
 }

@@ -60,20 +60,30 @@ async function runChecks(
   return passed.signal.aborted || result.exitCode === 0 ? undefined : result;
 }
 
-/** Call once the control plane has its version, so that talosctl only sets kube-proxy's image and applies the manifests. */
+export interface StartedUpgrade extends StartedCommand {
+  readonly hasReachedManifests: () => boolean;
+}
+
+/** Call once the control plane has its version, so that talosctl only applies the manifests. */
 export function startUpgradeK8s(
   run: RunState,
   change: UpgradeKubernetes,
   { deadlineMs, signal }: { readonly deadlineMs: number; readonly signal: AbortSignal },
-): StartedCommand {
-  return startCommand(
+): StartedUpgrade {
+  const reportProgress = kubernetesProgressReporter(run.ports.reporter);
+  let hasReached = false;
+  const command = startCommand(
     run.ports.talosctl.upgradeKubernetes(commandFor(run, change), {
       deadlineMs,
       // An interrupt stops talosctl between two of its changes, as Ctrl-C would.
       signal: AbortSignal.any([signal, run.stopping.signal]),
-      onLine: kubernetesProgressReporter(run.ports.reporter),
+      onLine: (line) => {
+        hasReached ||= line.trim().startsWith("updating manifests");
+        reportProgress(line);
+      },
     }),
   );
+  return { ...command, hasReachedManifests: () => hasReached };
 }
 
 function commandFor(

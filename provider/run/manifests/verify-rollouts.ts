@@ -19,12 +19,11 @@ import { pollPods } from "../observation/pod-regressions";
 import { minSteadyMs } from "../observation/pod-symptoms";
 import type { RunState } from "../run-state";
 import { abortError } from "../stopping";
-import { findNetworkFailure, findSyncFailure } from "./data-path";
+import { findNetworkFailure, findSyncFailure, isNodeUp } from "./data-path";
 import { readObject, recordedRollouts } from "./record-rollouts";
 import { findRolloutProblem, type RolloutProblem } from "./rollout-status";
 import { revisionOf, templateOf } from "../../workloads/templates";
 import { unlessPortError } from "../../ports";
-import { resumeKubeProxy } from "./restore-add-ons";
 import { overruleCommand } from "../overruling";
 
 const intervalMs = 3_000;
@@ -36,7 +35,8 @@ const addOnSteadyMs = 45_000;
 export interface RolloutFailure extends RolloutProblem {
   /** The rollouts that may be the cause. */
   readonly suspects: readonly WorkloadRollout[];
-  readonly affects: "pods" | "image-pull" | "termination" | "pod-network";
+  /** `node`: a node is down or does not stop its old pod, whatever the new template is. */
+  readonly affects: "pods" | "image-pull" | "node" | "pod-network";
 }
 
 /** One observation of the rollouts, and of the pod network once they are complete. Throws PortError. */
@@ -119,7 +119,6 @@ export async function awaitRollouts(
   rollouts: readonly WorkloadRollout[],
 ): Promise<RolloutFailure | undefined> {
   if (rollouts.length === 0) return undefined;
-  if (rollouts.some(isKubeProxy)) await resumeKubeProxy(run);
   const findLasting = lastingFailureFinder(run);
   let failures: readonly RolloutFailure[] = [];
   const poll = async (): Promise<PollResult<RolloutFailure | undefined>> => {
@@ -140,13 +139,29 @@ export async function awaitRollouts(
     poll,
   });
   if (result.kind === "passed") return result.value;
-  const [first] = failures;
-  if (first === undefined) throw callFailedError(result.lastReason);
-  return failures.find(({ kind }) => kind === "failing") ?? withTerminatingPod(run, first);
+  return explainTimeout(run, failures, result.lastReason);
 }
 
-/** A pod that does not stop blocks its replacement, whatever the new template is. */
-async function withTerminatingPod(run: RunState, failure: RolloutFailure): Promise<RolloutFailure> {
+/** The failure with which a wait ends at its deadline. Throws UpgradeError CLUSTER_CALL_FAILED if it has seen none. */
+export async function explainTimeout(
+  run: RunState,
+  failures: readonly RolloutFailure[],
+  lastReason: string,
+): Promise<RolloutFailure> {
+  const [first] = failures;
+  if (first === undefined) throw callFailedError(lastReason);
+  return failures.find(({ kind }) => kind === "failing") ?? withBlockingNode(run, first);
+}
+
+export function blamesRollout({ affects }: RolloutFailure): boolean {
+  return affects !== "node";
+}
+
+async function withBlockingNode(run: RunState, failure: RolloutFailure): Promise<RolloutFailure> {
+  const nodes = (await unlessPortError(run.ports.kubernetes.nodes())) ?? [];
+  for (const { name } of nodes.filter(({ ready }) => !ready))
+    if (!(await isNodeUp(run, name)))
+      return { ...failure, reason: `${failure.reason}, and ${name} is down`, affects: "node" };
   const pods = (await unlessPortError(run.ports.kubernetes.listPods({}, "watch"))) ?? [];
   const stuck = pods.find(
     (pod) =>
@@ -154,7 +169,7 @@ async function withTerminatingPod(run: RunState, failure: RolloutFailure): Promi
   );
   if (stuck === undefined) return failure;
   const reason = `${failure.reason}, and pod ${stuck.name} is still terminating on ${stuck.node}`;
-  return { ...failure, reason, affects: "termination" };
+  return { ...failure, reason, affects: "node" };
 }
 
 export function describeFailure({ suspects, reason, affects }: RolloutFailure): string {
@@ -180,13 +195,11 @@ export function requireSuspectRollouts(run: RunState): Promise<void> {
   );
 }
 
-/** Reports the failure as a regression, and returns the error that ends the run. */
-export function concludeRollout(
-  run: RunState,
-  { suspects, reason, affects }: RolloutFailure,
-): UpgradeError {
+/** Reports the failure as a regression unless a node explains it, and returns the error that ends the run. */
+export function concludeRollout(run: RunState, failure: RolloutFailure): UpgradeError {
+  const { suspects, reason, affects } = failure;
   const isOfNetwork = affects === "pod-network";
-  for (const suspect of suspects)
+  for (const suspect of blamesRollout(failure) ? suspects : [])
     concludeRegression(run, {
       signal: "rollout",
       subject: describeWorkload(suspect),
@@ -194,7 +207,7 @@ export function concludeRollout(
       symptom: reason,
       impact: "cluster",
       evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
-      mayBeTransient: affects === "image-pull" || affects === "termination",
+      mayBeTransient: affects === "image-pull",
     });
   const entries = suspects.map((each) => lossEntry(nameOf(each)));
   const { kind = "", namespace = "", name = "" } = suspects.at(-1) ?? {};

@@ -4,7 +4,6 @@ import type { UpgradeNode } from "../../model/plan";
 import type { OpenRollback } from "../../model/unresolved";
 import { digestConfiguration } from "../../observe/staged-configuration";
 import { unlessPortError } from "../../ports";
-import { redactValues } from "../../preflight/read-rejected";
 import { nextRollbackStep, type RollbackStep, revertedParts } from "../../state/rollbacks";
 import { withRetry } from "../../verify/wait-for";
 import { recordRollback } from "../begun-hop";
@@ -19,7 +18,7 @@ import { followNode, ownBootId, readSystem } from "../follow-node";
 import { newTurn, type NodeTurn } from "../node/node-turn";
 import type { RunState } from "../run-state";
 import { beforeDown, throwIfStopped } from "../stopping";
-import { describeOutcome } from "../talosctl-command";
+import { describeRedactedOutcome } from "../talosctl-command";
 import { reattachPods } from "../drain/surge";
 import { readStaged } from "../../observe/configuration-reader";
 import { warnOfRemainingWork } from "../drain/await-work";
@@ -128,7 +127,7 @@ export async function stagePrevious(rollback: NodeRollback): Promise<void> {
   const result = await ports.talosctl.stageConfiguration(address, text, options);
   if (result.exitCode !== 0)
     throw stoppedBy(
-      `${node} did not accept its previous machine configuration: ${redactValues(describeOutcome(result))}`,
+      `${node} did not accept its previous machine configuration: ${describeRedactedOutcome(result)}`,
     );
   progress.notes.push(`the previous machine configuration was applied to ${node}`);
 }

@@ -36,6 +36,8 @@ import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rol
 import { begunRollouts } from "../../model/changes/kubernetes-change";
 import { requirePodNetwork } from "../manifests/data-path";
 import { requireExcusedPdbs } from "../drain/excused-pdbs";
+import { forgetAddOnSettings } from "../manifests/add-on-settings";
+import { undoUnfinishedTrial } from "../manifests/trial-template";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
@@ -66,10 +68,12 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
   await requireEarlierDataPath(run);
   await requireExcusedPdbs(run);
   await requireHealthChecks(ignoringGracefulStops(run), "after the last change");
+  await forgetAddOnSettings(run);
 }
 
 /** An earlier run may have failed on it after its last change of Kubernetes. */
 export async function requireEarlierDataPath(run: RunState): Promise<void> {
+  await undoUnfinishedTrial(run);
   if (!hasChangedKubernetes(run)) await requirePodNetwork(run);
   if (!isRepairing(run)) await requireSuspectRollouts(run);
 }

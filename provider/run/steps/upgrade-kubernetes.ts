@@ -1,11 +1,5 @@
-import { UpgradeError } from "../../errors/upgrade-error";
-import type { UpgradeKubernetes } from "../../model/plan";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../model/snapshot";
 import { minorDistance, type Version } from "../../model/version";
-import { failuresOf, runChecks } from "../../verify/check";
-import { controlPlaneComponents, kubeProxy, nodesReady } from "../../verify/checks";
-import { waitFor } from "../../verify/wait-for";
-import { expectationOf } from "../checks";
 import {
   isRepairing,
   recordChange,
@@ -13,7 +7,6 @@ import {
   forgetChangedNodes,
   recordCheckedControlPlane,
 } from "../begun-hop";
-import { requireComponentsReady } from "../kubernetes/broken-components";
 import { merge, storeBaselines } from "../workloads/stored-baselines";
 import { renewBackup } from "../backup";
 import { guardEtcd, awaitEtcdHealth } from "../etcd/quorum";
@@ -64,7 +57,7 @@ export const upgradeKubernetes: Step = {
   deadlineMs: ({ timeouts }, nodes) =>
     timeouts.kubernetesMs ?? Math.max(minTimeoutMs, nodes * nodeMs),
   action: changeControlPlane,
-  verify: requireReached,
+  verify: scheduleVerification,
 };
 
 async function changeControlPlane(run: RunState, deadlineMs: number): Promise<void> {
@@ -179,7 +172,7 @@ export const applyLeftManifests: Step = {
     await applyManifests(run, await prepareManifests(run, change), deadlineMs);
     throwIfStopped(run, "while it applied the manifests");
   },
-  // Only talosctl knows the result, and its failure has been reported.
+  // The action verifies the rollouts.
   verify: () => Promise.resolve(),
 };
 
@@ -196,59 +189,10 @@ function versionOfLeftManifests({ unresolved, planned, snapshot }: RunState): Ve
   return isReached ? version : undefined;
 }
 
-async function requireReached(run: RunState): Promise<void> {
-  const change = pendingKubernetes(run);
-  if (change !== undefined) await requireVersions(run, change);
+/** The action has waited for each component and rollout. `verify-kubernetes` checks them together. */
+function scheduleVerification(run: RunState): Promise<void> {
   run.progress.hasUnverifiedKubernetes = true;
-}
-
-async function requireVersions(run: RunState, { from, to }: UpgradeKubernetes): Promise<void> {
-  const missing = await waitForKubernetes(run, {
-    version: to,
-    deadlineMs: run.request.timeouts.verifyMs,
-  });
-  if (missing === undefined) return;
-  await requireComponentsReady(run, to);
-  const values = { from, to, outcome: "the images were set", missing };
-  throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values });
-}
-
-const intervalMs = 5_000;
-
-interface WantedKubernetes {
-  readonly version: Version;
-  readonly deadlineMs: number;
-}
-
-/**
- * Waits until every control-plane component and kube-proxy runs the version. The deadline restarts on progress, since the
- * duration grows with the number of nodes. Returns what is missing if it times out.
- */
-export async function waitForKubernetes(
-  run: RunState,
-  wanted: WantedKubernetes,
-): Promise<string | undefined> {
-  const checks = [controlPlaneComponents, kubeProxy, nodesReady];
-  const { talos, kubernetes, clock } = run.ports;
-  let progress = { missing: Infinity, at: clock.now() };
-  const result = await waitFor(run.ports, {
-    what: `the control plane to run Kubernetes ${wanted.version}`,
-    deadlineMs: wanted.deadlineMs,
-    intervalMs,
-    poll: async () => {
-      // The rollout of kube-proxy grows with the cluster. Every node is read only if a stale watch may hide progress.
-      const isStalled = clock.now() - progress.at > Math.max(intervalMs, wanted.deadlineMs / 2);
-      const snapshot = await run.observe(isStalled ? undefined : {});
-      const expected = { ...expectationOf(run, snapshot), kubernetesVersion: wanted.version };
-      const subject = { snapshot, expected, talos, kubernetes };
-      const failures = failuresOf(await runChecks(checks, subject));
-      if (failures.length === 0) return { kind: "passed", value: undefined };
-      const missing = countLagging(snapshot, wanted.version);
-      if (missing < progress.missing) progress = { missing, at: clock.now() };
-      return { kind: "waiting", reason: failures.join("; "), missing };
-    },
-  });
-  return result.kind === "passed" ? undefined : result.lastReason;
+  return Promise.resolve();
 }
 
 function countLagging({ nodes, kubeProxy }: ClusterSnapshot, version: Version): number {

@@ -69,6 +69,8 @@ export type Defect =
   | { readonly kind: "proxy-cannot-sync"; readonly kubernetesVersion: string }
   /** `upgrade-k8s` reads the manifests before Talos has rendered kube-proxy's new image, and exits with 0. In-process only. */
   | { readonly kind: "stale-proxy-manifest" }
+  /** kube-proxy of this version runs, but logs nothing and does not listen on its health port. */
+  | { readonly kind: "proxy-opens-no-port"; readonly kubernetesVersion: string }
   /** A shutdown fails the node's DaemonSet pods, and their controller is in backoff, so it does not delete them. */
   | { readonly kind: "daemon-set-backoff" }
   /** The upgrader reaches the API servers only through the cluster's endpoint. */

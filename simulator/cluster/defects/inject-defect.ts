@@ -55,6 +55,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
     trackEndpoints(sim);
     return passive(sim, defect);
   },
+  "proxy-opens-no-port": passive,
   "stale-proxy-manifest": passive,
   "private-api-servers": passive,
   "daemon-set-backoff": passive,

@@ -1,8 +1,9 @@
+import { createHash } from "node:crypto";
 import { inlineObjects } from "./inline-manifests";
 import { configurationOf } from "../machine-configuration/read";
 import { controlPlanesOf } from "../nodes";
 import type { KubernetesObject } from "../object-store";
-import type { SimulatedCluster } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import { isAtLeastMinor } from "../../../provider/model/version";
 import { addOnTags } from "./shipped-add-ons";
 
@@ -22,9 +23,9 @@ export function bootstrapManifests(
     ...nodeAccess(String(cluster.token)),
     ...(proxyImage === undefined || disabled.includes("kube-proxy")
       ? []
-      : kubeProxy(proxyImage, talosVersion)),
-    ...(disabled.includes("flannel") ? [] : [flannel(tags.flannel)]),
-    ...(disabled.includes("coredns") ? [] : [coreDns(tags.coredns)]),
+      : kubeProxy(proxyImage, talosVersion, proxySettings(node))),
+    ...(disabled.includes("flannel") ? [] : [flannelSettings(talosVersion), flannel(tags.flannel)]),
+    ...(disabled.includes("coredns") ? [] : [corefile(), coreDns(tags.coredns, talosVersion)]),
     ...inlineObjects(cluster),
   ];
 }
@@ -88,16 +89,63 @@ export function modulesPath(talosVersion: string): string {
   return isAtLeastMinor(talosVersion, 10) ? "/usr/lib/modules" : "/lib/modules";
 }
 
-function kubeProxy(image: string, talosVersion: string): KubernetesObject[] {
+function configMap(name: string, data: Record<string, string>): KubernetesObject {
+  return {
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: { name, namespace: "kube-system" },
+    data,
+  };
+}
+
+/** From Talos 1.14, kube-proxy and CoreDNS have a node affinity (v1.14.0-rc.1 k8stemplates). */
+function affinityOf(talosVersion: string): object {
+  if (!isAtLeastMinor(talosVersion, 14)) return {};
+  const matchExpressions = [{ key: "kubernetes.io/os", operator: "In", values: ["linux"] }];
+  const required = { nodeSelectorTerms: [{ matchExpressions }] };
+  return {
+    affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: required } },
+  };
+}
+
+/** A KubeProxyConfig document is rendered into a ConfigMap that is named after its content. */
+function proxySettings({ machineConfig }: SimulatedNode): KubernetesObject | undefined {
+  const document = machineConfig
+    .split(/^---\n/m)
+    .find((each) => /^kind: KubeProxyConfig$/m.test(each));
+  if (document === undefined) return undefined;
+  const [settings = ""] = /^config:.*\n(?: .*\n)*/m.exec(document) ?? [];
+  const checksum = createHash("sha256").update(settings).digest("hex").slice(0, 16);
+  return configMap(`kube-proxy-config-${checksum}`, { "config.conf": settings });
+}
+
+function kubeProxy(
+  image: string,
+  talosVersion: string,
+  settings: KubernetesObject | undefined,
+): KubernetesObject[] {
   const name = "kube-proxy";
   const account = { kind: "ServiceAccount", name, namespace: "kube-system" };
+  const flag = settings ? "--config=/var/lib/kube-proxy/config.conf" : "--proxy-mode=nftables";
+  const resources = { requests: { cpu: "100m", memory: "50Mi" } };
+  const container = {
+    name,
+    image,
+    command: ["/usr/local/bin/kube-proxy", flag],
+    ...(isAtLeastMinor(talosVersion, 14) && { resources }),
+  };
+  const volumes = [
+    { name: "lib-modules", hostPath: { path: modulesPath(talosVersion) } },
+    ...(settings
+      ? [{ name: "kube-proxy-config", configMap: { name: settings.metadata.name } }]
+      : []),
+  ];
   return [
-    daemonSet(
-      name,
-      { "k8s-app": name, tier: "node" },
-      [{ name, image, command: ["/usr/local/bin/kube-proxy", "--proxy-mode=nftables"] }],
-      [{ name: "lib-modules", hostPath: { path: modulesPath(talosVersion) } }],
-    ),
+    ...(settings ? [settings] : []),
+    daemonSet(name, { "k8s-app": name, tier: "node" }, [container], {
+      volumes,
+      ...affinityOf(talosVersion),
+    }),
     {
       apiVersion: "v1",
       kind: account.kind,
@@ -119,7 +167,7 @@ function daemonSet(
   name: string,
   labels: Record<string, string>,
   containers: readonly Container[],
-  volumes?: readonly object[],
+  podSpec: object,
 ): KubernetesObject {
   return {
     apiVersion: "apps/v1",
@@ -138,7 +186,7 @@ function daemonSet(
             { effect: "NoSchedule", operator: "Exists" },
             { effect: "NoExecute", operator: "Exists" },
           ],
-          ...(volumes && { volumes }),
+          ...podSpec,
         },
       },
       updateStrategy: { rollingUpdate: { maxUnavailable: 1 }, type: "RollingUpdate" },
@@ -146,19 +194,33 @@ function daemonSet(
   };
 }
 
-function flannel(tag: string): KubernetesObject {
-  return daemonSet("kube-flannel", { "k8s-app": "flannel", tier: "node" }, [
-    {
-      name: "kube-flannel",
-      image: `ghcr.io/siderolabs/flannel:${tag}`,
-      command: ["/opt/bin/flanneld"],
-      args: ["--ip-masq", "--kube-subnet-mgr"],
-      resources: { requests: { cpu: "100m", memory: "50Mi" } },
-    },
-  ]);
+function flannelSettings(talosVersion: string): KubernetesObject {
+  const settings = {
+    Network: "10.244.0.0/16",
+    ...(isAtLeastMinor(talosVersion, 14) && { EnableNFTables: true }),
+  };
+  return configMap("kube-flannel-cfg", { "net-conf.json": JSON.stringify(settings) });
 }
 
-function coreDns(tag: string): KubernetesObject {
+function flannel(tag: string): KubernetesObject {
+  const container = {
+    name: "kube-flannel",
+    image: `ghcr.io/siderolabs/flannel:${tag}`,
+    command: ["/opt/bin/flanneld"],
+    args: ["--ip-masq", "--kube-subnet-mgr"],
+    resources: { requests: { cpu: "100m", memory: "50Mi" } },
+  };
+  const volumes = [{ name: "flannel-cfg", configMap: { name: "kube-flannel-cfg" } }];
+  return daemonSet("kube-flannel", { "k8s-app": "flannel", tier: "node" }, [container], {
+    volumes,
+  });
+}
+
+function corefile(): KubernetesObject {
+  return configMap("coredns", { Corefile: ".:53 {\n    forward . /etc/resolv.conf\n}\n" });
+}
+
+function coreDns(tag: string, talosVersion: string): KubernetesObject {
   return {
     apiVersion: "apps/v1",
     kind: "Deployment",
@@ -185,6 +247,8 @@ function coreDns(tag: string): KubernetesObject {
           ],
           priorityClassName: "system-cluster-critical",
           serviceAccountName: "coredns",
+          volumes: [{ name: "config-volume", configMap: { name: "coredns" } }],
+          ...affinityOf(talosVersion),
           tolerations: [
             {
               effect: "NoSchedule",

@@ -42,7 +42,9 @@ export function updatedBy(
   updated: KubernetesObject,
 ): KubernetesObject {
   if (ownersOf(live).length === 0) return updated;
-  const owners = ownersAfter(live, updated);
+  // A client may rewrite the owners.
+  const claimed = ownersOf(updated).length > 0 ? withOwners(live, ownersOf(updated)) : live;
+  const owners = ownersAfter(claimed, updated);
   const own = owners.find((each) => each.manager === manager && each.operation === "Update");
   const changed = pathsOf(updated).filter((path) => !isUnchanged(path, live, updated));
   const paths = [...(own?.paths ?? []), ...changed];

@@ -1,5 +1,8 @@
 import type { Scene } from "./symptoms";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
+import type { Row } from "./row";
+import { isOfWorkload } from "./only-stops";
+import { shapes } from "../applications";
 
 /** How far the culprit has got during one job. */
 export interface Exposure {
@@ -24,11 +27,11 @@ const underWayMs = { patch: 30_000, boot: 60_000 };
 
 export function trackExposure(scene: Scene, wasShowing: boolean): ExposureTracker {
   const nodes = [...scene.stack.sim.nodes.values()];
-  const isPresent = (): boolean => nodes.some(scene.culprit.affects);
+  const isPresent = (): boolean =>
+    nodes.some((node) => canShowOn(scene, node) && scene.culprit.affects(node));
   const wasPresent = isPresent();
   const reached = new Set(nodes.filter((node) => isInstalledOn(scene, node)));
   const showingMsAtShutdown = new Map<SimulatedNode, number>();
-  const isBooted = scene.row.culprit === "Talos" || scene.row.culprit === "staged configuration";
   const lateNodes: string[] = [];
   let isInstalled = false;
   let hasShown = false;
@@ -41,13 +44,24 @@ export function trackExposure(scene: Scene, wasShowing: boolean): ExposureTracke
         continue;
       }
       reached.add(node);
-      const isLate = isBooted
+      const isLate = isBooted(scene.row)
         ? (showingMsAtShutdown.get(node) ?? 0) > underWayMs.boot
         : showingMs > underWayMs.patch;
       if (isLate) lateNodes.push(node.name);
     }
   };
   return { sample, result: () => ({ isInstalled, hasShown, remains: isPresent(), lateNodes }) };
+}
+
+function isBooted({ culprit }: Row): boolean {
+  return culprit === "Talos" || culprit === "staged configuration";
+}
+
+/** A control-plane node that cannot run the failing workload is not rebooted for it. */
+function canShowOn({ row }: Scene, { role }: SimulatedNode): boolean {
+  const needsWorker =
+    isOfWorkload(row) && row.workload !== "DaemonSet" && shapes[row.shape].workers > 0;
+  return role === "worker" || !isBooted(row) || !needsWorker;
 }
 
 /** Kubernetes rolls out an add-on at its own pace. A run holds back only kube-proxy, and only if it may restore it. */

@@ -39,10 +39,7 @@ const cells: readonly Cell[] = [
   },
   {
     reason: "etcd's old minor does not start once every member has run the new one.",
-    // The applications of a cluster with workers show a fault only after its control plane.
-    includes: (row) =>
-      hasTalosMinor(row) &&
-      (hasOneMember(row) || (shapes[row.shape].workers > 0 && isOfWorkload(row))),
+    includes: (row) => hasTalosMinor(row) && hasOneMember(row),
   },
 ];
 
@@ -50,11 +47,18 @@ export function whyOnlyStops(row: Row): string | undefined {
   return cells.find(({ includes }) => includes(row))?.reason;
 }
 
+/** The one cell in which the culprit may reach further nodes. */
+export function whyUncontained(row: Row): string | undefined {
+  if (!isControlPlane(row) || row.symptom !== "crashes a workload" || row.seconds < 30)
+    return undefined;
+  return "Operators exit whenever an API server restarts, so a pod that runs in between is evaluated after the last one.";
+}
+
 function isControlPlane({ culprit }: Row): boolean {
   return controlPlaneComponents.some((name) => name === culprit);
 }
 
-function isOfWorkload(row: Row): boolean {
+export function isOfWorkload(row: Row): boolean {
   return !isFailureOfSystem(row) && row.symptom !== "fails a health check";
 }
 

@@ -225,6 +225,21 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     ({ code }) => assert.equal(code, "HEALTH_CHECK_CLOSED"),
     revertsNothing,
   ],
+  "a failing upgrade-k8s is no success after the trial of kube-proxy": [
+    { culprit: "CoreDNS", shape: "1+2", obstacle: "failing upgrade-k8s", obstacleMinutes: 1 },
+    fails,
+    beforeKubelets,
+  ],
+  "a failing upgrade-k8s is no success without kube-proxy": [
+    {
+      culprit: "CoreDNS",
+      hasKubeProxy: false,
+      obstacle: "failing upgrade-k8s",
+      obstacleMinutes: 1,
+    },
+    fails,
+    beforeKubelets,
+  ],
   "the user's own broken rollout reverts nothing": [
     { culprit: "coincidence with Kubernetes", onsetSeconds: 150, outageMinutes: 15, shape: "3+3" },
     revertsNothing,
@@ -244,9 +259,11 @@ describe("the table of promises", () => {
   for (const [title, [given, ...expectations]] of Object.entries(rows))
     it(title, async () => {
       const { jobs, verdicts } = await runRow(writeRow(given));
-      // No exception applies to a written row, apart from the cells that only stop.
+      // No exception applies to a written row, apart from those of only-stops.ts.
       const breaches = verdicts.filter((each) =>
-        each.promise === "rolled back" ? isBroken(each) : each.breach !== undefined,
+        ["rolled back", "contained"].includes(each.promise)
+          ? isBroken(each)
+          : each.breach !== undefined,
       );
       assert.deepEqual(breaches, []);
       for (const expect of expectations) expect(jobs[0] ?? assert.fail());

@@ -17,7 +17,7 @@ import {
   furtherNodes,
 } from "./verdicts";
 import { runPastObstacle } from "./obstacles";
-import { whyOnlyStops } from "./only-stops";
+import { whyOnlyStops, whyUncontained } from "./only-stops";
 
 export interface RowResult {
   readonly jobs: readonly Job[];
@@ -63,7 +63,10 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
   } else if (!first.hasSucceeded || (open.isShowing() && row.next !== "printed remedy")) {
     record("way out", await takeWayOut(open, first, request));
   }
-  if (!isCoincidence(row)) record("contained", furtherNodes(jobs));
+  if (!isCoincidence(row)) {
+    const breach = furtherNodes(jobs);
+    verdicts.push({ promise: "contained", breach, exception: breach && whyUncontained(row) });
+  }
   if (!isCoincidence(row)) record("true success", falseSuccess(jobs));
   else if (first.hasSucceeded) record("no false hold", undefined);
   else if (!isAbandoned(open, first)) {

@@ -43,7 +43,7 @@ describe("createStopping", () => {
 
   it("aborts the current change on a request after the deadline", () => {
     const stopping = createStopping({ clock: { now: () => 10 }, deadlineMs: 0 });
-    assert.equal(stopping.reason()?.cause, "cancelled");
+    assert.equal(stopping.reason()?.cause, "deadline");
     stopping.requestStop({ cause: "cancelled", reason: "Pulumi was interrupted" });
     assert.equal(stopping.reason()?.cause, "cancelled");
     assert.equal(stopping.signal.aborted, true);

@@ -7,6 +7,7 @@ import {
   waitForExit,
   startCommand,
   type Unstalled,
+  describeRedactedOutcome,
 } from "../../../../provider/run/talosctl-command";
 import { buildCommandResult } from "../../../support/command-result-builder";
 import { simulate } from "../../../simulation/simulate";
@@ -182,5 +183,15 @@ describe("isBusy", () => {
     assert.equal(isBusy(ended("upgrade failed with exit code 1")), false);
     assert.equal(isBusy(ended("failed to acquire upgrade mutex", 0)), false);
     assert.equal(isBusy(undefined), false);
+  });
+});
+
+describe("describeRedactedOutcome", () => {
+  it("keeps the keys of a quoted configuration, and none of its values", () => {
+    const stderr =
+      "error: unknown keys found during decoding:\nmachine:\n    own:\n        phrase: swordfish\n";
+    const outcome = describeRedactedOutcome(buildCommandResult({ exitCode: 1, stderr }));
+    assert.match(outcome, /unknown keys.*phrase/);
+    assert.doesNotMatch(outcome, /swordfish/);
   });
 });

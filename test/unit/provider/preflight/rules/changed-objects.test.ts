@@ -5,7 +5,6 @@ import type { Facts } from "../../../../../provider/preflight/facts";
 import {
   changedObjects,
   otherManagers,
-  wasWrittenByTalos,
 } from "../../../../../provider/preflight/rules/changed-objects";
 import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
@@ -14,6 +13,7 @@ import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import {
   differencesOf,
   isSameQuantity,
+  wasWrittenByTalos,
 } from "../../../../../provider/preflight/manifest-differences";
 
 describe("changed objects", () => {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import semver from "semver";
 import { installLoadBalancer } from "../../../../../simulator/cluster/add-ons/load-balancer";
 import { injectDefect } from "../../../../../simulator/cluster/defects/inject-defect";
 import { internalsOf } from "../../../../../simulator/cluster/internals";
@@ -12,6 +13,9 @@ import {
 } from "../../../../simulation/kubelets/kubelet-stack";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
 import { shipAddOns } from "../../../../../simulator/cluster/kubernetes/shipped-add-ons";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import { operations } from "../../../../../simulator/cluster/operations";
+import { patchAs } from "../../../../simulation/cases/shipped-objects";
 
 const request = { kubernetesVersion: patch, rollbackOnFailure: true };
 const cannotSync = { kind: "proxy-cannot-sync", kubernetesVersion: patch } as const;
@@ -91,6 +95,88 @@ describe("the first pod of a new kube-proxy", () => {
       assert.equal(reached.size, isFaulty ? 1 : 3);
       assertRolledOut(stack, version);
     });
+
+  it("keeps one that opens no health port on one node", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    injectDefect(stack.sim, { ...cannotSync, kind: "proxy-opens-no-port" });
+    const reached = trackNewProxies(stack);
+    assert.equal((await stack.up(request)).code, "ROLLED_BACK");
+    assert.equal(reached.size, 1);
+    const { metadata } =
+      stack.sim.kubernetes.get("DaemonSet", "kube-system", "kube-proxy") ?? assert.fail();
+    assert.doesNotMatch(JSON.stringify(metadata), /"talos","operation":"Update"/);
+  });
+
+  it("needs no health port if the old one had none, and survives a stale manifest", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    for (const kubernetesVersion of [old, patch])
+      injectDefect(stack.sim, { kind: "proxy-opens-no-port", kubernetesVersion });
+    injectDefect(stack.sim, { kind: "stale-proxy-manifest" });
+    const pods = new Set();
+    onNewProxy(stack, ({ metadata }) => pods.add(metadata.uid));
+    assert.equal((await stack.up(request)).code, "done");
+    assert.equal(pods.size, stack.nodes.length);
+  });
+
+  it("stays the only one if its restore fails", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    injectDefect(stack.sim, cannotSync);
+    const reached = trackNewProxies(stack, () =>
+      stack.sim.clock.after(220_000, injectDefect(stack.sim, cannotUpdate)),
+    );
+    assert.notEqual((await stack.up(request)).code, "done");
+    assert.equal(reached.size, 1);
+  });
+
+  it("is left by a kill, and restored before a run reboots a node", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    const reached = trackNewProxies(stack, stack.kill);
+    await stack.up(request);
+    await stack.wait(hourMs);
+    const { code, text } = await stack.up({
+      ...request,
+      talosVersion: "1.13.6",
+      upgradeType: "os",
+    });
+    assert.equal(code, "done", text);
+    assert.equal(reached.size, 1);
+    assertRolledOut(stack, old);
+  });
+
+  it("is not rolled back for a worker that is switched off during the rollout", async () => {
+    const stack = await kubeletStack({ workers: 2 });
+    const worker = stack.nodes.at(-1) ?? assert.fail();
+    const switchOff = (): void => {
+      armFault(stack.sim, { kind: "node-stays-down", node: worker.name });
+      operations.reboot(stack.sim, worker, "default");
+    };
+    // With a new CoreDNS, the run waits for kube-proxy before it starts talosctl.
+    shipAddOns(stack.sim, () => ({ coredns: "v9.0.0" }));
+    trackNewProxies(stack, switchOff);
+    assert.equal((await stack.up(request)).code, "ROLLOUT_FAILED");
+    assert.ok(stack.nodes[0]?.machineConfig.includes(`kube-apiserver:v${patch}`));
+  });
+
+  it("only stops the run if another writer restores the DaemonSet", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    const before =
+      stack.sim.kubernetes.get("DaemonSet", "kube-system", "kube-proxy") ?? assert.fail();
+    trackNewProxies(stack, () => patchAs(stack.sim, "flux", before, { spec: before.spec }));
+    assert.equal((await stack.up(request)).code, "KUBERNETES_NOT_UPGRADED");
+    assert.equal((await stack.up(request)).code, "done");
+    assertRolledOut(stack, patch);
+  });
+
+  it("is replaced by a fixed release without its previous revision", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    injectDefect(stack.sim, cannotSync);
+    assert.equal((await stack.up({ kubernetesVersion: patch })).code, "ROLLOUT_FAILED");
+    for (const { kind, metadata } of stack.sim.kubernetes.list("ControllerRevision"))
+      internalsOf(stack.sim).store.delete(kind, metadata.namespace, metadata.name);
+    const fixed = semver.inc(patch, "patch") ?? "";
+    assert.equal((await stack.up({ kubernetesVersion: fixed })).code, "done");
+    assertRolledOut(stack, fixed);
+  });
 
   it("is left by Ctrl-C, and the error says that the rollout is paused", async () => {
     const stack = await kubeletStack({ workers: 0 });

@@ -1,11 +1,7 @@
 import assert from "node:assert/strict";
-import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
 import { PortError, type Talosctl } from "../../../../../provider/ports";
 import type { RunState } from "../../../../../provider/run/run-state";
-import {
-  upgradeKubernetes,
-  waitForKubernetes,
-} from "../../../../../provider/run/steps/upgrade-kubernetes";
+import { upgradeKubernetes } from "../../../../../provider/run/steps/upgrade-kubernetes";
 import { injectConfiguration } from "../../../../../simulator/cluster/defects/configuration-defects";
 import { withField } from "../../../../../simulator/cluster/machine-configuration/layout";
 import { armFault } from "../../../../../simulator/cluster/faults";
@@ -140,14 +136,14 @@ describe("step upgrade-kubernetes", () => {
 
   // How each attempt ends: with success, with a failure after the upgrade, or with a failure at an output line.
   const tries = rowsOf(`
-    success                                                    | 0 |
-    failure, success                                           | 0 |
-    failure, failure, failure                                  | 1 |
-    updating manifests, success                                | 0 |
-    discovered, updating kube-proxy, success                   | 0 |
-    updating manifests, updating manifests, updating manifests | 0 | kube-proxy
+    success                                                    |
+    failure, success                                           |
+    failure, failure, failure                                  | manifests
+    updating manifests, success                                |
+    discovered, updating kube-proxy, success                   |
+    updating manifests, updating manifests, updating manifests | kube-proxy
   `);
-  for (const [ends = "", warnings = "", missing = ""] of tries) {
+  for (const [ends = "", missing = ""] of tries) {
     const outcome = missing === "" ? "reaches the version" : `gives up without ${missing}`;
     it(`reruns talosctl, and ${outcome}: ${ends}`, async () => {
       const script = ends.split(", ");
@@ -166,10 +162,6 @@ describe("step upgrade-kubernetes", () => {
       const error = new RegExp(`connection reset[^]*${missing}[^]*NOT_UPGRADED$`);
       assert.match(result.error, missing === "" ? /^$/ : error);
       assert.equal(result.tries, script.length);
-      const warned = result.lines.filter(
-        ({ kind, text }) => kind === "warn" && /manifests/.test(text),
-      );
-      assert.equal(warned.length, Number(warnings));
     });
   }
 
@@ -249,56 +241,41 @@ describe("step upgrade-kubernetes", () => {
     assert.ok(simulation.sim.log.every(({ action }) => action !== "apply-configuration"));
   });
 
-  it("runs talosctl again if it has exited with 0 and left the old kube-proxy", async () => {
+  it("configures kube-proxy first, so that talosctl applies no stale manifest", async () => {
     const simulation = simulate();
     injectDefect(simulation.sim, { kind: "stale-proxy-manifest" });
     const { error, tries } = await performWith(simulation);
+    assert.deepEqual({ error, tries }, { error: "", tries: 1 });
+  });
+
+  it("runs talosctl again if it has exited with 0 before the manifests, after a trial", async () => {
+    let calls = 0;
+    const silentOnce =
+      (upgrade: Upgrade): Upgrade =>
+      (...given) => {
+        calls += 1;
+        return calls === 1
+          ? Promise.resolve(buildCommandResult({ exitCode: 0 }))
+          : upgrade(...given);
+      };
+    const { error, tries } = await performWith(
+      simulate({ request: { rollbackOnFailure: true } }),
+      silentOnce,
+    );
     assert.deepEqual({ error, tries }, { error: "", tries: 2 });
   });
 
-  it("terminates a talosctl that hangs after the upgrade is complete", async () => {
+  it("terminates a talosctl that hangs, and runs it again", async () => {
+    let hasHung = false;
     const simulation = simulate();
     const { error } = await performWith(simulation, (upgrade) => async (command, options) => {
-      await upgrade(command, options);
+      const result = await upgrade(command, options);
+      if (hasHung) return result;
+      hasHung = true;
       await new Promise((resolve) => options.signal?.addEventListener("abort", resolve));
       return interrupted;
     });
     assert.equal(error, "");
     assert.ok(simulation.clock.now() < 1_800_000, String(simulation.clock.now()));
-  });
-});
-
-describe("waitForKubernetes", () => {
-  it("returns immediately if everything runs the version", async () => {
-    const { settle, start } = simulate();
-    const run = await start().begin();
-    const missing = waitForKubernetes(run, { version: "1.34.1", deadlineMs: 60_000 });
-    assert.equal(await settle(missing), undefined);
-  });
-
-  it("returns what is missing at the deadline", async () => {
-    const { settle, start } = simulate();
-    const run = await start().begin();
-    const missing = await settle(waitForKubernetes(run, { version: "1.35.1", deadlineMs: 60_000 }));
-    assert.match(
-      missing ?? "",
-      /kube-apiserver on demo-control-plane-1 runs 1\.34\.1, not 1\.35\.1/,
-    );
-  });
-
-  it("keeps waiting as long as further kube-proxy pods become ready", async () => {
-    const everyMs = 80_000;
-    const { settle, start, clock } = simulate({ sim: { kubernetesVersion: "1.35.1" } });
-    const run = await start().begin();
-    const began = clock.now();
-    const observe = async (): Promise<ClusterSnapshot> => {
-      const seen = await run.observe();
-      const done = Math.floor((clock.now() - began) / everyMs);
-      const kubeProxy = seen.kubeProxy.map((proxy, index) => ({ ...proxy, ready: index < done }));
-      return { ...seen, kubeProxy };
-    };
-    const wanted = { version: "1.35.1", deadlineMs: 100_000 } as const;
-    assert.equal(await settle(waitForKubernetes({ ...run, observe }, wanted)), undefined);
-    assert.ok(clock.now() - began >= 5 * everyMs);
   });
 });

@@ -56,6 +56,7 @@ const seenElsewhere = [
   "private-api-servers",
   "image-cuts-pod-network",
   "proxy-cannot-sync",
+  "proxy-opens-no-port",
   "stale-proxy-manifest",
 ] as const;
 type SeenHere = Exclude<Defect["kind"], (typeof seenElsewhere)[number]>;
