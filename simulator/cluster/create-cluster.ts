@@ -172,7 +172,10 @@ function attachStore(parts: Omit<SimulatedCluster, "kubernetes">): SimulatedClus
   setInternals(sim, internals);
   countWrites(store, internals);
   changeAndConverge(sim, () => {
-    for (const object of initialObjects(sim)) store.create(object);
+    // Talos skips a manifest whose object exists, such as an inline one with the name of its own.
+    for (const object of initialObjects(sim))
+      if (store.peek(object.kind, object.metadata.namespace, object.metadata.name) === undefined)
+        store.create(object);
   });
   reconcileOnChange(sim, store);
   return sim;
