@@ -10,7 +10,7 @@ import {
   clausePhrases,
 } from "../../provider/model/plan";
 import type { Hazard } from "../../provider/model/request";
-import { defaultDurations } from "../../provider/plan/lines/estimate";
+import { assumedPace } from "../../provider/plan/lines/estimate";
 import { describeSummary } from "../../provider/plan/lines/describe";
 import { hazardMeanings } from "../../provider/plan/refusal";
 import type { ValidationError } from "../../provider/inputs/validation-error";
@@ -79,7 +79,7 @@ export function describePath(summary: PathSummary, paint: Paint): string {
         .map((line) => `${" ".repeat(width + 2)}${line}`),
     ]),
     "",
-    describeSummary(hops, { durations: defaultDurations, workerConcurrency: 1 }),
+    describeSummary(hops, assumedPace(size)),
     ...(advisories.some(({ conditional }) => conditional)
       ? [render(msg`To see which advisories apply to your cluster: ${cliCommand("plan")}`)]
       : []),

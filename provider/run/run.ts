@@ -9,7 +9,7 @@ import { withUnevictedPods } from "./drain/pods";
 import { withoutOwnProtection } from "./drain/autoscalers";
 import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
 import { factsOfEnd, runHooks, runCommandHooks } from "./hooks";
-import { isRepairing, recordFailure, recordSuspectRollouts } from "./begun-hop";
+import { isRepairing, recordFailure, recordSuspectRollouts, continuedHop } from "./begun-hop";
 import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./other-writers";
 import { replan } from "./replan";
 import { pendingHop, requireAllowed, requireProgress } from "./progress";
@@ -49,6 +49,7 @@ import {
   withAcceptingEntries,
 } from "./advice/accepting-entries";
 import { completeManualUndo } from "./manifests/restore-add-ons";
+import { resumeKubeletWatches } from "./observation/watch-kubelet";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -130,6 +131,8 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
 
 /** Runs the first hop of the latest plan until none is left. */
 async function runHops(run: RunState): Promise<void> {
+  // A hop whose last kubelet has changed is no longer in the plan, although its observation may be unfinished.
+  if (continuedHop(run) === undefined && !isRepairing(run)) await resumeKubeletWatches(run);
   let completed = 0;
   for (;;) {
     const hop = pendingHop(run.planned.plan);

@@ -3,7 +3,7 @@ import { storableImage } from "../errors/redact";
 import { fallbackKinds, patchKinds, type Rejection } from "../model/fallback";
 import { installerContents } from "../model/images";
 import { isSameMachine } from "../model/node";
-import { type NodesOf, unreadNodes } from "../model/snapshot";
+import { type NodesOf, unreadNodes, type ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop, ChangedNode } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import {
@@ -48,7 +48,10 @@ interface RejectionSources {
 }
 
 /** Every change that is held back, oldest first: the recorded ones, and those that have failed since. */
-export function findRejections(snapshot: NodesOf, sources: RejectionSources): readonly Rejection[] {
+export function findRejections(
+  snapshot: NodesOf & Pick<ClusterSnapshot, "settledWorkers">,
+  sources: RejectionSources,
+): readonly Rejection[] {
   const { recorded, fallbacks, hop, annotated } = sources;
   const removed = annotated.filter(({ node }) => !isPresent(node, snapshot));
   // A downgrade is the way back, which must stay open.
@@ -63,9 +66,9 @@ export function findRejections(snapshot: NodesOf, sources: RejectionSources): re
       .filter((each) => wasReverted(each, snapshot))
       .map((each) => rejectionOf(each, "rolled-back")),
   ];
-  const ofKubernetes = findOperatorRejection(hop, snapshot.nodes, (node) =>
-    isPresent(node, snapshot),
-  );
+  // The reused reading of a settled worker may predate its patch.
+  const freshlyRead = snapshot.nodes.filter(({ name }) => !snapshot.settledWorkers?.has(name));
+  const ofKubernetes = findOperatorRejection(hop, freshlyRead, (node) => isPresent(node, snapshot));
   if (ofKubernetes !== undefined) found.push(ofKubernetes);
   let rejections = recorded;
   for (const rejection of found) {

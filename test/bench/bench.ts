@@ -17,6 +17,7 @@ import { describeTable, type Table } from "./table";
 import { measurePlainLoop, measureRequests } from "./measure-requests";
 import { measureKubernetesHop } from "./measure-kubernetes-hop";
 import { measureKubernetes } from "./measure-kubernetes";
+import { measureDurations, measureEstimates } from "./measure-durations";
 
 interface BenchOptions {
   /** Size of the measured backup. */
@@ -35,6 +36,8 @@ const measurements = {
   simulation: measureSimulation,
   rehearse: measureRehearsals,
   evictions: measureEvictions,
+  durations: measureDurations,
+  estimates: measureEstimates,
   traffic: measureTraffic,
   soak: measureSoak,
   stacks: measureStacks,

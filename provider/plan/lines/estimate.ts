@@ -1,17 +1,30 @@
-import type { Hop, Plan, UpgradeNode } from "../../model/plan";
+import { type Hop, type Plan, type UpgradeNode, isRebootOnly } from "../../model/plan";
 import type { Parallelism, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { ReportedNode, StepDurations } from "../../model/state";
 import type { NodePatch } from "../../model/changes/parts";
 import { kubeletPatches } from "../../model/changes/node-patches";
+import { minorDistance } from "../../model/version";
 
 const minute = 60_000;
 
-/** Used until a run has measured them. */
+/** Used until a run has measured them. `assumedPace` replaces that of Kubernetes with one for the size of the cluster. */
 export const defaultDurations: Required<StepDurations> = {
   kubernetesMs: 5 * minute,
-  controlPlaneNodeMs: 2 * minute,
-  workerMs: 2 * minute,
+  controlPlaneNodeMs: 3 * minute,
+  workerMs: 3 * minute,
+};
+
+/** The parts of a Kubernetes hop that no run has measured, fitted to `npm run bench -- --only estimates`. */
+const assumedMs = {
+  /** The backup, the pulls, the manifests and the first kubelet's observation. */
+  hop: 140_000,
+  controlPlaneNode: 100_000,
+  /** kube-proxy rolls out one node at a time, whatever `workers.parallel` is. */
+  proxyOfWorker: 18_000,
+  kubeletOfWorker: 38_000,
+  /** Across a minor, a control-plane node restarts its API server several times. */
+  minorPerControlPlaneNode: 80_000,
 };
 
 /** The expected step durations and the worker concurrency. */
@@ -19,6 +32,10 @@ export interface Pace {
   readonly durations: Required<StepDurations>;
   /** At least 1. */
   readonly workerConcurrency: number;
+  /** What a Kubernetes minor takes longer than a patch. Default: nothing. */
+  readonly minorMs?: number;
+  /** What a drain adds to a kubelet, as a part of a node's upgrade. Default: `measuredDrainShare`. */
+  readonly drainShare?: number;
   /** The pause between two nodes. */
   readonly nodePauseMs?: number | undefined;
   /** The kubelets that a Kubernetes hop changes. Default: none. */
@@ -31,8 +48,11 @@ export interface Pace {
   };
 }
 
-/** The part of a node's upgrade that is assumed to be its drain and the recovery of its pods. */
-const drainShare = 0.5;
+/** A hop with drains is measured without its kubelets, so this share covers their whole turns. */
+const measuredDrainShare = 0.5;
+
+/** The part of a node's upgrade that remains without the installation. */
+const rebootShare = 0.75;
 
 /** Milliseconds that a hop is expected to take. */
 export function hopDuration(hop: Hop, pace: Pace): number {
@@ -42,8 +62,11 @@ export function hopDuration(hop: Hop, pace: Pace): number {
   const drained = kubelets.filter(({ isDrained }) => isDrained);
   const { kind, most, ms } = pace.soaks ?? { kind: undefined, most: 0, ms: 0 };
   const watched = turns.filter((change) => change.kind === kind).length;
+  const { durations, minorMs = 0, drainShare = measuredDrainShare } = pace;
+  const isMinor = hop.kind === "kubernetes" && minorDistance(hop.from, hop.to) !== 0;
   return (
-    (hop.changes.length - nodes.length) * pace.durations.kubernetesMs +
+    (hop.changes.length - nodes.length) * durations.kubernetesMs +
+    (isMinor ? minorMs : 0) +
     nodesDuration(nodes, pace) +
     nodesDuration(drained, pace) * drainShare +
     Math.max(0, turns.length - 1) * (pace.nodePauseMs ?? 0) +
@@ -57,10 +80,10 @@ export function nodesDuration(
   { durations, workerConcurrency }: Pace,
 ): number {
   const workers = nodes.filter(({ kind }) => kind === "upgrade-worker").length;
-  return (
+  const upgradeMs =
     (nodes.length - workers) * durations.controlPlaneNodeMs +
-    Math.ceil(workers / workerConcurrency) * durations.workerMs
-  );
+    Math.ceil(workers / workerConcurrency) * durations.workerMs;
+  return nodes.every(isRebootOnly) ? upgradeMs * rebootShare : upgradeMs;
 }
 
 /** `~2 min`, `~1 h 20 min`: rounded to the minute, and at least one. */
@@ -79,15 +102,37 @@ interface PaceContext {
     Request,
     "workersParallel" | "soakMs" | "workerGroups" | "nodePauseMs" | "kubeletDrains"
   >;
-  /** What the last run measured. Missing values fall back to `defaultDurations`. */
+  /** What the last run measured. Missing values fall back to `assumedPace`. */
   readonly durations?: StepDurations;
 }
 
-export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
-  const hasWorkers = snapshot.nodes.some(({ role }) => role === "worker");
+/** The pace of a cluster of this size that no run has measured. */
+export function assumedPace(
+  { controlPlaneNodes, workers }: Readonly<Record<"controlPlaneNodes" | "workers", number>>,
+  workerConcurrency = 1,
+): Pace {
+  const kubernetesMs =
+    assumedMs.hop +
+    controlPlaneNodes * assumedMs.controlPlaneNode +
+    workers * assumedMs.proxyOfWorker +
+    Math.ceil(workers / workerConcurrency) * assumedMs.kubeletOfWorker;
   return {
-    durations: { ...defaultDurations, ...durations },
-    workerConcurrency: workerConcurrency(request.workersParallel, snapshot),
+    durations: { ...defaultDurations, kubernetesMs },
+    workerConcurrency,
+    minorMs: controlPlaneNodes * assumedMs.minorPerControlPlaneNode,
+    drainShare: 0.15,
+  };
+}
+
+export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
+  const workers = snapshot.nodes.filter(({ role }) => role === "worker").length;
+  const hasWorkers = workers > 0;
+  const size = { controlPlaneNodes: snapshot.nodes.length - workers, workers };
+  const assumed = assumedPace(size, workerConcurrency(request.workersParallel, snapshot));
+  return {
+    ...assumed,
+    ...(durations?.kubernetesMs !== undefined && { minorMs: 0, drainShare: measuredDrainShare }),
+    durations: { ...assumed.durations, ...durations },
     ...(request.nodePauseMs !== undefined && { nodePauseMs: request.nodePauseMs }),
     kubeletsOf: ({ to }) => kubeletPatches(to, { snapshot, request }),
     // One after the first node of each group and one between groups. Workers that match no selector form a group too.

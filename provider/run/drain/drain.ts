@@ -40,7 +40,7 @@ import {
 } from "./pods";
 import { evictableNow } from "./webhook-pods";
 import { watched } from "../../ports/requests";
-import { createReplicaTurns, type ReplicaTurns } from "./replica-turns";
+import { createReplicaTurns, type ReplicaTurns, podsInTurn } from "./replica-turns";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
 import { doubleTimeoutCommand } from "../../errors/commands";
@@ -335,7 +335,7 @@ async function duePods(
   // A replica of a webhook that never becomes ready must not use up the whole timeout.
   const awaitsReplicas = clock.now() - started < settings.timeoutMs / 2;
   const released = (await withoutTraffic?.(staying)) ?? staying;
-  const inTurn = await state.turns(staying).catch((error: unknown) => {
+  const inTurn = await podsInTurn(state.turns, staying).catch((error: unknown) => {
     state.turnFailure = asWaiting(error).reason;
     throw error;
   });

@@ -20,91 +20,138 @@ interface Turn {
   readonly uid: string;
   /** The replicas of the Deployment before its first eviction. */
   readonly before: readonly PodFacts[];
-  /** When its eviction was last offered. */
-  at: number;
+  /** When an eviction was last offered. */
+  readonly offeredAt: number;
 }
 
-/** Narrows the pods that have yet to be evicted to those that may go now. Throws PortError. */
-export type ReplicaTurns = (staying: readonly PodFacts[]) => Promise<readonly PodFacts[]>;
+/** The state of one drain. */
+export interface ReplicaTurns {
+  readonly ports: Ports;
+  readonly task: TurnTask;
+  readonly startedAt: number;
+  readonly byWorkload: Map<string, Turn>;
+}
+
+/** The ready replicas of one Deployment that are still on the node. */
+type Replicas = readonly [PodFacts, ...PodFacts[]];
 
 /**
- * Lets the ready replicas of a Deployment leave one at a time, each when the replacement of the previous one is ready.
- * A replacement that cannot start is not waited for. Many replicas must not use up the drain's timeout, so after half
- * of it only the last ready one still waits. A detached pod goes last, since it keeps a PDB open for the others.
+ * Which replicas wait for a replacement. Many replicas must not use up the drain's timeout, so `each` waits during its
+ * first half, only the `last` during the second, and `none` after it.
  */
+type Waiting = "each" | "last" | "none";
+
 export function createReplicaTurns(ports: Ports, task: TurnTask): ReplicaTurns {
-  const { clock } = ports;
-  const started = clock.now();
-  const turns = new Map<string, Turn>();
-
-  const choose = async (pods: readonly [PodFacts, ...PodFacts[]]): Promise<readonly PodFacts[]> => {
-    const next = pods.find(({ isDetached }) => !isDetached) ?? pods[0];
-    const workload = workloadName(next);
-    const turn = turns.get(workload);
-    if (turn === undefined && pods.length === 1) return pods;
-    const elapsed = (clock.now() - started) / task.settings.timeoutMs;
-    if (elapsed >= 0.5 && pods.length > 1 && turn !== undefined) {
-      let last = pods.find(({ isDetached }) => isDetached);
-      if (elapsed < 1) last ??= pods.at(-1);
-      turn.at = clock.now();
-      return pods.filter((pod) => pod !== last);
-    }
-    const refused = pods.find(({ uid }) => uid === turn?.uid);
-    if (turn !== undefined && refused !== undefined) {
-      turn.at = clock.now();
-      return [refused];
-    }
-    if (turn !== undefined && !(await mayFollow(ports, task, { turn, next, elapsed }))) return [];
-    let before = turn?.before;
-    if (before === undefined) {
-      const watched = await readReplicas(ports, next, "watch");
-      before = [...pods, ...watched.filter(({ node }) => node !== task.node)];
-    }
-    turns.set(workload, { uid: next.uid, before, at: clock.now() });
-    return [next];
-  };
-
-  return async (staying) => {
-    // The replacement of a pod that tolerates the cordon may start on the same node.
-    const replicas = staying.filter((pod) => isServingReplica(pod) && !pod.toleratesCordon);
-    const waiting = new Set(replicas);
-    for (const pods of groupBy(replicas, workloadName).values())
-      for (const pod of await choose(pods)) waiting.delete(pod);
-    return staying.filter((pod) => !waiting.has(pod));
-  };
+  return { ports, task, startedAt: ports.clock.now(), byWorkload: new Map() };
 }
 
-interface Succession {
-  readonly turn: Turn;
-  readonly next: PodFacts;
-  /** As a fraction of the drain's timeout. */
-  readonly elapsed: number;
+/**
+ * Narrows the pods that have yet to be evicted to those that may go now. The ready replicas of a Deployment leave one at
+ * a time, each when the replacement of the previous one is ready. Throws PortError.
+ */
+export async function podsInTurn(
+  turns: ReplicaTurns,
+  staying: readonly PodFacts[],
+): Promise<readonly PodFacts[]> {
+  // The replacement of a pod that tolerates the cordon may start on the same node.
+  const replicas = staying.filter((pod) => isServingReplica(pod) && !pod.toleratesCordon);
+  const waiting = new Set(replicas);
+  for (const [workload, pods] of groupBy(replicas, workloadName)) {
+    const turn = turns.byWorkload.get(workload);
+    const leaving =
+      turn === undefined ? await startTurns(turns, pods) : await continueTurns(turns, turn, pods);
+    for (const pod of leaving) waiting.delete(pod);
+  }
+  return staying.filter((pod) => !waiting.has(pod));
+}
+
+async function startTurns(turns: ReplicaTurns, pods: Replicas): Promise<readonly PodFacts[]> {
+  if (pods.length === 1) return pods;
+  const first = nextToLeave(pods);
+  const all = await readReplicas(turns.ports, first, "watch");
+  const before = [...pods, ...all.filter(({ node }) => node !== turns.task.node)];
+  recordOffer(turns, pods, { uid: first.uid, before });
+  return [first];
+}
+
+async function continueTurns(
+  turns: ReplicaTurns,
+  turn: Turn,
+  pods: Replicas,
+): Promise<readonly PodFacts[]> {
+  const waiting = whoWaits(turns);
+  if (waiting !== "each" && pods.length > 1) {
+    recordOffer(turns, pods, turn);
+    return withoutLast(pods, waiting);
+  }
+  // A replica whose eviction was refused keeps its turn.
+  const refused = pods.find(({ uid }) => uid === turn.uid);
+  const next = refused ?? nextToLeave(pods);
+  if (refused === undefined && !(await mayFollow(turns, turn, next))) return [];
+  recordOffer(turns, pods, { ...turn, uid: next.uid });
+  return [next];
+}
+
+function recordOffer(
+  { ports, byWorkload }: ReplicaTurns,
+  [pod]: Replicas,
+  turn: Omit<Turn, "offeredAt">,
+): void {
+  byWorkload.set(workloadName(pod), { ...turn, offeredAt: ports.clock.now() });
+}
+
+function whoWaits({ ports, task, startedAt }: ReplicaTurns): Waiting {
+  const elapsedMs = ports.clock.now() - startedAt;
+  if (elapsedMs < task.settings.timeoutMs / 2) return "each";
+  return elapsedMs < task.settings.timeoutMs ? "last" : "none";
+}
+
+/** A detached pod goes last, since it keeps a PDB open for the others. */
+function nextToLeave(pods: Replicas): PodFacts {
+  return pods.find(({ isDetached }) => !isDetached) ?? pods[0];
+}
+
+function withoutLast(pods: Replicas, waiting: Waiting): readonly PodFacts[] {
+  const detached = pods.find(({ isDetached }) => isDetached);
+  if (detached !== undefined) return pods.filter((pod) => pod !== detached);
+  return waiting === "none" ? pods : pods.slice(0, -1);
 }
 
 /** A watch may be stale, so a result that lets the pod go is confirmed live. */
-async function mayFollow(
-  ports: Ports,
-  { node, evicted }: TurnTask,
-  { turn, next, elapsed }: Succession,
-): Promise<boolean> {
-  const known = new Set(turn.before.map(({ uid }) => uid));
-  const readyBefore = turn.before.filter(({ ready, isDetached }) => ready && !isDetached).length;
-  let isLast = false;
-  for (const source of ["watch", "live"] as const) {
-    const pods = (await readReplicas(ports, next, source)).filter(({ uid }) => !evicted.has(uid));
-    const ready = pods.filter((pod) => pod.ready).length;
-    isLast = ready <= 1;
-    if (ready >= Math.max(2, readyBefore) || elapsed >= (isLast ? 1 : 0.5)) continue;
-    const unready = pods.filter((pod) => !pod.ready && !known.has(pod.uid));
-    if (unready.some((pod) => !isStalled(pod))) return false;
-    if (unready.length === 0 && ports.clock.now() - turn.at < creationMs) return false;
-  }
-  if (isLast) {
+async function mayFollow(turns: ReplicaTurns, turn: Turn, next: PodFacts): Promise<boolean> {
+  const { ports, task } = turns;
+  const readRemaining = async (source: ReadSource): Promise<readonly PodFacts[]> =>
+    (await readReplicas(ports, next, source)).filter(({ uid }) => !task.evicted.has(uid));
+  if (awaitsReplacement(turns, turn, await readRemaining("watch"))) return false;
+  const live = await readRemaining("live");
+  if (awaitsReplacement(turns, turn, live)) return false;
+  if (countReady(live) <= 1) {
     ports.reporter.warn(
-      `${node}: runs the last ready replica of ${workloadName(next)}, and no replacement has become ready`,
+      `${task.node}: runs the last ready replica of ${workloadName(next)}, and no replacement has become ready`,
     );
   }
   return true;
+}
+
+/** A replacement that cannot start is not waited for. */
+function awaitsReplacement(
+  turns: ReplicaTurns,
+  { before, offeredAt }: Turn,
+  pods: readonly PodFacts[],
+): boolean {
+  const ready = countReady(pods);
+  const readyBefore = countReady(before.filter(({ isDetached }) => !isDetached));
+  if (ready >= Math.max(2, readyBefore)) return false;
+  const waiting = whoWaits(turns);
+  if (waiting === "none" || (waiting === "last" && ready > 1)) return false;
+  const known = new Set(before.map(({ uid }) => uid));
+  const starting = pods.filter((pod) => !pod.ready && !known.has(pod.uid));
+  if (starting.length === 0) return turns.ports.clock.now() - offeredAt < creationMs;
+  return starting.some((pod) => !isStalled(pod));
+}
+
+function countReady(pods: readonly PodFacts[]): number {
+  return pods.filter(({ ready }) => ready).length;
 }
 
 async function readReplicas(

@@ -9,7 +9,7 @@ import { watchPauses } from "../drain/watch-pauses";
 import { factsOfNode, runHooks } from "../hooks";
 import { renewBackup, renewBackupBeforeDrain } from "../backup";
 import { awaitNodeConditions, observeHookEffects } from "../conditions/node-conditions";
-import type { RunState } from "../run-state";
+import { type RunState, perRun } from "../run-state";
 import { beforeDown, throwIfStopped, isStop } from "../stopping";
 import { recordBaseline } from "../workloads/workload-baseline";
 import { asWaiting } from "../../verify/wait-for";
@@ -56,6 +56,13 @@ import { listed, nameOf } from "../../model/text";
 import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
 import { removeTerminatedPods } from "../workloads/terminated-pods";
 import { countServingApiServers } from "../kubernetes/serving-api-servers";
+
+const drainedNodes = perRun(() => new Set<string>());
+
+/** Whether the pods have left the node in its current turn. */
+export function hasBeenDrained(run: RunState, node: string): boolean {
+  return drainedNodes(run).has(node);
+}
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -114,6 +121,7 @@ async function upgradeAndWatch(
     await pullReplicaImages(run, node, workloads);
     await upgradeNode(run, change, deadlineMs);
   } finally {
+    drainedNodes(run).delete(node);
     endWatch();
     endPodWatch();
     reporter.emit({ kind: "phase-started", of: "node", name: node, does: undefined });
@@ -264,6 +272,7 @@ async function cordonAndDrain(turn: NodeTurn): Promise<boolean> {
   turn.cordon = { wasCordoned: await cordon(run.ports, node.name) };
   try {
     turn.replaced = await drainUnlessSingle(run, node);
+    drainedNodes(run).add(node.name);
   } catch (error) {
     if (hasCode(error, "CHANGED_NODE_UNHEALTHY")) return false;
     throw error;
@@ -274,6 +283,7 @@ async function cordonAndDrain(turn: NodeTurn): Promise<boolean> {
 /** Returns the drained node to service, so that the failing pod can be tried on it. Throws unless the change is innocent. */
 async function tryWayBack(turn: NodeTurn): Promise<void> {
   const { run, node } = turn;
+  drainedNodes(run).delete(node.name);
   run.ports.reporter.warn(
     `${node.name}: returns to service for now, because one of its pods fails on a changed node`,
   );

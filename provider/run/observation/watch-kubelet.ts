@@ -10,6 +10,7 @@ import { perRun, type RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { requireChangedNodesHealthy } from "./observe-changes";
 import { updatePatch } from "../kubernetes/patch-images";
+import { findMachine } from "../../model/unresolved";
 
 const intervalMs = 2_000;
 /** The first kubelet also gets time for a fault that does not show at once. */
@@ -19,6 +20,13 @@ const reportMs = 3_000;
 /** A kubelet repeats a failed report after this time. Its API server may have restarted. */
 const resyncMs = 10_000;
 const maxProbeMs = 300_000;
+/** Every kubelet is observed alone for as long as a probe with Kubernetes' defaults needs to fail. */
+const aloneMs = 30_000 + reportMs;
+
+/** By node, the observation periods that have not ended. */
+const openWatches = perRun(
+  () => new Map<string, { readonly pods: readonly PodFacts[]; readonly until: number }>(),
+);
 
 /** By Kubernetes version, the templates whose pods have kept working under its kubelet. */
 const provenTemplates = perRun(() => new Map<string, Set<string>>());
@@ -43,15 +51,53 @@ export function watchDuration(
 /**
  * Observes the pods that have kept running through the restart of a node's kubelet. They stay ready until their probes
  * have failed several times, so a node that looks healthy right away proves nothing. `runningMs` is how long they have
- * already run under it.
+ * already run under it. A long period may overlap the next turns, so `finishKubeletWatches` must follow.
  *
  * @throws UpgradeError RUN_STOPPED, and those of `requireChangedNodesHealthy`.
  */
 export async function watchKubelet(run: RunState, node: string, runningMs = 0): Promise<void> {
-  const { clock, reporter } = run.ports;
-  const version = run.progress.hop?.to ?? "";
+  const until = await openWatch(run, node, runningMs);
+  const limit = mayOverlap(run, node) ? run.ports.clock.now() + aloneMs : Infinity;
+  await observeUntil(run, Math.min(until, limit), node);
+}
+
+/** Observes the kubelets until all their periods have ended. Throws as `watchKubelet`. */
+export async function finishKubeletWatches(run: RunState): Promise<void> {
+  for (const [node, { until }] of openWatches(run)) await observeUntil(run, until, node);
+}
+
+/** Observes the running kubelets whose periods an earlier run has not finished. Throws as `watchKubelet`. */
+export async function resumeKubeletWatches(run: RunState): Promise<void> {
+  const { hop } = run.progress;
+  if (hop?.kind !== "kubernetes" || !hop.isUpgrade) return;
+  for (const changed of hop.nodes.filter(({ patched }) => !patched?.isWatched)) {
+    const isRunning = findMachine(changed, run.snapshot.nodes)?.kubeletVersion === hop.to;
+    if (isRunning) await openWatch(run, changed.node);
+  }
+  await finishKubeletWatches(run);
+}
+
+/** The first kubelet and the first worker go alone. So do all others if no rollback would undo a fault that has spread. */
+function mayOverlap({ request, progress }: RunState, node: string): boolean {
+  const changed = progress.hop?.nodes ?? [];
+  const isWorker = changed.some((each) => each.node === node && !each.isControlPlane);
+  const watched = changed.filter(({ patched }) => patched?.isWatched);
+  return (
+    request.rollbackOnFailure === true && watched.some((each) => !isWorker || !each.isControlPlane)
+  );
+}
+
+/** Returns when the period ends. */
+async function openWatch(run: RunState, node: string, runningMs = 0): Promise<number> {
   const pods = await readPods(run, node);
-  const until = clock.now() + watchDuration(pods, provenTemplates(run).get(version), runningMs);
+  const proven = provenTemplates(run).get(run.progress.hop?.to ?? "");
+  const until = run.ports.clock.now() + watchDuration(pods, proven, runningMs);
+  openWatches(run).set(node, { pods, until });
+  return until;
+}
+
+async function observeUntil(run: RunState, until: number, node: string): Promise<void> {
+  const { clock, reporter } = run.ports;
   const wait = { node, what: "its pods to stay ready under the new kubelet" };
   const endWait = startWait(reporter, wait);
   try {
@@ -70,6 +116,13 @@ export async function watchKubelet(run: RunState, node: string, runningMs = 0): 
   } finally {
     endWait();
   }
+  for (const [name, watch] of openWatches(run))
+    if (watch.until <= until) await closeWatch(run, name, watch.pods);
+}
+
+async function closeWatch(run: RunState, node: string, pods: readonly PodFacts[]): Promise<void> {
+  const version = run.progress.hop?.to ?? "";
+  openWatches(run).delete(node);
   // A node that was removed meanwhile has not shown that the kubelet works.
   if (await isDeleted(run.ports.kubernetes, node)) return;
   updatePatch(run, node, { kind: "kubelet", isWatched: true });

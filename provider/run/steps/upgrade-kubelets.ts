@@ -9,7 +9,7 @@ import { continuedHop, recordSoak, isRepairing } from "../begun-hop";
 import { throwIfDeleted } from "../drain/cordon";
 import { chooseCanary } from "../kubernetes/choose-canary";
 import { upgradeNodeAlone } from "../node/upgrade-node";
-import { watchKubelet } from "../observation/watch-kubelet";
+import { finishKubeletWatches, resumeKubeletWatches } from "../observation/watch-kubelet";
 import { pendingKubelets, pendingNodeNames, requireAllowed } from "../progress";
 import { recordAdded, replan } from "../replan";
 import { requireBackup, type RunState, type Step } from "../run-state";
@@ -48,6 +48,7 @@ async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
       recordSoak(run, undefined);
     }
   }
+  await finishKubeletWatches(run);
   // The estimate adds drains, pauses and soaks by itself.
   const { soakMs, nodePauseMs } = run.request;
   if (!isDrained && soakMs === 0 && nodePauseMs === undefined) addToHopTiming(run, started);
@@ -68,14 +69,14 @@ export async function repairFailedKubelets(run: RunState): Promise<void> {
       await upgradeAlone(run, change, run.request.timeouts.nodeMs);
 }
 
-/** The run that this one resumes may have ended before its last kubelet was observed for long enough. */
+/** The run that this one resumes may have ended before its last kubelets were observed for long enough. */
 async function startWithCanary(run: RunState, deadlineMs: number): Promise<void> {
   const pending = pendingNodeNames(run);
   const last = continuedHop(run)?.nodes.findLast(
     (each) => each.patched?.kind === "kubelet" && !pending.has(each.node) && isPresent(run, each),
   );
   if (last === undefined) await upgradeCanary(run, deadlineMs);
-  else if (!last.patched?.isWatched) await watchKubelet(run, last.node);
+  else await resumeKubeletWatches(run);
   // The roll of the workers has its own soak periods.
   const remaining = pendingKubelets(run);
   const due = dueSoak(run);

@@ -7,6 +7,7 @@ import { requireChangedNodesHealthy } from "../observation/observe-changes";
 import { requirePodNetwork } from "../manifests/data-path";
 import { requireRecovery } from "../workloads/workload-baseline";
 import { requireHealthChecks } from "../checks";
+import { finishKubeletWatches } from "../observation/watch-kubelet";
 
 /**
  * A window, a deadline or a pause can end a run between a change and the checks before the next one. This makes those
@@ -26,6 +27,7 @@ export async function verifyBeforeStop(run: RunState, error: UpgradeError): Prom
 
 async function verifyLastChange(run: RunState): Promise<void> {
   const { progress, request } = run;
+  await finishKubeletWatches(run);
   await requireChangedNodesHealthy(run, { stage: "ending" });
   // The turn of a node that reboots has verified these.
   if (progress.hop?.kind === "kubernetes") {

@@ -3,7 +3,7 @@ import { isSameMachine } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import { recordAdded, replan } from "../replan";
 import { locatePrimaries } from "../workloads/primaries";
-import { upgradeAndAwaitReplicas } from "../node/upgrade-node";
+import { upgradeAndAwaitReplicas, hasBeenDrained } from "../node/upgrade-node";
 import { pendingTurns, requireAllowed, changeKey, containedFirst } from "../progress";
 import type { RunState } from "../run-state";
 import { releaseWorkers } from "../drain/autoscalers";
@@ -14,6 +14,7 @@ import { dueSoak, hasUnsoakedPods, lacksSoakWithPods, soak } from "./soak";
 import { checkTurn, nextWorker, workerLimit } from "./worker-turns";
 import type { WorkloadRef } from "../../workloads/workload";
 import { isInPlace } from "../../model/changes/parts";
+import { areReplacedFirst } from "./surging-workers";
 
 /** Initial delay between checks whether a blocked worker may start. It doubles until a worker starts or finishes. */
 const minPauseMs = 1_000;
@@ -77,6 +78,8 @@ export async function rollWorkers(
 /** Plans again from a new reading of these workers. Without any, the hop is over, and all nodes are read. */
 async function replanFor(run: RunState, nodes: readonly string[]): Promise<void> {
   await replan(run, nodes.length === 0 ? undefined : { nodes });
+  // A worker that was read just before its patch looks as if someone had reverted that.
+  if (run.planned.kind === "refused" && run.hop?.kind === "kubernetes") await replan(run);
   requireAllowed(run.planned);
 }
 
@@ -119,12 +122,21 @@ async function startAll(roll: Roll): Promise<boolean> {
   const choose = (): UpgradeNode | undefined => chooseNext(roll, waiting, primaries);
   for (let next = choose(); next !== undefined; next = choose()) {
     throwIfStopped(roll.run, `before ${next.node} went down`);
+    const draining = roll.lanes.filter(({ change }) => !hasBeenDrained(roll.run, change.node));
+    // Its replacements could land on the next worker, whose drain would evict them without a surge.
+    if (draining.some(({ lastReplicas }) => lastReplicas === "replaced")) {
+      roll.pauseMs = minPauseMs;
+      return true;
+    }
     refuseRepeat(roll, next);
     const running = roll.lanes.map(({ change }) => change.node);
     const isHarmless = isInPlace(next) && running.length === 0;
     const turn = isHarmless
       ? ({ kind: "go", last: [] } as const)
-      : await checkTurn(roll.run, next.node, running);
+      : await checkTurn(roll.run, next.node, running, {
+          isInPlace: isInPlace(next),
+          areOthersDrained: draining.length === 0,
+        });
     if (turn.kind === "wait") {
       waiting.push(next);
       reportWaiting(roll, next.node, turn.reason);
@@ -132,7 +144,7 @@ async function startAll(roll: Roll): Promise<boolean> {
     }
     // Its configuration may have changed since it was last read.
     if (roll.run.snapshot.settledWorkers?.has(next.node)) await replanFor(roll.run, [next.node]);
-    else start(roll, next, turn.last);
+    else await start(roll, next, turn.last);
   }
   return waiting.length > 0;
 }
@@ -175,7 +187,7 @@ function chooseNext(
   waiting: readonly UpgradeNode[],
   primaries: ReadonlyMap<string, number>,
 ): UpgradeNode | undefined {
-  if (lanes.some(({ isLast }) => isLast)) return undefined;
+  if (lanes.some(({ lastReplicas }) => lastReplicas === "stopped")) return undefined;
   const { request, snapshot } = run;
   const [first] = pendingTurns(run, "upgrade-worker");
   // With a soak, the first worker of a group is upgraded alone.
@@ -213,10 +225,25 @@ function refuseRepeat({ run, done, gone }: Roll, next: UpgradeNode): void {
   });
 }
 
-function start(roll: Roll, change: UpgradeNode, last: readonly WorkloadRef[]): void {
+async function effectOnLastReplicas(
+  { run, lanes }: Roll,
+  change: UpgradeNode,
+  last: readonly WorkloadRef[],
+): Promise<Lane["lastReplicas"]> {
+  if (last.length === 0 || isInPlace(change)) return "unaffected";
+  // `checkTurn` lets it join other workers only in that case.
+  if (lanes.length > 0) return "replaced";
+  // No other worker could start anyway, so the prediction is not worth its requests.
+  if (workerLimit(run.request.workersParallel, run.snapshot.nodes) === 1) return "stopped";
+  const areReplaced = await areReplacedFirst(run, { node: change.node, last, running: [] });
+  return areReplaced ? "replaced" : "stopped";
+}
+
+async function start(roll: Roll, change: UpgradeNode, last: readonly WorkloadRef[]): Promise<void> {
+  const lastReplicas = await effectOnLastReplicas(roll, change, last);
   const lane: Lane = {
     change,
-    isLast: last.length > 0,
+    lastReplicas,
     over: upgradeWorker(roll, change, last).then(
       () => (lane.end = {}),
       (error: unknown) => (lane.end = { failure: { node: change.node, error } }),
@@ -284,8 +311,11 @@ function uuidOf({ snapshot }: RunState, name: string): string {
 /** One running worker upgrade. */
 interface Lane {
   readonly change: UpgradeNode;
-  /** The node runs a workload's last ready replica, so no other node starts until the workload has recovered. */
-  readonly isLast: boolean;
+  /**
+   * What happens to the last ready replicas on the node. If they are `stopped`, no other node starts until they have
+   * recovered. If they are `replaced` first, none starts until its drain has ended.
+   */
+  readonly lastReplicas: "unaffected" | "replaced" | "stopped";
   /** Set when the upgrade has ended. */
   end?: { readonly failure?: RollFailure };
   /** Resolves when the upgrade has ended. Never rejects. */

@@ -16,6 +16,7 @@ import { canBeBlockedBy } from "../../ports/inspection";
 import { namespacesOf } from "../drain/assess";
 import type { PodFacts } from "../../workloads/pod";
 import type { WorkloadRef } from "../../workloads/workload";
+import { areReplacedFirst, type LastHost } from "./surging-workers";
 
 /** The inputs for choosing the next worker. */
 export interface Turns {
@@ -95,13 +96,20 @@ export function workerLimit(
 }
 
 type WorkerTurn =
-  /** `last` lists the workloads that are unavailable while the node is down. */
+  /** `last` lists the workloads that have their last ready replica on the node. */
   | { readonly kind: "go"; readonly last: readonly WorkloadRef[] }
   | { readonly kind: "wait"; readonly reason: string };
 
+interface Situation {
+  /** The change stops no pod. */
+  readonly isInPlace?: boolean;
+  /** All running workers have finished their drains. */
+  readonly areOthersDrained?: boolean;
+}
+
 /**
- * Decides whether a node may start in parallel with the running ones. It waits if it has a workload's last ready
- * replica or a volume's last healthy replica, or if both drains need the same PDB or disrupt the same custom resource.
+ * Decides whether a node may start in parallel with the running ones. It waits if it would stop a workload's last ready
+ * replica or has a volume's last healthy replica, or if both drains need the same PDB or disrupt the same custom resource.
  * With none running, it may always start.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED; with none running, the errors of `awaitOtherReplicas`.
@@ -110,10 +118,11 @@ export async function checkTurn(
   run: RunState,
   node: string,
   running: readonly string[],
+  situation: Situation = {},
 ): Promise<WorkerTurn> {
   if (running.length === 0) return { kind: "go", last: await awaitOtherReplicas(run, node) };
   const last = await lastReplicas(run, node, running);
-  if (last.length > 0) {
+  if (last.length > 0 && !(await keepsServing(run, { node, last, running }, situation))) {
     const reason = `it has the last ready replica of ${namesOf(last)} while ${running.join(", ")} is down`;
     return { kind: "wait", reason };
   }
@@ -132,6 +141,19 @@ export async function checkTurn(
     request: () => parallelPdbObstacle(run.ports.kubernetes, node, running),
   });
   return reason === undefined ? { kind: "go", last } : { kind: "wait", reason };
+}
+
+async function keepsServing(
+  run: RunState,
+  host: LastHost,
+  { isInPlace = false, areOthersDrained = false }: Situation,
+): Promise<boolean> {
+  // A replacement must not land on a worker that is about to be drained, or compete with its pods for room.
+  if (!isInPlace && !areOthersDrained) return false;
+  const own = await lastReplicas(run, host.node, []);
+  const sharesWorkload = own.length < host.last.length;
+  if (sharesWorkload) return false;
+  return isInPlace || areReplacedFirst(run, host);
 }
 
 /**

@@ -5,13 +5,13 @@ import { clusterIn, type CommandOutcome, succeed } from "./support/engine";
 import { mutationsOf, openFixture, runningOn, secretsOf, type Fixture } from "./support/fixture";
 
 const request = { talosVersion: "v1.13.0", kubernetesVersion: "1.35.1" };
-const move = "Talos 1.12.0 → 1.13.0, reboot, ~2 min";
+const move = "Talos 1.12.0 → 1.13.0, reboot, ~3 min";
 const pending = [
-  "2 hops, 5 reboots, ~15 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
+  "2 hops, 5 reboots, ~28 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
   "back up etcd before the first change",
   "upgrade control-plane nodes one at a time, database primaries and the etcd leader last",
-  "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~5 min",
-  "hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min",
+  "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~13 min",
+  "hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~15 min",
   `[demo-control-plane-1 10.5.0.2] ${move}`,
   `[demo-control-plane-2 10.5.0.3] ${move}`,
   `[demo-control-plane-3 10.5.0.4] ${move}`,

@@ -57,7 +57,7 @@ describe("describePath", () => {
       "   nothing stable of 1.13 is known here",
       "   hazard control-plane-downtime: etcd and the Kubernetes API are down while a control-plane node reboots",
       "",
-      "2 hops, 1 reboot, ~7 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
+      "2 hops, 1 reboot, ~8 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
       "",
     ]);
   });

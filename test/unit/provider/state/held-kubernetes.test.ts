@@ -7,7 +7,8 @@ import { kubeletForNewNodes } from "../../../../provider/plan/running-versions";
 import { findOperatorRejection } from "../../../../provider/state/held-kubernetes";
 import { fitHop, hopSchema, readHop } from "../../../../provider/state/recorded-hop";
 import { rowsOf } from "../../../support/rows-of";
-import { buildNode } from "../../../support/snapshot-builder";
+import { buildNode, snapshotOf } from "../../../support/snapshot-builder";
+import { findRejections } from "../../../../provider/state/rejections";
 
 const repository = "registry.example.org:5000/kubelet";
 const patched = { kind: "kubelet", previousTags: { kubelet: "v1.34.1" } } as const;
@@ -92,5 +93,16 @@ describe("a kubelet that a hop has changed from 1.34.1 to 1.34.2", () => {
   it("is given to new nodes only once all nodes have it", () => {
     assert.equal(kubeletForNewNodes(nodesWith("1.34.2", "1.34.1")), "1.34.1");
     assert.equal(kubeletForNewNodes(nodesWith("1.34.2", "1.34.2")), "1.34.2");
+  });
+});
+
+describe("a worker that still shows the old kubelet after its patch", () => {
+  it("holds the version back only if it was read again", () => {
+    const hop = hopWith({ patched: { ...patched, isApplied: true } });
+    const sources = { hop, recorded: [], fallbacks: [], annotated: [] };
+    const read = snapshotOf(nodesWith("1.34.2", "1.34.1"));
+    const reused = { ...read, settledWorkers: new Set(["demo-worker-1"]) };
+    assert.equal(findRejections(read, sources).length, 1);
+    assert.deepEqual(findRejections(reused, sources), []);
   });
 });

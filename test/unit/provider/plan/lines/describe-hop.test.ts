@@ -5,7 +5,6 @@ import {
   describeHop,
   type HopPosition,
 } from "../../../../../provider/plan/lines/describe-hop";
-import { defaultDurations } from "../../../../../provider/plan/lines/estimate";
 import { assertLike } from "../../../../support/assert-like";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildComponents, buildSnapshot, withNode } from "../../../../support/snapshot-builder";
@@ -26,7 +25,10 @@ function node(number: number, facts: Partial<UpgradeNode> = {}): UpgradeNode {
 const setting = {
   snapshot: buildSnapshot(),
   request: buildRequest(),
-  pace: { durations: defaultDurations, workerConcurrency: 2 },
+  pace: {
+    durations: { kubernetesMs: 300_000, controlPlaneNodeMs: 120_000, workerMs: 120_000 },
+    workerConcurrency: 2,
+  },
 };
 
 describe("describeHop", () => {

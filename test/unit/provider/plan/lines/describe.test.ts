@@ -5,7 +5,6 @@ import type { Request } from "../../../../../provider/model/request";
 import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
 import { describePlan, describeSummary } from "../../../../../provider/plan/lines/describe";
 import { makePlan, type PlanContext } from "../../../../../provider/plan/make-plan";
-import { defaultDurations } from "../../../../../provider/plan/lines/estimate";
 import { assertLike } from "../../../../support/assert-like";
 import { farRequest, farStart, hopsFor } from "../../../../support/multi-hop-plan";
 import { buildRequest } from "../../../../support/request-builder";
@@ -18,6 +17,7 @@ import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { fixedMatrix } from "../../../../support/releases";
 
 const profile = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
+const durations = { kubernetesMs: 300_000, controlPlaneNodeMs: 120_000, workerMs: 120_000 };
 const done = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
 function linesFor(
@@ -25,7 +25,8 @@ function linesFor(
   request: Partial<Request> = {},
   context: PlanContext = {},
 ): readonly string[] {
-  return makePlan(snapshot, buildRequest(request), { matrix: fixedMatrix, ...context }).plan.lines;
+  return makePlan(snapshot, buildRequest(request), { matrix: fixedMatrix, durations, ...context })
+    .plan.lines;
 }
 
 describe("describePlan", () => {
@@ -137,7 +138,7 @@ describe("describePlan", () => {
   });
 
   it("estimates each kind of step from the last run's measurements", () => {
-    const measured = { kubernetesMs: 20 * 60_000, workerMs: 60_000 };
+    const measured = { ...durations, kubernetesMs: 20 * 60_000, workerMs: 60_000 };
     assert.deepEqual(
       linesFor(buildSnapshot({ workers: 1 }), {}, { durations: measured }).map(
         (line) => /~[^:]*$/.exec(line)?.[0] ?? "",
@@ -223,7 +224,7 @@ describe("the lines of any plan", () => {
   });
 });
 
-const pace = { durations: defaultDurations, workerConcurrency: 1 };
+const pace = { durations, workerConcurrency: 1 };
 
 describe("describeSummary", () => {
   const done = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import type { Hop, UpgradeNode } from "../../../../../provider/model/plan";
 import {
   approximately,
-  defaultDurations,
   progressFormatter,
   hopDuration,
   nodesDuration,
   type Pace,
   paceOf,
   planDuration,
+  assumedPace,
 } from "../../../../../provider/plan/lines/estimate";
 import { makePlan } from "../../../../../provider/plan/make-plan";
 import { buildRequest } from "../../../../support/request-builder";
@@ -58,13 +58,14 @@ describe("approximately", () => {
   });
 });
 
-describe("the default durations", () => {
-  it("match the documentation: 5 min for Kubernetes, 2 min per node", () => {
-    assert.deepEqual(Object.values(defaultDurations).map(approximately), [
-      "~5 min",
-      "~2 min",
-      "~2 min",
-    ]);
+describe("assumedPace", () => {
+  it("gives a Kubernetes patch more time for each node, and less with parallel workers", () => {
+    const estimate = (workers: number, atOnce: number): string =>
+      approximately(assumedPace({ controlPlaneNodes: 3, workers }, atOnce).durations.kubernetesMs);
+    assert.deepEqual(
+      [estimate(3, 1), estimate(50, 1), estimate(50, 10)],
+      ["~10 min", "~54 min", "~26 min"],
+    );
   });
 });
 
@@ -130,11 +131,11 @@ describe("planDuration", () => {
     const request = buildRequest();
     const { plan } = makePlan(snapshot, request);
     const minute = 60_000;
-    assert.equal(planDuration(plan, { snapshot, request }), (5 + 3 * 2 + 4 * 2) * minute);
-    const durations = { kubernetesMs: minute, workerMs: 3 * minute };
+    assert.equal(approximately(planDuration(plan, { snapshot, request })), "~36 min");
+    const durations = { kubernetesMs: minute, workerMs: 5 * minute };
     assert.equal(
       planDuration(plan, { snapshot, request, durations }),
-      (1 + 3 * 2 + 4 * 3) * minute,
+      (1 + 3 * 3 + 4 * 5) * minute,
     );
   });
 

@@ -1,0 +1,100 @@
+import {
+  ordinaryCluster,
+  type OrdinaryShape,
+  timeUpgrade,
+  upgrades,
+} from "../simulation/ordinary-cluster";
+import { type LoopRequest, timeLoop } from "./simulated-loop";
+import { ratio, type Table } from "./table";
+
+interface Case {
+  readonly title: string;
+  readonly shape: OrdinaryShape;
+  readonly request: LoopRequest;
+  readonly targetSeconds: number;
+}
+
+const cases: readonly Case[] = [
+  {
+    title: "Talos, three workers at once",
+    shape: { workers: 10 },
+    request: { ...upgrades.talos, workers: { parallel: 3 } },
+    targetSeconds: 1_300,
+  },
+  {
+    title: "Kubernetes patch, long probes",
+    shape: { workers: 3, hasLongProbes: true },
+    request: upgrades.patch,
+    targetSeconds: 720,
+  },
+  {
+    title: "Kubernetes patch, long probes",
+    shape: { workers: 10, hasLongProbes: true },
+    request: upgrades.patch,
+    targetSeconds: 1_150,
+  },
+];
+
+/** In virtual time, so the figures are the same on every machine. */
+export async function measureDurations(): Promise<readonly Table[]> {
+  const rows: string[][] = [];
+  for (const { title, shape, request, targetSeconds } of cases) {
+    const { seconds } = await timeUpgrade(await ordinaryCluster(shape), { ...request });
+    const loopSeconds = await timeLoop(await ordinaryCluster(shape), request);
+    const figures = [seconds, targetSeconds, loopSeconds].map(inSeconds);
+    rows.push([title, describeShape(shape), ...figures, ratio(seconds, loopSeconds)]);
+  }
+  const columns = ["", "nodes", "pulumi up", "target", "loop", "ratio"];
+  return [
+    { title: "Simulated upgrades of ordinary clusters", columns, rows },
+    await measurePassingChecks(),
+  ];
+}
+
+async function measurePassingChecks(): Promise<Table> {
+  const healthChecks = [{ command: ["true"] }];
+  const rows: string[][] = [];
+  for (const [name, request] of Object.entries(upgrades)) {
+    const plain = await timeUpgrade(await ordinaryCluster({ workers: 3 }), request);
+    const checked = await timeUpgrade(await ordinaryCluster({ workers: 3 }), {
+      ...request,
+      healthChecks,
+    });
+    rows.push([name, inSeconds(checked.seconds - plain.seconds), inSeconds(20)]);
+  }
+  return {
+    title: "Simulated time that a passing health check adds on 3+3 nodes",
+    columns: ["", "added", "target"],
+    rows,
+  };
+}
+
+/** The preview's estimate before any run has measured the cluster. */
+export async function measureEstimates(): Promise<readonly Table[]> {
+  const shapes = [
+    { controlPlanes: 1, workers: 0 },
+    ...[0, 3, 10, 50].map((workers) => ({ workers })),
+  ];
+  const rows: string[][] = [];
+  for (const shape of shapes) {
+    const cells = [describeShape(shape)];
+    for (const request of Object.values(upgrades)) {
+      const { seconds, estimatedSeconds } = await timeUpgrade(
+        await ordinaryCluster(shape),
+        request,
+      );
+      cells.push(`${ratio(estimatedSeconds, seconds)} of ${inSeconds(seconds)}`);
+    }
+    rows.push(cells);
+  }
+  const title = "The preview's estimate ÷ the simulated duration (0.7× to 1.3×)";
+  return [{ title, columns: ["nodes", ...Object.keys(upgrades)], rows }];
+}
+
+function describeShape({ controlPlanes = 3, workers }: OrdinaryShape): string {
+  return `${controlPlanes}+${workers}`;
+}
+
+function inSeconds(value: number): string {
+  return `${Math.round(value)} s`;
+}
