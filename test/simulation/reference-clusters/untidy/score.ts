@@ -1,0 +1,27 @@
+import { runUntidy } from "./run-untidy";
+import { drawUntidyScenario } from "./scenario";
+
+/** Prints each seed that has an error, and then the counts. Returns those seeds. */
+export async function scoreUntidySeeds(
+  first: number,
+  count: number,
+  print: (line: string) => void,
+): Promise<readonly number[]> {
+  const failing: number[] = [];
+  const counts = new Map<string, number>();
+  for (let seed = first; seed < first + count; seed += 1) {
+    const { codes, reverts, errors } = await runUntidy(drawUntidyScenario(seed));
+    if (errors.length > 0) {
+      failing.push(seed);
+      print(`Seed ${seed}: ${errors.join("; ")} (${codes.join(", ")})`);
+    }
+    const facts = [...errors];
+    if (errors.length === 0 && codes.length === 1) facts.push("finished in one job");
+    if (reverts.talos === 1) facts.push("one reboot for a rollback");
+    if (reverts.kubelet > 0) facts.push("a kubelet went back");
+    for (const fact of facts) counts.set(fact, (counts.get(fact) ?? 0) + 1);
+  }
+  for (const [fact, seeds] of [...counts].toSorted()) print(`${fact}: ${seeds}`);
+  print(`${failing.length} of ${count} seeds have an error.`);
+  return failing;
+}
