@@ -186,7 +186,8 @@ export interface HealthCheckArgs {
   skipAfterPreHooks?: pulumi.Input<boolean>;
   /**
    * The check only delays or stops a run, and its failure never causes a rollback. Set it on a check such as "no backup is
-   * running". Default: true for the kinds `Job` and `CronJob`, otherwise false.
+   * running". Default: true for Jobs, CronJobs, and the objects of common storage systems, databases and backup tools, otherwise
+   * false. The preview lists the checks that can cause a rollback.
    */
   guardOnly?: pulumi.Input<boolean>;
 }

@@ -43,6 +43,23 @@ export async function previewChecks(
   ];
 }
 
+/** Names the checks whose failure causes a rollback. */
+export function previewRollbackChecks({
+  healthChecks,
+  rollbackOnFailure,
+}: Request): readonly Finding[] {
+  const names = healthChecks.filter(({ guardOnly }) => !guardOnly).map(nameOfCheck);
+  if (!rollbackOnFailure || names.length === 0) return [];
+  return [
+    {
+      code: "health-check-rolls-back",
+      severity: "note",
+      message: `These health checks roll the last change back if they keep failing: ${names.join("; ")}.`,
+      remedy: "Set guardOnly: true on a check that should only stop the run.",
+    },
+  ];
+}
+
 /** Warns about missing executables of hooks and health checks. Not a blocker: an earlier hook may install them. */
 export async function previewExecutables(
   { hooks, healthChecks, programDirectory }: Request,

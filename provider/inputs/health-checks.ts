@@ -3,6 +3,7 @@ import { compileExpression } from "../health-checks/expression";
 import type { HealthCheck } from "../model/request";
 import { command, headers, httpUrl, timeout } from "./external-fields";
 import { flag, text } from "./fields";
+import { guardsByDefault } from "./guarded-kinds";
 import { labelSelectorArgument } from "./label-selector";
 
 /** The same default as tuppr, so that its health checks work here unchanged. */
@@ -106,11 +107,8 @@ function toObjectCheck(given: GivenCheck, context: z.core.$RefinementCtx): Healt
   };
 }
 
-/** A check on these is about work in progress, which says nothing about a node. */
-const kindsOfWork = ["Job", "CronJob"];
-
 function commonSettings(given: GivenCheck) {
-  const guardOnly = given.guardOnly ?? kindsOfWork.includes(given.kind ?? "");
+  const guardOnly = given.guardOnly ?? guardsByDefault(given.apiVersion, given.kind);
   return {
     description: given.description,
     timeoutMs: given.timeout ?? defaultCheckTimeoutMs,

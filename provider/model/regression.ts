@@ -4,7 +4,7 @@ export interface Evidence {
   readonly withChange: (typeof resultsWithChange)[number];
   /**
    * The result of a comparable start without the change. `needs-rollback`: no unchanged node can provide one.
-   * `recovers-late`: it works, but only after more time or more crashes than its start explains.
+   * `recovers-late`: it works, but only after a revert or a long wait, during which another cause may have ended.
    */
   readonly withoutChange: (typeof resultsWithoutChange)[number];
   /** It works on at least as many changed nodes as it fails on. */
@@ -61,4 +61,19 @@ export function isFailing({ evidence: { withChange } }: Regression): boolean {
 /** Drops the evidence, which was about another change or another pod, and keeps what to watch for. */
 export function withoutEvidence(regression: Regression): Regression {
   return { ...regression, evidence: { withChange: "unknown", withoutChange: "untested" } };
+}
+
+/** What has failed. Only a failure of the `system` is evidence against a release by itself. */
+export const origins = ["system", "workload", "health-check"] as const;
+
+export type Origin = (typeof origins)[number];
+
+/** Pods that crashed or lost their readiness without the change. */
+export interface UnsteadyTemplate {
+  /** Their `templateKey`. */
+  readonly template: string;
+  /** Present if their containers kept exiting: how long they ran. */
+  readonly runMs?: number | undefined;
+  /** A counter-test has shown that, as opposed to their status. */
+  readonly failsWithoutChange?: true | undefined;
 }

@@ -3,7 +3,7 @@ import type { Pause, TargetVersions } from "./gate";
 import type { Version } from "./version";
 import type { EtcdChange, Hop } from "./plan";
 import type { Inventory } from "./inventory";
-import type { Regression } from "./regression";
+import type { Origin, Regression, UnsteadyTemplate } from "./regression";
 import type { Pressure } from "./pressure";
 import { isSameMachine, type KubernetesImages, type Node } from "./node";
 import type { patchKinds, Rejection } from "./fallback";
@@ -52,7 +52,10 @@ export interface BegunHop {
   readonly regressions?: readonly Regression[] | undefined;
   /** The `templateKey` of all pods that did not work without the change. Absent if they are unknown, or too many. */
   readonly failingTemplates?: readonly string[] | undefined;
-  /** A rollback has not helped, so the change was not held back. */
+  readonly unsteadyTemplates?: readonly UnsteadyTemplate[] | undefined;
+  /** What a rollback in this hop has not cured. From then on, such failures only stop a run. */
+  readonly futileTests?: readonly Origin[] | undefined;
+  /** A rollback was inconclusive, so the change was not held back. */
   readonly wasCleared?: true | undefined;
   /** In a Kubernetes hop, the manifests are applied and the workloads work, so only kubelets are left. */
   readonly isControlPlaneVerified?: true | undefined;

@@ -36,7 +36,7 @@ import { shortDigest, stagedDigests } from "../model/configuration-rollout";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import { plannedParts, isPatch, type NodePatch } from "../model/changes/parts";
 import { scopeOf } from "../model/changes/patch-traits";
-import { type Regression, withoutEvidence } from "../model/regression";
+import { type Origin, type Regression, withoutEvidence } from "../model/regression";
 import { isDeepStrictEqual } from "node:util";
 import { timeOfDay } from "../ports";
 import { isSameWorkload } from "../model/changes/kubernetes-change";
@@ -62,6 +62,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   const repair = findRepair(repairFacts(run));
   const tolerated = checkIds(run, (repair && tolerance(run).failing) ?? []);
   const leadsToRepair = repair !== undefined || planned.plan.hops.some(isRollback);
+  const unsteady = [...(progress.unsteadyTemplates?.values() ?? [])];
   progress.begun.push(change);
   progress.confirmed = undefined;
   updateHop(run, {
@@ -88,6 +89,8 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
       (node) => others?.some((each) => each.node === node) === true,
     ),
     failingTemplates: progress.failingTemplates,
+    unsteadyTemplates: unsteady.length === 0 ? undefined : unsteady,
+    futileTests: same?.futileTests,
     wasCleared: same?.wasCleared,
     ...(same?.isControlPlaneVerified && isOfOneNode(change) && { isControlPlaneVerified: true }),
     soak: soakAfter(run, change, same),
@@ -249,9 +252,21 @@ export function recordUnverifiedControlPlane(run: RunState): void {
 }
 
 export function updateKubernetesChange(run: RunState, facts: Partial<KubernetesChange>): void {
+  const { kubernetes } = run.progress.hop ?? {};
+  if (kubernetes !== undefined) recordHopFacts(run, { kubernetes: { ...kubernetes, ...facts } });
+}
+
+/** A failure of the system is always rolled back, and is therefore not recorded. */
+export function recordFutileTests(run: RunState, tested: readonly Origin[]): void {
+  const all = new Set([...(run.progress.hop?.futileTests ?? []), ...tested]);
+  all.delete("system");
+  if (all.size > 0) recordHopFacts(run, { futileTests: [...all] });
+}
+
+export function recordHopFacts(run: RunState, facts: Partial<BegunHop>): void {
   const { hop, backup } = run.progress;
-  if (hop?.kubernetes === undefined) return;
-  const next = { ...hop, kubernetes: { ...hop.kubernetes, ...facts } };
+  if (hop === undefined) return;
+  const next = { ...hop, ...facts };
   if (isDeepStrictEqual(next, hop)) return;
   // Until this run has its backup, the Lease keeps the earlier run's record.
   if (backup === undefined) run.progress.hop = next;

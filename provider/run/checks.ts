@@ -41,6 +41,7 @@ import { scopeOf } from "../model/changes/patch-traits";
 import { pendingDamage } from "./damage";
 import { overruleCommand, overruledIn, warnOverruled } from "./overruling";
 import { isOverrulable } from "../model/overrulable";
+import { isRecoveringFromReboot } from "./workloads/still-recovering";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -321,8 +322,8 @@ function timeoutTracker(run: RunState): (failure: FailedCheck, failingMs: number
 }
 
 /**
- * Waits until all of the user's health checks have passed twice in a row. Each check's timeout counts from its first
- * failure. `before` names the operation that is waiting, such as `before cp-1 went down`.
+ * Waits until all of the user's health checks pass: twice in a row after a change or a failure. Each check's timeout counts
+ * from its first failure, once storage and operators have recovered. `before` names the operation that is waiting, such as `before cp-1 went down`.
  *
  * @throws UpgradeError HEALTH_CHECK_CLOSED with the failures, RUN_STOPPED.
  */
@@ -350,6 +351,8 @@ export async function healthChecksPass(
   // When each check started failing, kept for two polls so that a flapping check still counts as failing.
   let last = new Map<HealthCheck, number>();
   let beforeLast = last;
+  // Between two nodes, the checks run again soon anyway.
+  let needsConfirmation = node === undefined && progress.begun.length > 0;
   const isOverdue = timeoutTracker(run);
   const failedError = (failed: readonly FailedCheck[]): UpgradeError =>
     new UpgradeError("HEALTH_CHECK_CLOSED", {
@@ -373,10 +376,14 @@ export async function healthChecksPass(
         failed.map(({ check }) => [check, last.get(check) ?? beforeLast.get(check) ?? now]),
       );
       [beforeLast, last] = [last, since];
-      if (failed.length === 0) return { kind: "passed" };
+      if (failed.length === 0) return { kind: "passed", isConfirmed: !needsConfirmation };
+      needsConfirmation = true;
       // The failure of an interrupted check is meaningless.
       const stopped = stopError(run, before);
       if (stopped !== undefined) return { kind: "failed", error: stopped };
+      // Before a node goes down, its other conditions wait for the same.
+      if (node === undefined && now < request.drain.waitMs && (await isRecoveringFromReboot(run)))
+        for (const check of since.keys()) since.set(check, now);
       const overdue = failed.filter((failure) =>
         isOverdue(failure, now - (since.get(failure.check) ?? now)),
       );

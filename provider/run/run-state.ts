@@ -9,6 +9,7 @@ import type {
   UpgradeNode,
   Finding,
 } from "../model/plan";
+import type { UnsteadyTemplate } from "../model/regression";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
@@ -148,6 +149,8 @@ interface Progress {
   readonly nodeBaselines: Map<string, NodeBaseline>;
   /** The `templateKey` of the pods that did not work without the change, until the hop records them. */
   failingTemplates?: readonly string[];
+  /** By `templateKey`. Absent until the run has read the pods. */
+  unsteadyTemplates?: Map<string, UnsteadyTemplate>;
   /** How the data path worked before a Kubernetes hop, until the hop records it. */
   dataPath?: DataPathBaseline;
   readonly nodes: NodeStatuses;

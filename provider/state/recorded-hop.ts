@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { components } from "../model/gate";
+import { origins, type UnsteadyTemplate } from "../model/regression";
 import { type BegunHop, endpointNames, lossSignals, ipFamilies } from "../model/unresolved";
 import { parseVersion } from "../model/version";
 import { inventorySchema } from "./inventory-schema";
@@ -142,6 +143,14 @@ export const hopSchema = z.object({
   nodes: validItems(changedNode).transform((nodes) => nodes.slice(-maxNodes)),
   regressions: regressionsSchema.optional(),
   failingTemplates: orAbsent(z.array(template)),
+  unsteadyTemplates: validItems(
+    z.object({
+      template,
+      runMs: orAbsent(z.number()),
+      failsWithoutChange: orAbsent(z.literal(true)),
+    }),
+  ).optional(),
+  futileTests: validItems(z.enum(origins)).optional(),
   wasCleared: orAbsent(z.literal(true)),
   isControlPlaneVerified: orAbsent(z.literal(true)),
   patchedNodes: validItems(patchedNode).optional(),
@@ -203,6 +212,7 @@ export function fitHop(hop: BegunHop): StoredHop {
   // An incomplete list would mean that the other templates have worked.
   if (JSON.stringify(hop.failingTemplates ?? []).length > maxTemplatesLength)
     delete fitted.failingTemplates;
+  if (hop.unsteadyTemplates) fitted.unsteadyTemplates = fitUnsteady(hop.unsteadyTemplates);
   const failing = new Set(fitted.regressions?.flatMap(({ nodes }) => nodes));
   let excess = JSON.stringify(fitted).length - maxLength;
   for (const [index, { before, ...node }] of fitted.nodes.slice(0, -keptBaselines).entries()) {
@@ -217,4 +227,15 @@ export function fitHop(hop: BegunHop): StoredHop {
   }
   const isPatched = fitted.nodes.some(({ patched }) => patched !== undefined);
   return isPatched ? { ...fitted, nodes: [], patchedNodes: fitted.nodes } : fitted;
+}
+
+/** Those that only flap are dropped first, because they cannot keep an upgrade from finishing. */
+function fitUnsteady(all: readonly UnsteadyTemplate[]): readonly UnsteadyTemplate[] {
+  const onlyFlaps = ({ runMs, failsWithoutChange }: UnsteadyTemplate): boolean =>
+    runMs === undefined && failsWithoutChange === undefined;
+  let length = 0;
+  return [...all.filter((each) => !onlyFlaps(each)), ...all.filter(onlyFlaps)].filter((each) => {
+    length += JSON.stringify(each).length;
+    return length <= maxTemplatesLength;
+  });
 }

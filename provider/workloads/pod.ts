@@ -110,3 +110,9 @@ export function lastStartedAt({ containers }: Pick<PodFacts, "containers">): num
   );
   return starts.length === 0 ? undefined : Math.max(...starts);
 }
+
+/** The longest time that one of the pod's containers ran before its last exit. */
+export function lastRunMsOf({ containers }: PodFacts): number {
+  const crashed = containers.filter((container) => container.restartCount > 0);
+  return Math.max(0, ...crashed.map(({ lastRunMs = 0 }) => lastRunMs));
+}

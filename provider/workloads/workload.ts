@@ -1,3 +1,4 @@
+import { getOrCreate } from "../model/memoize";
 import { templateHashLabel } from "../model/surge";
 import type { PodFacts } from "./pod";
 
@@ -55,7 +56,23 @@ export function workloadKey(workload: WorkloadRef): string {
 
 /** The same for all pods that one controller has created from one version of its template. */
 export function templateKey(pod: PodFacts): string {
-  return `${describeWorkload(controllerOf(pod))} ${pod.labels["controller-revision-hash"] ?? ""}`.trimEnd();
+  return getOrCreate(templateKeys, pod, () =>
+    `${describeWorkload(controllerOf(pod))} ${pod.labels["controller-revision-hash"] ?? ""}`.trimEnd(),
+  );
+}
+
+/** Each poll needs the key of every pod several times. */
+const templateKeys = new WeakMap<PodFacts, string>();
+
+const systemTemplates = [
+  /^Pod kube-system\/kube-(?:apiserver|controller-manager|scheduler)-/,
+  /^DaemonSet kube-system\/kube-(?:proxy|flannel)(?: |$)/,
+  /^ReplicaSet kube-system\/coredns-[^-]+$/,
+];
+
+/** Whether the `templateKey` is that of a control-plane component or an add-on of Talos, and not of a user's workload. */
+export function isSystemTemplate(template: string): boolean {
+  return systemTemplates.some((pattern) => pattern.test(template));
 }
 
 export function parseWorkloadKey(key: string): WorkloadRef {

@@ -4,6 +4,9 @@ import { generateFleet } from "./fleet/generate-fleet";
 import { runFleet } from "./fleet/run-fleet";
 import { failingSeeds, tallyFleets, tallyLines } from "./fleet/tally";
 import { tallySeeds } from "./reference-clusters/tally";
+import { runUntidy } from "./reference-clusters/untidy/run-untidy";
+import { drawUntidyScenario } from "./reference-clusters/untidy/scenario";
+import { scoreUntidySeeds } from "./reference-clusters/untidy/score";
 import { groupFailures } from "./search/group-failures";
 import { commandFor, shrink } from "./search/shrink";
 import { type SeedResult, searchSeeds } from "./search/search";
@@ -28,6 +31,8 @@ const usage = `Simulates cluster upgrades, generated from seeds.
   npm run simulate -- --minutes M [--from N]   the same, for M minutes
   npm run simulate -- --reference N [--from N] upgrade N reference clusters without faults and count the outcomes
   npm run simulate -- --reference N --surge    the same, with drain.surge
+  npm run simulate -- --untidy N [--from N]    upgrade N untidy clusters to healthy releases, and count wrong outcomes
+  npm run simulate -- --untidy-seed N          replay one of those and print its log
   npm run simulate -- --fleet N [--from N]     run N scenarios of a canary and a production stack, and count violations
   npm run simulate -- --fleet-seed N           replay one of those and print its timeline
   npm run simulate -- --late-faults N [--from N]
@@ -51,6 +56,8 @@ const options = {
   story: { type: "string" },
   reference: { type: "string" },
   surge: { type: "boolean" },
+  untidy: { type: "string" },
+  "untidy-seed": { type: "string" },
   fleet: { type: "string" },
   "fleet-seed": { type: "string" },
   "late-faults": { type: "string" },
@@ -91,6 +98,8 @@ async function main(): Promise<number> {
   if (values.interrupt !== undefined) return interrupt(values.interrupt, values.by, values.event);
   if (values.reference !== undefined)
     return reference(Number(values.from), Number(values.reference), values.surge);
+  if (values.untidy !== undefined) return untidy(Number(values.from), Number(values.untidy));
+  if (values["untidy-seed"] !== undefined) return replayUntidy(Number(values["untidy-seed"]));
   if (values.fleet !== undefined) return fleet(Number(values.from), Number(values.fleet));
   if (values["fleet-seed"] !== undefined) return replayFleet(Number(values["fleet-seed"]));
   if (values["late-faults"] !== undefined)
@@ -209,6 +218,18 @@ async function reference(first: number, count: number, surge = false): Promise<n
   const tally = await tallySeeds(first, count, surge ? { drain: { surge } } : {});
   print(JSON.stringify(tally, undefined, 2));
   return tally.stoppedHalfWay.length + tally.otherFailures.length === 0 ? 0 : 1;
+}
+
+async function untidy(first: number, count: number): Promise<number> {
+  return (await scoreUntidySeeds(first, count, print)).length === 0 ? 0 : 1;
+}
+
+async function replayUntidy(seed: number): Promise<number> {
+  const scenario = drawUntidyScenario(seed);
+  print(`Scenario: ${JSON.stringify(scenario)}\n`);
+  const { errors } = await runUntidy(scenario, print);
+  print(errors.length === 0 ? "PASSED" : `FAILED: ${errors.join("; ")}`);
+  return errors.length === 0 ? 0 : 1;
 }
 
 async function fleet(first: number, count: number): Promise<number> {

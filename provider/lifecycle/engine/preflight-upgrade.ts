@@ -3,7 +3,11 @@ import { explain } from "../../errors/catalogue";
 import { withAllowCommand } from "../../errors/commands";
 import { render } from "../../errors/render";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { previewChecks, previewExecutables } from "../../health-checks/preview-checks";
+import {
+  previewChecks,
+  previewExecutables,
+  previewRollbackChecks,
+} from "../../health-checks/preview-checks";
 import { type ImagePorts, imageQueries } from "../../adapters/image-factory/image-queries";
 import { checkReleases } from "../../adapters/image-factory/check-releases";
 import type { Finding } from "../../model/plan";
@@ -85,6 +89,7 @@ export async function preflightUpgrade(
   const findings = [
     ...onCluster,
     ...applications,
+    ...previewRollbackChecks(request),
     // The newer patch is usually the one that a rollback removes.
     ...releases.filter(
       ({ code }) => code !== "talos-patch-newer" || input.repair?.kind !== "rollback",

@@ -37,11 +37,13 @@ interface Delay {
   readonly startMs?: number;
   /** Admission denies its new pods, so an eviction would take it down for good. */
   readonly isDenied?: boolean;
+  /** The scheduler has no node for the replacement. */
+  readonly lacksRoom?: boolean;
 }
 
 /**
  * Detaches the pods, and waits until each Deployment is as available as before without its pod. One that is ready
- * before the others loses its old pod meanwhile.
+ * before the others loses its old pod meanwhile. One without room is left to the drain.
  *
  * @throws UpgradeError REPLACEMENT_NOT_READY, DRAIN_OVERRULED, NODE_LEFT_KUBERNETES, RUN_STOPPED, LEASE_LOST.
  */
@@ -57,6 +59,7 @@ export async function detachAndAwaitReplacements(
   const started = clock.now();
   const failure = (reason: string, delays: readonly Delay[]): UpgradeError =>
     notReadyError({ node, reason, delays, waitedMs: clock.now() - started });
+  const abandoned = new Set<PodFacts>();
   let aloneSince = started;
   let delays: readonly Delay[] = surges.map(({ pod }) => ({ pod, reason: "not detached yet" }));
   const poll = async (): Promise<PollResult<undefined>> => {
@@ -65,7 +68,7 @@ export async function detachAndAwaitReplacements(
     // A replacement may need a node that is being upgraded too.
     if (othersInFlight({ node, inFlight: progress.nodes.inFlight }) > 0) aloneSince = clock.now();
     const waitedMs = clock.now() - aloneSince;
-    const pending = surges.filter(({ pod }) => !task.evicted.has(pod.uid));
+    const pending = surges.filter(({ pod }) => !task.evicted.has(pod.uid) && !abandoned.has(pod));
     const earlier = delays;
     delays = await advance(pending);
     if (delays.length === 0) return { kind: "passed", value: undefined };
@@ -73,11 +76,19 @@ export async function detachAndAwaitReplacements(
     const delayed = [...earlier, ...delays].map(({ pod }) => pod);
     const replaced = pending.map(({ pod }) => pod).filter((pod) => !delayed.includes(pod));
     await unlessPortError(evictReplaced(ports, task, replaced));
-    const overdue = delays.filter(
-      ({ startMs = 0 }) => waitedMs >= Math.max(startMs, request.drain.timeoutMs),
-    );
-    if (overdue.length === 0) return { kind: "waiting", reason: describeDelays(delays) };
-    return { kind: "failed", error: failure(describeDelays(overdue), overdue) };
+    const overdue = delays.filter((delay) => waitedMs >= deadlineMsOf(run, delay));
+    const failed = overdue.filter(({ lacksRoom }) => !lacksRoom);
+    if (failed.length > 0)
+      return { kind: "failed", error: failure(describeDelays(failed), failed) };
+    for (const { pod } of overdue) {
+      // Back in its ReplicaSet, the pod counts for its PDB as it would without a surge.
+      await kubernetes.setPodDetached(pod, false);
+      abandoned.add(pod);
+      ports.reporter.warn(
+        `${node}: no node has room for a replacement of ${workloadName(pod)}, so its pod is evicted without one`,
+      );
+    }
+    return { kind: "waiting", reason: describeDelays(delays) };
   };
   const result = await waitFor(ports, {
     node,
@@ -90,6 +101,16 @@ export async function detachAndAwaitReplacements(
     poll,
   });
   if (result.kind === "timed-out") throw failure(result.lastReason, delays);
+}
+
+/** A replacement may be as slow as the old pod was. An autoscaler gets `drain.timeoutSeconds` to add a node for it. */
+function deadlineMsOf(
+  { request: { drain } }: RunState,
+  { pod, startMs = 0, lacksRoom, isDenied }: Delay,
+): number {
+  const tookMs = (pod.readyChangedAt ?? 0) - (pod.createdAt ?? Infinity);
+  const isComparable = !lacksRoom && !isDenied && tookMs <= drain.waitMs;
+  return Math.max(startMs, drain.timeoutMs, isComparable ? 1.5 * tookMs : 0);
 }
 
 /** Returns a function that detaches each pod once, and gives the reasons to keep waiting. */
@@ -180,7 +201,8 @@ function explainDelay(
 ): Omit<Delay, "pod"> {
   const unready = others.find(({ ready }) => !ready);
   const stall = unready && stallReason(unready);
-  if (unready && stall) return { reason: `pod ${unready.name}: ${stall}` };
+  if (unready && stall)
+    return { reason: `pod ${unready.name}: ${stall}`, lacksRoom: stall === "Unschedulable" };
   if (others.length < wanted) {
     const denial = reportedDenial({ status });
     if (denial !== undefined) return { reason: denial, isDenied: true };

@@ -42,7 +42,7 @@ interface NeededImage {
 /**
  * Pulls the images of the workloads' last replicas on nodes that can take them. That shortens their outage, and the
  * replacement of a DNS server or a registry could not pull its image later. No pull starts after
- * `drain.timeoutSeconds`. Failed pulls stop the run only if a registry or a mirror responds "not found".
+ * `drain.timeoutSeconds`. A pod whose image none of them can pull stays where it is.
  *
  * @throws UpgradeError POD_CANNOT_RESTART, LEASE_LOST, LEASE_UNPROVEN.
  */
@@ -71,8 +71,10 @@ export async function pullReplicaImages(
   for (const each of needed) {
     const { pod, image } = each;
     if (isSelected(run.request.brokenPods, pod.labels)) continue;
-    if (isUnobtainable(run, each) && (await findsOwnCopy(run, each)))
-      obstacles.push({ ...missingImageCause(image), node, workload: workloadOf(pod) });
+    if (!(await isUnobtainable(run, each)) || !(await findsOwnCopy(run, each))) continue;
+    const isMissing = each.pulls.some((pull) => failureOf(run, pull) === "not-found");
+    const cause = isMissing ? missingImageCause(image) : failedPullCause(image);
+    obstacles.push({ ...cause, node, workload: workloadOf(pod) });
   }
   refuseObstacles(run, node, obstacles);
 }
@@ -149,10 +151,24 @@ async function onEachNode(
 }
 
 /** A node that has a copy reports success without asking the registry (Talos v1.13.0 internal/app/images/images.go). */
-function isUnobtainable(run: RunState, { pod, image, pulls }: NeededImage): boolean {
-  const failed = pulls.filter(({ node }) => notFound(run).has(`${node} ${image}`));
+async function isUnobtainable(run: RunState, { pod, image, pulls }: NeededImage): Promise<boolean> {
+  const [first] = pulls;
+  // A large image may only be slow, and a registry may have failed for a moment.
+  if (first !== undefined && pulls.every((pull) => failureOf(run, pull) === "other"))
+    await attemptPull(run, first, run.request.timeouts.recoveryMs);
+  const failed = pulls.filter((pull) => failureOf(run, pull) !== undefined);
   if (failed.length === 0) return false;
-  return failed.length === pulls.length || pod.alwaysPulledImages?.includes(image) === true;
+  if (failed.length === pulls.length) return true;
+  const isMissing = failed.some((pull) => failureOf(run, pull) === "not-found");
+  return isMissing && pod.alwaysPulledImages?.includes(image) === true;
+}
+
+function failedPullCause(image: string): Pick<StartObstacle, "reason" | "remedy"> {
+  return {
+    reason: `no other node could pull its image ${image}`,
+    remedy:
+      "Check that the nodes can reach the registry, and that it accepts their login and does not limit their rate.",
+  };
 }
 
 /** If Talos does not even find the copy that the pod runs from, its pulls say nothing about those of the kubelet. */
@@ -162,7 +178,7 @@ async function findsOwnCopy(
 ): Promise<boolean> {
   const address = run.snapshot.nodes.find(({ name }) => name === node)?.address;
   if (address !== undefined) await pullOnce(run, { node, address, image });
-  return !notFound(run).has(`${node} ${image}`);
+  return failureOf(run, { node, image }) === undefined;
 }
 
 interface LastReplicas {
@@ -210,19 +226,38 @@ function choosePulls(
 /** `node image` of each image that a node was asked to pull. */
 const pulledImages = perRun(() => new Set<string>());
 
-/** Those of them that the registry did not have. */
-const notFound = perRun(() => new Set<string>());
+/** How the last pull of each has failed. */
+const failures = perRun(() => new Map<string, "not-found" | "other">());
 
-async function pullOnce(run: RunState, { node, address, image }: Pull): Promise<void> {
+function failureOf(run: RunState, { node, image }: Omit<Pull, "address">): string | undefined {
+  return failures(run).get(`${node} ${image}`);
+}
+
+/** The kubelet may log in to these through a credential provider, which Talos does not use. */
+const cloudRegistry = /^(?:[^/]*\.)?(?:amazonaws\.com|azurecr\.io|gcr\.io|pkg\.dev)\//;
+
+async function pullOnce(run: RunState, pull: Pull): Promise<void> {
+  if (!pulledImages(run).has(`${pull.node} ${pull.image}`))
+    await attemptPull(run, pull, pullOptions.deadlineMs);
+}
+
+async function attemptPull(
+  run: RunState,
+  { node, address, image }: Pull,
+  deadlineMs: number,
+): Promise<void> {
   const { ports, stopping } = run;
-  if (pulledImages(run).has(`${node} ${image}`)) return;
-  pulledImages(run).add(`${node} ${image}`);
+  const key = `${node} ${image}`;
+  pulledImages(run).add(key);
   ports.reporter.emit({ kind: "status", node, text: `pulling ${image} for a last replica` });
   const result = await ports.talosctl.pullImage(address, image, {
     ...pullOptions,
+    deadlineMs,
     signal: stopping.signal,
   });
-  if (result.exitCode === 0) return;
-  if (isImageNotFound(`${result.stderr}\n${result.stdout}`)) notFound(run).add(`${node} ${image}`);
+  failures(run).delete(key);
+  if (result.exitCode === 0 || stopping.signal.aborted) return;
+  if (isImageNotFound(`${result.stderr}\n${result.stdout}`)) failures(run).set(key, "not-found");
+  else if (!cloudRegistry.test(image)) failures(run).set(key, "other");
   ports.reporter.info(`${node}: could not pull ${image}: ${describeOutcome(result)}`, "progress");
 }

@@ -1,4 +1,11 @@
-import { type Evidence, isFailing, type Regression } from "../../model/regression";
+import {
+  type Evidence,
+  isFailing,
+  type Origin,
+  type Regression,
+  type RegressionKey,
+} from "../../model/regression";
+import { isSystemTemplate } from "../../workloads/workload";
 
 export type RegressionState = "open" | "confirmed" | "cleared";
 
@@ -10,7 +17,7 @@ export interface ObservedRegression extends Regression {
   readonly isUnverified?: boolean | undefined;
   /** The name of the workload whose pods fail. */
   readonly workload?: string | undefined;
-  /** A rollback would also end it if its cause were temporary, like the outage of a registry. */
+  /** Its counter-test would also have ended it if its cause were temporary, like the outage of a registry. */
   readonly mayBeTransient?: boolean | undefined;
 }
 
@@ -58,6 +65,12 @@ export function judge(regression: ObservedRegression): Judgement {
     avoided: all.filter((node) => !contained.includes(node)),
     reverted: all,
   };
+}
+
+export function originOf({ signal, subject }: RegressionKey): Origin {
+  if (signal === "health-check") return signal;
+  if (signal === "pods") return isSystemTemplate(subject) ? "system" : "workload";
+  return signal === "workloads" || signal === "recovery" ? "workload" : "system";
 }
 
 export function isConfirmed(regression: Regression): boolean {

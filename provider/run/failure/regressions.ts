@@ -6,9 +6,17 @@ import {
   type Regression,
   type RegressionKey,
 } from "../../model/regression";
+import { recordHopFacts } from "../begun-hop";
 import { announceEnd, announceRegression } from "../notify/announce-regression";
 import { isRolledBack, perRun, type RunState } from "../run-state";
-import { isCleared, judge, type Judgement, type ObservedRegression } from "./judge";
+import {
+  isCleared,
+  judge,
+  type Judgement,
+  needsRollbackTest,
+  type ObservedRegression,
+  originOf,
+} from "./judge";
 
 /** Leaves time for a poll before and after it, within two minutes of the failure. */
 const announceAfterMs = 75_000;
@@ -65,15 +73,11 @@ export function reportWorking(run: RunState, key: RegressionKey): void {
 }
 
 function store(run: RunState, regression: Regression): void {
-  const { progress } = run;
-  if (progress.hop === undefined) return;
   const known = findRegression(run, regression);
   const others = recordedRegressions(run).filter((each) => each !== known);
   const kept = isCleared(regression) ? undefined : regression;
   if (isDeepStrictEqual(known, kept)) return;
-  progress.hop = { ...progress.hop, regressions: kept ? [...others, kept] : others };
-  // Until this run has its backup, the Lease keeps the earlier run's record.
-  if (progress.backup !== undefined) run.record.note({ kind: "hop-changed", hop: progress.hop });
+  recordHopFacts(run, { regressions: kept ? [...others, kept] : others });
 }
 
 /** How long ago this run first saw the regression. */
@@ -84,7 +88,26 @@ export function openMsOf(run: RunState, key: RegressionKey): number {
 
 /** Call once the run has stopped waiting for a regression. The remedies of a failed run follow from these alone. */
 export function concludeRegression(run: RunState, regression: ObservedRegression): void {
-  memory(run).final.set(idOf(regression), regression);
+  const evidence = { ...regression.evidence };
+  if (!isTestable(run, regression) && needsRollbackTest(regression))
+    evidence.withoutChange = "untested";
+  memory(run).final.set(idOf(regression), { ...regression, evidence });
+}
+
+/** A rollback cannot test what comes and goes by itself, and one that has not helped is not repeated. */
+export function isTestable({ progress }: RunState, key: RegressionKey): boolean {
+  if (progress.hop?.futileTests?.includes(originOf(key))) return false;
+  return !progress.unsteadyTemplates?.has(key.subject);
+}
+
+/** What it shows that something works after a revert. Unless the system itself has failed, once may be a coincidence. */
+export function recoveryAfterRevert(
+  { progress: { hop } }: RunState,
+  regression: ObservedRegression,
+): "works" | "recovers-late" {
+  const isRepeated = hop?.kind === "kubernetes" ? hop.kubernetes?.wasRetried : hop?.wasCleared;
+  const isCertain = originOf(regression) === "system" && !regression.mayBeTransient;
+  return isCertain || isRepeated ? "works" : "recovers-late";
 }
 
 export function concludedRegressions(run: RunState): readonly ObservedRegression[] {
@@ -96,7 +119,13 @@ export function judgedNodes(
   run: RunState,
   effect: Exclude<keyof Judgement, "state">,
 ): readonly string[] {
-  return [...new Set(concludedRegressions(run).flatMap((each) => judge(each)[effect]))];
+  const all = concludedRegressions(run);
+  // However many workloads fail, one node reboots to test them.
+  const [, ...furtherTests] = all.filter(
+    (each) => needsRollbackTest(each) && originOf(each) === "workload",
+  );
+  const due = all.filter((each) => effect !== "reverted" || !furtherTests.includes(each));
+  return [...new Set(due.flatMap((each) => judge(each)[effect]))];
 }
 
 /** The suspected nodes on which something has failed. Any changed node may be the cause of a failure of the cluster. */

@@ -7,9 +7,9 @@ import {
   isPullFailing,
   isStalled,
 } from "../../workloads/failing-pods";
-import { type PodFacts, restartCount } from "../../workloads/pod";
+import { lastRunMsOf, type PodFacts, restartCount } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
-import { lastRunMsOf, minSteadyMs } from "../observation/pod-symptoms";
+import { minSteadyMs } from "../observation/pod-symptoms";
 import { resumed } from "./paused-rollout";
 
 export interface RolloutFacts extends Pick<WorkloadRollout, "kind" | "unavailable"> {

@@ -3,19 +3,14 @@ import type { Evidence } from "../../model/regression";
 import type { ChangedNode } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import { hasKind, isOfHealth } from "../failure/error-kinds";
-import type { ObservedRegression } from "../failure/judge";
-import { concludeRegression, judgedNodes } from "../failure/regressions";
+import { needsRollbackTest, type ObservedRegression } from "../failure/judge";
+import { concludedRegressions, concludeRegression, judgedNodes } from "../failure/regressions";
 import { runsChange } from "../observation/changed-nodes";
-import type { RunState } from "../run-state";
+import { isRolledBack, type RunState } from "../run-state";
 import { isUnverified } from "../workloads/workload-baseline";
 import { changedTurn, type TurnOutcome, outcomeOf } from "./changed-turns";
 import type { NodeTurn } from "./node-turn";
-import {
-  isAnotherNodeFailing,
-  isHealthyNow,
-  recoversOnOldSystem,
-  showsFault,
-} from "./observe-node";
+import { isAnotherNodeFailing, isHealthyNow, recoversOnOldSystem, findFault } from "./observe-node";
 
 /** Only its own rollback shows whether a node would work without its change. */
 const definite: Evidence = { withChange: "keeps-failing", withoutChange: "needs-rollback" };
@@ -55,7 +50,8 @@ export async function observeFailedTurn(
   if (!turn.hasBooted) return ofNode(name, unknown, { isBroken: turn.wasContained });
   const isBroken = !(await isHealthyNow(turn)) || (await hasFailedVerification(turn, error));
   if (!isOfHealth(error)) return ofNode(name, unknown, { isBroken });
-  if (await showsFault(turn)) return ofNode(name, definite, { isBroken });
+  const signal = await findFault(turn);
+  if (signal !== undefined) return { ...ofNode(name, definite, { isBroken }), signal };
   return ofNode(name, isBroken ? failing : unknown, { isBroken });
 }
 
@@ -93,8 +89,31 @@ async function observeEarlierNode(
   const wasInterrupted = isUnverified(run, changed.node) && run.unresolved.failure === undefined;
   const isRecent = outcome !== undefined || (wasInterrupted && run.progress.backup !== undefined);
   const turn = isRecent ? changedTurn(run, changed) : undefined;
-  if (turn === undefined || !(await showsFault(turn))) return undefined;
+  const signal = turn && (await findFault(turn));
+  if (turn === undefined || signal === undefined) return undefined;
   // A fault that all nodes have would otherwise leave none in service.
   const isBroken = outcome !== "followed" && !(await isHealthyNow(turn));
-  return ofNode(changed.node, definite, { isBroken });
+  return { ...ofNode(changed.node, definite, { isBroken }), signal };
+}
+
+/** After a rollback that was a test: confirms the failures that persist on changed nodes, while the restored ones work. */
+export async function confirmSideBySide(
+  run: RunState,
+  restored: readonly NodeTurn[],
+): Promise<boolean> {
+  const others = concludedRegressions(run)
+    .filter((each) => each.signal === "workloads" && needsRollbackTest(each))
+    .filter(({ subject }) => !isRolledBack(run, subject));
+  if (others.length === 0) return false;
+  for (const turn of restored) if ((await findFault(turn)) !== undefined) return false;
+  let hasConfirmed = false;
+  for (const regression of others) {
+    const changed = run.progress.hop?.nodes.find(({ node }) => node === regression.subject);
+    const turn = changed && changedTurn(run, changed);
+    const persists = turn !== undefined && (await findFault(turn)) !== undefined;
+    const withChange = persists ? "keeps-failing" : "works";
+    concludeRegression(run, { ...regression, evidence: { withChange, withoutChange: "works" } });
+    hasConfirmed ||= persists;
+  }
+  return hasConfirmed;
 }

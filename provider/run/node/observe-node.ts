@@ -1,7 +1,12 @@
 import { unlessPortError } from "../../ports";
 import { failuresOf, runChecks } from "../../verify/check";
 import { asWaiting } from "../../verify/wait-for";
+import { isServing, needsEviction } from "../../workloads/pod";
+import { isSystemTemplate, templateKey } from "../../workloads/workload";
 import { expectationOf } from "../checks";
+import { unchangedNodes } from "../observation/changed-nodes";
+import type { RunState } from "../run-state";
+import { unsteadinessOf } from "../workloads/earlier-problems";
 import { findLosses, probeRecovery } from "../workloads/workload-baseline";
 import type { Shortfall } from "../workloads/workload-recovery";
 import type { NodeTurn } from "./node-turn";
@@ -23,13 +28,29 @@ import { awaitOwnPods } from "../workloads/own-pods";
 import { mayBeSlow } from "../workloads/start-times";
 import { checkApiServer } from "../kubernetes/serving-api-servers";
 
-/** Whether something that fails was seen on the node itself. A request that fails counts for nothing. */
-export async function showsFault(turn: NodeTurn): Promise<boolean> {
-  for (const probe of [isUnready, hasFailingPods, failsOwnChecks, lacksApiServer]) {
+/** What was seen to fail on the node itself, as the name of a signal. A request that fails counts for nothing. */
+export async function findFault(turn: NodeTurn): Promise<"node" | "workloads" | undefined> {
+  for (const probe of [
+    isUnready,
+    lacksSystemParts,
+    failsOwnChecks,
+    lacksApiServer,
+    hasFailingPods,
+  ]) {
     const hasFault = await probe(turn).catch((error: unknown) => void asWaiting(error));
-    if (hasFault === true) return true;
+    if (hasFault === true) return probe === hasFailingPods ? "workloads" : "node";
   }
-  return false;
+  return undefined;
+}
+
+async function lacksSystemParts({ run, change: { node } }: NodeTurn): Promise<boolean> {
+  const [own] = await findLosses(run, [node], { isNodeOnly: true });
+  if (own === undefined) return false;
+  const pods = own.workloads.flatMap(({ unreadyPods }) => unreadyPods);
+  return (
+    own.resources.length > 0 ||
+    pods.some((pod) => isSystemTemplate(templateKey(pod)) && !isPullFailing(pod))
+  );
 }
 
 async function isUnready({ run, change, bootId }: NodeTurn): Promise<boolean> {
@@ -43,8 +64,8 @@ async function lacksApiServer({ run, node, change }: NodeTurn): Promise<boolean>
 /** Pods that have moved here from other nodes are no evidence until they are tested: see `podSignal`. */
 async function hasFailingPods({ run, change: { node } }: NodeTurn): Promise<boolean> {
   const [own] = await findLosses(run, [node], { isNodeOnly: true });
-  if (own !== undefined && (own.resources.length > 0 || own.workloads.some(isNodeFault)))
-    return true;
+  for (const shortfall of own?.workloads ?? [])
+    if (await failsOnlyHere(run, shortfall)) return true;
   const [all] = await findLosses(run, [node], {});
   return (all?.workloads ?? []).some(({ unreadyPods }) => {
     const failing = unreadyPods.filter(
@@ -52,20 +73,33 @@ async function hasFailingPods({ run, change: { node } }: NodeTurn): Promise<bool
     );
     // A workload that also fails on a node without the change has another cause.
     if (!failing.every((pod) => run.progress.upgraded.has(pod.node))) return false;
-    return failing.some((pod) => pod.node === node && wasHealthy(run, pod));
+    return failing.some(
+      (pod) =>
+        pod.node === node &&
+        needsEviction(pod) &&
+        wasHealthy(run, pod) &&
+        !unsteadinessOf(run, pod),
+    );
   });
 }
 
-/** A DaemonSet's pod or a static pod was ready here before the change. Only a registry can be blamed instead. */
-function isNodeFault({ unreadyPods }: Shortfall): boolean {
-  return unreadyPods.length === 0 || !unreadyPods.every(isPullFailing);
+/** For a DaemonSet's pod or a static pod, which was ready here before the change. */
+async function failsOnlyHere(run: RunState, { unreadyPods }: Shortfall): Promise<boolean> {
+  const pod = unreadyPods.find((each) => !isPullFailing(each) && !unsteadinessOf(run, each));
+  if (pod === undefined) return unreadyPods.length === 0;
+  const unchanged = unchangedNodes(run).filter((node) => node !== pod.node);
+  const controls = (await run.ports.kubernetes.podsIn(pod.namespace)).filter(
+    (each) => templateKey(each) === templateKey(pod) && unchanged.includes(each.node),
+  );
+  return controls.length === 0 || controls.some(isServing);
 }
 
 /** Whether the checks of nodes find more with this node than without it. */
 async function failsOwnChecks({ run, node }: NodeTurn): Promise<boolean> {
   const snapshot = await run.observe();
   if (!snapshot.nodes.some(({ name }) => name === node.name)) return false;
-  const all = expectationOf(run, snapshot);
+  // Another version of Kubernetes is the work of another writer.
+  const all = { ...expectationOf(run, snapshot), kubernetesVersion: undefined };
   const failuresWithout = async (skipped: readonly string[]): Promise<string | undefined> => {
     const subject = { ...run.ports, snapshot, expected: { ...all, inFlight: new Set(skipped) } };
     const results = await unlessPortError(runChecks(checksOfNodes, subject));

@@ -8,8 +8,9 @@ import { configurationReader } from "../../observe/configuration-reader";
 import { unlessPortError } from "../../ports";
 import { isPullFailing } from "../../workloads/failing-pods";
 import type { PodFacts } from "../../workloads/pod";
+import { isSystemTemplate, templateKey } from "../../workloads/workload";
 import { hasChangedKubernetes } from "../begun-hop";
-import { hasKind, isOfHealth } from "../failure/error-kinds";
+import { hasKind, isOfHealth, kindOfCode } from "../failure/error-kinds";
 import { type ObservedRegression, isRollbackDue } from "../failure/judge";
 import { concludeRegression, concludedRegressions } from "../failure/regressions";
 import { patchEffects } from "../kubernetes/patch-effects";
@@ -18,12 +19,14 @@ import { runsChange } from "../observation/changed-nodes";
 import { pollPods } from "../observation/pod-regressions";
 import { wasHealthy } from "../observation/working-templates";
 import type { RunState } from "../run-state";
+import { unsteadinessOf } from "../workloads/earlier-problems";
 import { findLosses } from "../workloads/workload-baseline";
 import { mayBeSlow } from "../workloads/start-times";
+import { healthCheckRegression } from "./observe-health-checks";
 
 /** `nodes` are those whose kubelet is the likeliest cause. Without any, it concerns the whole cluster. */
 export function kubernetesRegression(
-  signal: "kubelet" | "control-plane" | "workloads",
+  signal: "kubelet" | "control-plane" | "system" | "workloads",
   subject: string,
   nodes: readonly string[],
 ): ObservedRegression {
@@ -35,6 +38,15 @@ export function kubernetesRegression(
     impact: nodes.length > 0 ? "workload" : "cluster",
     evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
   };
+}
+
+/** For a failure of which only the error's code is known. */
+export function regressionOfCode(code: string, nodes: readonly string[]): ObservedRegression {
+  const kind = kindOfCode(code);
+  if (kind === "health-check") return healthCheckRegression(nodes);
+  const isOfPods =
+    kind === "workloads" || ["CHANGED_NODE_UNHEALTHY", "CHANGE_BREAKS_PODS"].includes(code);
+  return kubernetesRegression(isOfPods ? "workloads" : "system", "", nodes);
 }
 
 /** After a wait of a Kubernetes hop has found the cluster unhealthy, reports the parts of the change that are involved. */
@@ -67,11 +79,13 @@ export async function observeKubernetesParts(run: RunState, error: UpgradeError)
       if (failure.kind === "failing") concludeRollout(run, failure);
 
   if (!hasKind(error, "workloads")) return;
-  const hosts = (await unlessPortError(locateLosses(run))) ?? [];
+  const losses = (await unlessPortError(locateLosses(run))) ?? [];
+  const hosts = losses.map(({ node }) => node);
+  const signal = losses.some(({ isOfSystem }) => isOfSystem) ? "system" : "workloads";
   const nodes = kubelets.filter((node) => hosts.includes(node));
   const isOfCluster = hosts.length > 0 && isClusterRecent && clusterWideChange(hop) !== undefined;
   if (nodes.length > 0 || isOfCluster)
-    concludeRegression(run, kubernetesRegression("workloads", hop.to, nodes));
+    concludeRegression(run, kubernetesRegression(signal, hop.to, nodes));
 }
 
 async function observeComponents(run: RunState, changed: ChangedNode, to: Version): Promise<void> {
@@ -92,16 +106,23 @@ async function observeComponents(run: RunState, changed: ChangedNode, to: Versio
  * The nodes on which something is missing that worked before the change. A template that has never worked is the user's
  * own rollout. Throws PortError.
  */
-async function locateLosses(run: RunState): Promise<readonly string[]> {
+async function locateLosses(
+  run: RunState,
+): Promise<readonly { readonly node: string; readonly isOfSystem: boolean }[]> {
   await pollPods(run, "ending");
   const losses = await findLosses(run, [...run.progress.workloadBaselines.keys()], {});
   const hasRegressed = (pod: PodFacts): boolean =>
-    wasHealthy(run, pod) && !isPullFailing(pod) && !mayBeSlow(run, pod);
+    wasHealthy(run, pod) &&
+    !unsteadinessOf(run, pod) &&
+    !isPullFailing(pod) &&
+    !mayBeSlow(run, pod);
   return losses.flatMap(({ node, workloads, resources, unhealthy }) => {
     const unready = workloads.flatMap(({ unreadyPods }) => unreadyPods);
-    const hosts = unready.filter(hasRegressed).map((pod) => pod.node || node);
+    const hosts = unready
+      .filter(hasRegressed)
+      .map((pod) => ({ node: pod.node || node, isOfSystem: isSystemTemplate(templateKey(pod)) }));
     // A custom resource is also unhealthy while its pods are.
     const isOwn = resources.length > 0 || (unhealthy.length > 0 && unready.length === 0);
-    return isOwn ? [node, ...hosts] : hosts;
+    return isOwn ? [{ node, isOfSystem: resources.length > 0 }, ...hosts] : hosts;
   });
 }

@@ -9,7 +9,13 @@ import {
   isPullFailing,
   isStalled,
 } from "../../workloads/failing-pods";
-import { isActive, lastStartedAt, type PodFacts, restartCount } from "../../workloads/pod";
+import {
+  isActive,
+  lastRunMsOf,
+  lastStartedAt,
+  type PodFacts,
+  restartCount,
+} from "../../workloads/pod";
 import { templateKey, workloadName } from "../../workloads/workload";
 import { evictFailingPod } from "../drain/evict-failing";
 import type { RunState } from "../run-state";
@@ -19,7 +25,7 @@ import { isPulling, maxBackoffMs } from "./lasting-faults";
 import { type Placement, setTaints, steerPodsAway, whyProtected } from "./move-pods";
 import { isOnItsWay, type PodFault, usualStartMs } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
-import { expectedStartMs } from "../workloads/start-times";
+import { expectedStartMs, knownStartMs } from "../workloads/start-times";
 
 const intervalMs = 2_000;
 
@@ -82,9 +88,7 @@ export async function tryOnUnchangedNode(run: RunState, test: CounterTest): Prom
   let result: TestResult | undefined;
   try {
     const find = replacementFinder(run, test, unchangedNodes(run));
-    // Only a Kubernetes hop can repeat the test without a reboot.
-    const mustBePrompt = run.progress.hop?.kind === "kubernetes";
-    result = await watchTrial(run, { pod, find, steadyMs, startLimitMs, mustBePrompt });
+    result = await watchTrial(run, { pod, find, steadyMs, startLimitMs, mustBePrompt: true });
     return result;
   } finally {
     if (result?.outcome !== "works") await setTaints(run, exposed, "absent").catch(() => undefined);
@@ -151,7 +155,7 @@ function replacementFinder(
 
 /** Watches a pod where it is, until it has worked for `steadyMs` or has failed again. */
 export function watchInPlace(run: RunState, pod: PodFacts, steadyMs: number): Promise<TestResult> {
-  return watchTrial(run, { pod, find: podFinder(run, pod), steadyMs, mustBePrompt: true });
+  return watchTrial(run, { pod, find: podFinder(run, pod), steadyMs });
 }
 
 function podFinder(run: RunState, pod: PodFacts): () => Promise<Found> {
@@ -177,15 +181,11 @@ interface Trial {
   readonly mustBePrompt?: boolean;
 }
 
-/** How long probes, a start and a backoff can keep this pod unready once the cause is gone. */
-function promptMs(run: RunState, pod: PodFacts): number {
-  const { probeFailureMs = 0 } = pod;
-  // After a reboot, it may also need other pods that are starting.
-  const hasRebooted = run.progress.upgraded.get(pod.node)?.isRolledBack === true;
-  const isRunning = historyOf(run, pod).wasReadyMs !== undefined && !hasRebooted;
-  if (isRunning) return usualStartMs + probeFailureMs;
-  const backoffMs = isStalled(pod) || hasRebooted ? maxBackoffMs : 0;
-  return 2 * usualStartMs + probeFailureMs + backoffMs + expectedStartMs(run, pod);
+/** Whether a ready pod has needed no longer than its predecessors. Pulls and volumes precede its start. */
+function hasStartedPromptly(run: RunState, pod: PodFacts): boolean {
+  const startMs = (pod.readyChangedAt ?? 0) - (lastStartedAt(pod) ?? Infinity);
+  const usualMs = usualStartMs + (pod.probeFailureMs ?? 0) + 2 * knownStartMs(run, pod);
+  return restartCount(pod) <= 1 && startMs <= usualMs;
 }
 
 /** One restart decides nothing, since many pods exit once while their sidecar starts. */
@@ -196,22 +196,25 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
   const { find, steadyMs, startLimitMs = Math.max(timeouts.recoveryMs, maxBackoffMs) } = trial;
   let first: PodFacts | undefined;
   let last: PodFacts | undefined;
-  let since = clock.now();
-  let lateAt = Infinity;
+  const started = clock.now();
+  let since = started;
   const poll = async (): Promise<PollResult<TestResult>> => {
     const pod = await find();
     if ("kind" in pod) return pod;
-    if (first === undefined && trial.mustBePrompt) lateAt = clock.now() + promptMs(run, pod);
     first ??= pod;
     const hasRestarted = last !== undefined && restartCount(pod) !== restartCount(last);
     if (pod.ready !== last?.ready || (pod.ready && hasRestarted)) since = clock.now();
     last = pod;
     const restarts = restartCount(pod) - restartCount(first);
-    if (restarts >= crashLoopRestarts || (trial.endsAtCrash && restarts > 0 && isStalled(pod)))
+    // An exit after a longer run is no problem of the start.
+    const hasRecurred =
+      lastRunMsOf(pod) >= usualStartMs && lastRunMsOf(pod) <= clock.now() - started;
+    const isEnough = hasRecurred || (trial.endsAtCrash === true && isStalled(pod));
+    if (restarts >= (isEnough ? 1 : crashLoopRestarts))
       return { kind: "passed", value: fails(pod) };
     const elapsedMs = clock.now() - since;
     if (pod.ready && elapsedMs >= steadyMs) {
-      const isLate = since > lateAt || (trial.mustBePrompt === true && restarts > 1);
+      const isLate = trial.mustBePrompt === true && !hasStartedPromptly(run, pod);
       return { kind: "passed", value: isLate ? recoversLate(pod) : works(run, pod) };
     }
     if (pod.ready) return { kind: "waiting", reason: `pod ${pod.name} must stay ready` };

@@ -1,12 +1,24 @@
 import { type Evidence, type Regression, withoutEvidence } from "../../model/regression";
 import { withRetry } from "../../verify/wait-for";
-import { hasFinished, isActive, type PodFacts } from "../../workloads/pod";
-import { templateKey, workloadName, isNodeBound, workloadOf } from "../../workloads/workload";
+import { hasFinished, isActive, lastRunMsOf, type PodFacts } from "../../workloads/pod";
+import {
+  isNodeBound,
+  isSystemTemplate,
+  templateKey,
+  workloadName,
+  workloadOf,
+} from "../../workloads/workload";
 import { continuedHop } from "../begun-hop";
 import { isCleared, isConfirmed, judge } from "../failure/judge";
-import { reportRegression, openMsOf } from "../failure/regressions";
+import {
+  isTestable,
+  openMsOf,
+  recoveryAfterRevert,
+  reportRegression,
+} from "../failure/regressions";
 import { isRolledBack, perRun, type RunState } from "../run-state";
 import { recordFailingReplacement } from "../workloads/crashing-pods";
+import { recordFailureWithoutChange } from "../workloads/earlier-problems";
 import { awaitingRepair, runsChange, isClusterObserved } from "./changed-nodes";
 import {
   canMove,
@@ -38,7 +50,7 @@ import {
   toRegression,
   toReports,
 } from "./pod-regressions";
-import { minSteadyMs, lastRunMsOf } from "./pod-symptoms";
+import { minSteadyMs } from "./pod-symptoms";
 import type { Selection, Signal, SignalReport } from "./signal";
 import { recordUnhealthy, isUsersRollout } from "./working-templates";
 import {
@@ -132,7 +144,9 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   // A second recovery is no coincidence.
   const withoutChange = hasRecovered && !isFirstRescue ? "works" : outcome;
   const evidence: Evidence = { withChange, withoutChange, worksElsewhere };
-  const regression = { ...suspected, evidence };
+  // The pod may have been running for weeks, so it was not compared with a pod of its age.
+  const mayBeTransient = faults.length === 1 && run.progress.hop?.kind === "kubernetes";
+  const regression = { ...suspected, evidence, mayBeTransient };
   if (isCleared(regression)) return clearNodes(run, found, { regression, pod, exposed, detail });
   const hasStayed = !isMoved || outcome === "needs-rollback";
   if (hasStayed && !notBefore.has(template)) {
@@ -173,25 +187,30 @@ function clearNodes(
     reportInnocence(run, finding);
     return undefined;
   }
-  // In a Talos hop, the node to which the pod has moved is not observed.
-  return isClusterObserved(run)
-    ? blameCluster(run, found, regression)
-    : clusterFinding(run, pod, regression);
+  const testsAddOns =
+    hop?.kind === "kubernetes" &&
+    begunRollouts(hop.kubernetes).length > 0 &&
+    run.request.rollbackOnFailure &&
+    isTestable(run, regression) &&
+    !isSurging(pod, found.pods);
+  // Otherwise every job would restart it, and stop at the same point.
+  if (!testsAddOns) recordFailureWithoutChange(run, pod);
+  return blameCluster(run, found, regression);
 }
 
-/** A load peak or the outage of a database usually ends sooner, and a revert of the control plane takes minutes. */
+/** A load peak or the outage of a database usually ends sooner. */
 const crashLoopPatienceMs = 300_000;
 
 /** Undefined while the workload still has time to recover by itself. */
 function blameCluster(
   run: RunState,
-  { fault, notBefore }: Examination,
+  { fault, notBefore, pods }: Examination,
   suspected: Regression,
 ): PodFinding | undefined {
   const { pod } = fault;
   const { recoveryMs } = run.request.timeouts;
-  const finding = clusterFinding(run, pod, suspected);
-  const isOwn = pod.isMirror || findRollout(run, pod)?.isOfTalos === true;
+  const finding = clusterFinding(run, pod, suspected, pods);
+  const isOwn = isSystemTemplate(suspected.subject);
   const patienceMs = hasCrashed(fault) ? Math.min(crashLoopPatienceMs, recoveryMs) : recoveryMs;
   const leftMs = patienceMs - openMsOf(run, suspected);
   const hasWaited = ofCluster(run).has(suspected.subject) && notBefore.has(suspected.subject);
@@ -208,9 +227,21 @@ function findRollout({ progress }: RunState, pod: PodFacts): WorkloadRollout | u
   );
 }
 
-function clusterFinding(run: RunState, pod: PodFacts, suspected: Regression): PodFinding {
+/** A surge's failing pod is removed when the run stops, so a rollback would have nothing to test. */
+function isSurging(pod: PodFacts, pods: readonly PodFacts[]): boolean {
+  return pods.some((each) => each.isDetached && templateKey(each) === templateKey(pod));
+}
+
+function clusterFinding(
+  run: RunState,
+  pod: PodFacts,
+  suspected: Regression,
+  pods: readonly PodFacts[],
+): PodFinding {
   const { kubernetes, afterKubernetes = "" } = run.progress.hop ?? {};
-  const evidence: Evidence = { withChange: "keeps-failing", withoutChange: "needs-rollback" };
+  const evidence: Evidence = isSurging(pod, pods)
+    ? untested
+    : { ...untested, withoutChange: "needs-rollback" };
   const rollout = findRollout(run, pod);
   const detail =
     rollout === undefined
@@ -372,14 +403,18 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
     const tested = { ...regression, evidence: { ...regression.evidence, ...seen } };
     return toReports(run, [{ regression: tested, pod, exposed: placement.exposed, detail }])[0];
   };
-  // The cause may have ended during the rollback.
-  if (suspect !== undefined && (await worksAgain(run, suspect, steadyMs)))
-    return report({ withChange: "works" }, `pod ${pod.name} now works with the change`);
   const test: CounterTest = { ...placement, fault: { pod, symptom: "crashing" }, steadyMs };
   let result: TestResult = { outcome: "untested", detail: "no such pod runs without the change" };
   if (witness !== undefined) result = await watchInPlace(run, witness, steadyMs);
-  else if (canMove(run, test)) result = await tryOnUnchangedNode(run, test);
+  if (result.outcome === "keeps-failing")
+    return report({ withoutChange: "keeps-failing" }, result.detail);
+  // The cause may have ended during the rollback.
+  if (suspect !== undefined && (await worksAgain(run, suspect, steadyMs)))
+    return report({ withChange: "works" }, `pod ${pod.name} now works with the change`);
+  if (witness === undefined && canMove(run, test)) result = await tryOnUnchangedNode(run, test);
   if (result.outcome === "untested" && !(await listPods(run)).some(isOfTemplate))
     result = { outcome: "recovers-late", detail: "its pod template was replaced during the test" };
-  return report({ withoutChange: result.outcome }, result.detail);
+  const followsRevert = result.outcome === "works" && suspect === undefined;
+  const withoutChange = followsRevert ? recoveryAfterRevert(run, regression) : result.outcome;
+  return report({ withoutChange }, result.detail);
 }

@@ -6,7 +6,7 @@ import { getOrCreate } from "../../model/memoize";
 import { groupBy, nameOf } from "../../model/text";
 import { timeOfDay } from "../../ports";
 import { describeUnreadyPod, isStalled } from "../../workloads/failing-pods";
-import { isActive, type PodFacts, restartCount } from "../../workloads/pod";
+import { isActive, lastRunMsOf, type PodFacts, restartCount } from "../../workloads/pod";
 import {
   isNodeBound,
   isStateful,
@@ -14,8 +14,9 @@ import {
   workloadKey,
   workloadOf,
 } from "../../workloads/workload";
-import { findRegression } from "../failure/regressions";
+import { findRegression, isTestable } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
+import { isAsUnsteadyAsBefore, unsteadinessOf } from "../workloads/earlier-problems";
 import { expectedStartMs, needsOperator } from "../workloads/start-times";
 import { awaitingRepair, type ObservedNode, isClusterObserved } from "./changed-nodes";
 import {
@@ -26,7 +27,7 @@ import {
   hasTemplateRestarted,
   restartClock,
 } from "./pod-history";
-import { lastRunMsOf, minSteadyMs, type Symptom, symptomOf } from "./pod-symptoms";
+import { minSteadyMs, type Symptom, symptomOf } from "./pod-symptoms";
 import {
   lacksReadyPods,
   recordUnhealthy,
@@ -82,8 +83,11 @@ export async function observePods(
   const postponed = awaitingRepair(run);
   const faults: PodFault[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
-    if (wasHealthy(run, siblings[0]) && !postponed.has(template))
-      faults.push(...findFaults(run, siblings, observed));
+    if (!wasHealthy(run, siblings[0]) || postponed.has(template)) continue;
+    // What has failed everywhere must recover wherever it runs now.
+    const known = findRegression(run, { signal: "pods", subject: template });
+    const nodes = known?.nodes.length === 0 ? new Set(siblings.map(({ node }) => node)) : observed;
+    faults.push(...findFaults(run, siblings, nodes));
   }
   // In a large cluster, some pod is always starting. The wait for the workloads finds one that never does.
   const elsewhere = faults.filter((fault) => !hosts.has(fault.pod.node) && !isOnItsWay(fault));
@@ -100,10 +104,13 @@ function findFaults(
   const longestWorkingMs = Math.max(...exposed.map((pod) => workingMs(run, pod)));
   const isShort = lacksReadyPods(run, siblings);
   return exposed.flatMap((pod): PodFault | [] => {
+    if (isAsUnsteadyAsBefore(run, pod)) return [];
     const { verifiedRestarts, wasReadyMs } = historyOf(run, pod);
     const symptom = symptomOf(pod, verifiedRestarts, timeOfDay(run.ports.clock));
     if (symptom === "none") {
-      const isUnsteady = pod.ready && longestWorkingMs < requiredWorkingMs(run, pod);
+      // Without a reboot, a sibling's uptime may be from before the change.
+      const upMs = run.progress.hop?.kind === "kubernetes" ? workingMs(run, pod) : longestWorkingMs;
+      const isUnsteady = pod.ready && upMs < requiredWorkingMs(run, pod);
       return isUnsteady ? { pod, symptom: "unsteady" } : [];
     }
     if (symptom !== "starting") return { pod, symptom };
@@ -161,6 +168,7 @@ export function deadlineMsOf(run: RunState, { pod, symptom }: PodFault): number 
     case "starting":
       return Math.max(recoveryMs, expectedStartMs(run, pod));
     case "no-longer-ready":
+      if (unsteadinessOf(run, pod) !== undefined) return recoveryMs;
       if (isTestedByRevert(run, { pod, symptom })) return Math.min(maxFlapMs(pod), recoveryMs);
       return isStateful(workloadOf(pod)) ? recoveryMs : Math.min(maxUnreadyMs, recoveryMs);
     case "crashing":
@@ -183,7 +191,8 @@ export function isTestedByRevert(run: RunState, { pod, symptom }: PodFault): boo
 }
 
 export function hasRevertibleKubelet(run: RunState, pod: PodFacts): boolean {
-  if (!run.request.rollbackOnFailure) return false;
+  const key = { signal: "pods", subject: templateKey(pod) };
+  if (!run.request.rollbackOnFailure || !isTestable(run, key)) return false;
   const changed = run.progress.hop?.nodes.find(({ node }) => node === pod.node);
   return changed?.patched !== undefined && whyPatchStays(run, changed) === undefined;
 }

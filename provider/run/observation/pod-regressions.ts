@@ -12,7 +12,7 @@ import {
   workloadName,
   workloadOf,
 } from "../../workloads/workload";
-import { isConfirmed } from "../failure/judge";
+import { isConfirmed, type ObservedRegression } from "../failure/judge";
 import {
   findRegression,
   recordedRegressions,
@@ -78,15 +78,16 @@ function reportRecoveries(run: RunState, { pods, faults, hosts, observed }: PodO
   const skipped = new Set([...byTemplate(faults).keys(), ...awaitingRepair(run)]);
   const ended = podRegressions(run).filter(({ subject }) => !skipped.has(subject));
   if (ended.length === 0) return;
-  const steady = pods.filter((pod) => observed.has(pod.node) && workingMs(run, pod) >= minSteadyMs);
+  const steady = pods.filter((pod) => workingMs(run, pod) >= minSteadyMs);
   const working = groupBy(steady, templateKey);
   for (const regression of ended) {
     // The pods of a node in flight have not been observed.
     if (regression.nodes.some((node) => run.progress.nodes.inFlight.has(node))) continue;
     // A pod under an old kubelet does not show that it works under a new one.
     const needsHost = regression.nodes.some((node) => hosts.has(node));
-    if (working.get(regression.subject)?.some(({ node }) => !needsHost || hosts.has(node)))
-      reportWorking(run, regression);
+    const counts = ({ node }: PodFacts): boolean =>
+      regression.nodes.length === 0 || (needsHost ? hosts : observed).has(node);
+    if (working.get(regression.subject)?.some(counts)) reportWorking(run, regression);
     else if (!isConfirmed(regression)) reportRegression(run, withoutEvidence(regression));
   }
 }
@@ -121,7 +122,7 @@ export function toRegression(
 }
 
 export interface PodFinding {
-  readonly regression: Regression;
+  readonly regression: ObservedRegression;
   /** Any pod of the template. */
   readonly pod: PodFacts;
   readonly exposed: readonly string[];

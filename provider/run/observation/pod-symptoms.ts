@@ -4,7 +4,13 @@ import {
   isStarting,
   stallReason,
 } from "../../workloads/failing-pods";
-import { isActive, lastStartedAt, type PodFacts, restartCount } from "../../workloads/pod";
+import {
+  isActive,
+  lastRunMsOf,
+  lastStartedAt,
+  type PodFacts,
+  restartCount,
+} from "../../workloads/pod";
 
 /**
  * What a pod on a changed node shows:
@@ -48,10 +54,4 @@ export function haveRunSteadily(pods: readonly PodFacts[]): boolean {
 /** How long a pod must work to show that it does not crash as this one does. */
 export function steadyMsFor(pod: PodFacts): number {
   return Math.max(minSteadyMs, 2 * lastRunMsOf(pod));
-}
-
-/** The longest time that one of the pod's containers ran before its last exit. */
-export function lastRunMsOf({ containers }: PodFacts): number {
-  const crashed = containers.filter((container) => container.restartCount > 0);
-  return Math.max(0, ...crashed.map(({ lastRunMs = 0 }) => lastRunMs));
 }

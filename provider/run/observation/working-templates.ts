@@ -3,10 +3,11 @@ import { groupBy } from "../../model/text";
 import { timeOfDay } from "../../ports";
 import { failureReason, isCrashLooping } from "../../workloads/failing-pods";
 import { isServing, lastStartedAt, needsEviction, type PodFacts } from "../../workloads/pod";
-import { controllerOf, templateKey, workloadOf } from "../../workloads/workload";
+import { controllerOf, templateKey, workloadKey, workloadOf } from "../../workloads/workload";
 import { findRegression } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
 import { newCachedReads } from "../workloads/cached-reads";
+import { hasExpired, unsteadinessOf } from "../workloads/earlier-problems";
 import { recordStartTime } from "../workloads/start-times";
 import { runsChange, unchangedNodes } from "./changed-nodes";
 import { minSteadyMs } from "./pod-symptoms";
@@ -124,7 +125,9 @@ function hasRegression(run: RunState, subject: string): boolean {
 export function wasHealthy(run: RunState, pod: PodFacts): boolean {
   const { readyCounts, unhealthy, presumed } = memory(run);
   const template = templateKey(pod);
+  if (hasExpired(run, workloadKey(workloadOf(pod))) && !readyCounts.has(template)) return false;
   if (hasRegression(run, template)) return true;
+  if (unsteadinessOf(run, pod)?.failsWithoutChange) return false;
   if (run.progress.hop?.kind === "kubernetes" && isUsersRollout(run, pod)) return false;
   return !unhealthy.has(template) && (readyCounts.has(template) || presumed.get(template) === true);
 }

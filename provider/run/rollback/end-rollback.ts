@@ -2,7 +2,8 @@ import type { Message } from "../../errors/message";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type Regression, withoutEvidence } from "../../model/regression";
 import { listed } from "../../model/text";
-import { isCleared } from "../failure/judge";
+import { recordFutileTests } from "../begun-hop";
+import { isCleared, isConfirmed, type ObservedRegression, originOf } from "../failure/judge";
 import { recordedRegressions, reportRegression } from "../failure/regressions";
 import { toUpgradeError } from "../run-result";
 import type { RunState } from "../run-state";
@@ -11,11 +12,13 @@ import { problemOf, summarize } from "./outcomes";
 /** What is known of one version after its rollback. */
 export interface HoldFacts {
   /** Those that the rollback was for, as they were seen afterwards. */
-  readonly regressions: readonly Regression[];
+  readonly regressions: readonly ObservedRegression[];
   /** What still runs the version, such as `the control plane`. */
   readonly remaining: readonly string[];
-  /** False if it has had another try already, or jobs could install it and roll it back every hour. */
-  readonly mayRetry: boolean;
+  /** It has had another try already. */
+  readonly wasRetried: boolean;
+  /** A machine configuration is held by its digest until it is staged again or accepted. */
+  readonly isAlwaysHeld?: boolean;
 }
 
 /**
@@ -26,13 +29,26 @@ export interface HoldFacts {
  */
 export type Verdict = "held" | "retried" | "suspected" | "cleared";
 
-export function decideHold({ regressions, remaining, mayRetry }: HoldFacts): Verdict {
-  const isInconclusive = (each: Regression): boolean =>
-    isCleared(each) || each.evidence.withoutChange === "recovers-late";
-  if (!mayRetry || regressions.length === 0 || !regressions.every(isInconclusive)) return "held";
+export function decideHold({
+  regressions,
+  remaining,
+  wasRetried,
+  isAlwaysHeld,
+}: HoldFacts): Verdict {
+  const holds = (each: ObservedRegression): boolean => {
+    const isLate = each.evidence.withoutChange === "recovers-late";
+    // Without a hold after the second rollback, jobs could install it and roll it back every hour.
+    if (originOf(each) === "system") return wasRetried || !(isCleared(each) || isLate);
+    return wasRetried ? hasRecovered(each) : isConfirmed(each) && !each.mayBeTransient;
+  };
+  if (isAlwaysHeld || regressions.length === 0 || regressions.some(holds)) return "held";
   if (regressions.every(({ evidence }) => evidence.withoutChange !== "keeps-failing"))
     return "retried";
   return remaining.length > 0 ? "suspected" : "cleared";
+}
+
+function hasRecovered(regression: Regression): boolean {
+  return isConfirmed(regression) || regression.evidence.withoutChange === "recovers-late";
 }
 
 /** The rollback of one hop. */
@@ -58,6 +74,10 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
   const { failure, changes, problem, untested = [] } = result;
   const verdicts: Verdict[] = [];
   for (const change of changes) verdicts.push(await applyVerdict(change));
+  const futile = changes
+    .flatMap(({ regressions }) => regressions)
+    .filter((each) => !hasRecovered(each));
+  if (!verdicts.includes("held")) recordFutileTests(run, futile.map(originOf));
   const values = {
     failure,
     undone: changes.flatMap(({ undone }) => undone).join(", and ") || "nothing",

@@ -18,6 +18,7 @@ import { containOrWarn, settleService } from "../node/containment";
 import { saveEvidence } from "../node/evidence";
 import { annotate, recordAttempt } from "../node/fallback";
 import type { NodeTurn } from "../node/node-turn";
+import { confirmSideBySide } from "../node/observe-failure";
 import { closeHooks, returnToService, successOutcome, verify } from "../node/return-to-service";
 import { baselinePatch, releaseBaseline } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
@@ -35,11 +36,7 @@ import { releaseNodes } from "../node/release";
 import { evacuateIsolatedNodes } from "../node/evacuate";
 import { requireNoLoss } from "../observation/observe-changes";
 import { judge, isConfirmed, type ObservedRegression } from "../failure/judge";
-import {
-  concludeRegression,
-  recordedRegressions,
-  concludedRegressions,
-} from "../failure/regressions";
+import { recordedRegressions, concludedRegressions } from "../failure/regressions";
 import { setTaints, moveFailingPods } from "../observation/move-pods";
 import { listSuspects, type Suspect } from "./suspects";
 import { outcomeOf } from "../node/changed-turns";
@@ -50,9 +47,8 @@ import {
   retestSignals,
   testedRegressions,
 } from "./rollback-test";
-import { failsHealthCheck, healthCheckRegression } from "../node/observe-health-checks";
 import type { UndoneChange } from "./end-rollback";
-import { showsFault } from "../node/observe-node";
+import { findFault } from "../node/observe-node";
 import { runsChange } from "../observation/changed-nodes";
 import { listTemplate, tryRestoredNodes } from "./try-restored-nodes";
 import { needsEviction } from "../../workloads/pod";
@@ -63,7 +59,7 @@ import { removeTerminatedPods } from "../workloads/terminated-pods";
 /** Saves the logs of the suspected nodes, and contains each or records its rollback. */
 export async function applyRemedies(
   run: RunState,
-  error: UpgradeError,
+  error: Pick<Rollbacks, "code">,
 ): Promise<readonly NodeRollback[]> {
   // Nothing changes without a backup.
   if (run.progress.backup === undefined) return [];
@@ -158,7 +154,7 @@ async function cancel(run: RunState, cancelled: readonly OpenRollback[]): Promis
 async function begin(
   run: RunState,
   { turn, isBroken, hasPassed }: Suspect,
-  { code }: UpgradeError,
+  { code }: Pick<Rollbacks, "code">,
 ): Promise<NodeRollback | string> {
   const { name } = turn.node;
   const changed = run.progress.hop?.nodes.find(({ node }) => node === name);
@@ -216,6 +212,8 @@ export interface Rollbacks {
   /** Why a node is unhealthy on its previous system too. */
   readonly unhealthy: Map<string, UpgradeError>;
   readonly untested: string[];
+  /** Of the error that has caused them. */
+  readonly code: string;
   failure: Message;
 }
 
@@ -235,17 +233,25 @@ export async function revertAndVerify(
   const { all, unhealthy } = rollbacks;
   await revertInTurn(run, first, rollbacks);
   const { confirmed, unconfirmed } = await retestSignals(run, testedOn(run, namesOf(first)));
-  if (confirmed !== undefined) {
-    rollbacks.failure = summarize(confirmed);
-    await revertInTurn(run, await applyRemedies(run, confirmed), rollbacks);
-  }
+  if (confirmed !== undefined) rollbacks.failure = summarize(confirmed);
+  if (
+    confirmed !== undefined ||
+    (await confirmSideBySide(
+      run,
+      first.map(({ turn }) => turn),
+    ))
+  )
+    await revertInTurn(run, await applyRemedies(run, confirmed ?? rollbacks), rollbacks);
   const [ofNode] = unhealthy.values();
   const problem = ofNode ?? unconfirmed ?? (await verifyWorkloads(run, rollbacks));
-  for (const { turn } of problem === undefined ? [] : all) {
-    const ofTurn = testedOn(run, [turn.node.name]).filter(({ signal }) => signal === "node");
-    if (ofTurn.length > 0 && (await showsFault(turn))) concludeTests(run, ofTurn, "keeps-failing");
+  for (const { turn } of all) {
+    const ofTurn = testedOn(run, [turn.node.name]).filter(
+      ({ signal }) => signal === "node" || signal === "workloads",
+    );
+    const persists = problem !== undefined && (await findFault(turn)) !== undefined;
+    concludeTests(run, ofTurn, persists ? "keeps-failing" : "works");
   }
-  return problem ?? verifyHealthChecks(run, rollbacks);
+  return problem ?? retestHealthChecks(run);
 }
 
 function testedOn(run: RunState, nodes: readonly string[]): readonly ObservedRegression[] {
@@ -267,25 +273,6 @@ async function verifyWorkloads(
   }
   if (problem !== undefined) for (const name of names) unhealthy.set(name, problem);
   return problem;
-}
-
-/** An alert can fire long after its cause, so the nodes that were changed earlier stay suspects. */
-async function verifyHealthChecks(
-  run: RunState,
-  rollbacks: Rollbacks,
-): Promise<UpgradeError | undefined> {
-  const tested = testedRegressions(run, "health-check");
-  const problem = await retestHealthChecks(run);
-  if (problem === undefined || tested.length === 0 || !(await failsHealthCheck(run)))
-    return problem;
-  const others = nodesWithChange(run).map((node) => healthCheckRegression([node]));
-  for (const each of others) concludeRegression(run, each);
-  const next = await applyRemedies(run, problem);
-  if (next.length === 0) return problem;
-  for (const each of tested) concludeRegression(run, each);
-  await revertInTurn(run, next, rollbacks);
-  const [ofNode] = rollbacks.unhealthy.values();
-  return ofNode ?? (await verifyWorkloads(run, rollbacks)) ?? retestHealthChecks(run);
 }
 
 function nodesWithChange(run: RunState): readonly string[] {
@@ -338,13 +325,13 @@ export async function closeRollbacks(
   }
   const { hop } = run.progress;
   const upgraded = nodesWithChange(run);
-  // A configuration is held by its digest until it is staged again or accepted.
   const isOnlySystem = turns.every(({ parts }) => parts.length === 1 && hasPart(parts, "system"));
   return {
     regressions,
     undone: [listed(all.map(({ open }) => `${open.node} to ${describeTarget(open)}`))],
     remaining: upgraded.length === 0 ? [] : [`the change on ${listed(upgraded)}`],
-    mayRetry: isOnlySystem && !hop?.wasCleared,
+    wasRetried: hop?.wasCleared === true,
+    isAlwaysHeld: !isOnlySystem,
     withdrawHold: async () => {
       for (const turn of turns) await withdrawHold(turn);
     },

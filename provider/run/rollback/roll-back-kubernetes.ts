@@ -35,7 +35,6 @@ import { problemOf } from "./outcomes";
 import type { PatchedNode } from "./revert-patch";
 import {
   concludeTests,
-  promptRecoveryMs,
   restartCrashedPods,
   retestHealthChecks,
   retestSignals,
@@ -118,7 +117,7 @@ export async function rollBackKubernetes(
     regressions,
     remaining,
     undone: done.flatMap(describeRound),
-    mayRetry: !change.wasRetried,
+    wasRetried: change.wasRetried === true,
     withdrawHold,
   };
 }
@@ -170,7 +169,6 @@ async function testRound(
   run: RunState,
   { change, verify }: KubernetesRollback,
 ): Promise<RoundResult> {
-  const { clock } = run.ports;
   // Their reverts have waited for them.
   for (const signal of patchKinds) concludeTests(run, testedRegressions(run, signal), "works");
   if (run.progress.hop?.kind === "kubernetes") await releaseNodes(run);
@@ -180,26 +178,24 @@ async function testRound(
     concludeTests(run, testedRegressions(run), "keeps-failing");
     return { problem: ofDataPath };
   }
-  concludeTests(run, testedRegressions(run, "data-path"), "works");
-  for (const each of testedRegressions(run, "rollout"))
-    concludeTests(run, [each], each.mayBeTransient ? "recovers-late" : "works");
+  for (const signal of ["data-path", "rollout"])
+    concludeTests(run, testedRegressions(run, signal), "works");
 
   // Until the rollouts were complete, the restarted pods may have crashed again.
   await restartCrashedPods(run);
   const { confirmed, unconfirmed } = await retestSignals(run, testedRegressions(run));
-  const started = clock.now();
   const unrecovered =
     unconfirmed ??
     (await problemOf(
       requireRecovery(run, [...run.progress.workloadBaselines.keys()]).then(verify),
     ));
-  const isPrompt = clock.now() - started <= promptRecoveryMs;
   const problem = unrecovered ?? (await awaitSteadyReplacements(run, crashed));
   if (problem !== undefined) {
     concludeTests(run, testedRegressions(run), "keeps-failing");
     return { confirmed, problem };
   }
-  concludeTests(run, testedRegressions(run, "workloads"), isPrompt ? "works" : "recovers-late");
+  for (const signal of ["workloads", "system"])
+    concludeTests(run, testedRegressions(run, signal), "works");
   return { confirmed, problem: await retestHealthChecks(run) };
 }
 

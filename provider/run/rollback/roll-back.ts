@@ -1,5 +1,7 @@
 import type { Message } from "../../errors/message";
 import type { UpgradeError } from "../../errors/upgrade-error";
+import { patchStateOn } from "../../model/changes/kubernetes-images";
+import { isSameRegression } from "../../model/regression";
 import { listed } from "../../model/text";
 import { openRollbacks } from "../../state/rollbacks";
 import { callFailedError } from "../../verify/wait-for";
@@ -10,7 +12,7 @@ import type { RunState } from "../run-state";
 import { backUpEtcd } from "../steps/back-up";
 import type { NodeRollback } from "./roll-back-node";
 import { removeTaints } from "../drain/taints";
-import { isRollbackDue, type ObservedRegression } from "../failure/judge";
+import { isConfirmed, isRollbackDue, type ObservedRegression, originOf } from "../failure/judge";
 import {
   concludeRegression,
   recordedRegressions,
@@ -19,15 +21,11 @@ import {
 } from "../failure/regressions";
 import { observeChangedNodes } from "../node/observe-failure";
 import { summarize } from "./outcomes";
-import {
-  failsHealthCheck,
-  healthCheckRegression,
-  observeHealthChecks,
-} from "../node/observe-health-checks";
+import { observeHealthChecks } from "../node/observe-health-checks";
 import { endRollback, unfinishedError } from "./end-rollback";
 import { unlessPortError } from "../../ports";
 import { noteRollouts } from "../manifests/record-rollouts";
-import { kubernetesRegression, observeKubernetesParts } from "../node/observe-patches";
+import { observeKubernetesParts, regressionOfCode } from "../node/observe-patches";
 import {
   abandonRollbacks,
   applyRemedies,
@@ -38,13 +36,13 @@ import {
   type Rollbacks,
   verifyNodes,
 } from "./roll-back-boots";
-import { hasKind, kindOfCode } from "../failure/error-kinds";
+import { hasKind } from "../failure/error-kinds";
 import {
   type KubernetesResult,
   type KubernetesRollback,
   rollBackKubernetes,
 } from "./roll-back-kubernetes";
-import { assignBlame, planRounds, suspectRollouts } from "./kubernetes-suspects";
+import { assignBlame, planRounds, type Round, suspectRollouts } from "./kubernetes-suspects";
 import { awaitNodeReady } from "../node/verify-node";
 import { ignoringGracefulStops } from "../stopping";
 
@@ -145,15 +143,12 @@ function asKubernetesRegressions(
   code: string,
   nodes: readonly string[],
 ): readonly ObservedRegression[] {
-  const general =
-    kindOfCode(code) === "health-check"
-      ? healthCheckRegression(nodes)
-      : kubernetesRegression("workloads", "", nodes);
+  const general = regressionOfCode(code, nodes);
   const { evidence, impact } = general;
-  const ofPods = known.filter(({ signal }) => signal === "pods");
-  return ofPods.length === 0
-    ? [general]
-    : ofPods.map((each) => ({ ...each, nodes, exposed: [], evidence, impact }));
+  const ofPods = known
+    .filter(({ signal }) => signal === "pods")
+    .map((each) => ({ ...each, nodes, exposed: [], evidence, impact }));
+  return ofPods.length > 0 && general.signal === "workloads" ? ofPods : [general, ...ofPods];
 }
 
 /** Records the suspects for later runs. Undefined if nothing is to be rolled back. */
@@ -169,8 +164,26 @@ function planKubernetesRollback(
     blame.components.includes(each.node) ? { ...each, hasFailed: true } : each,
   );
   recordSuspectRollouts(run, suspectRollouts(change, regressions));
-  const rounds = run.request.rollbackOnFailure ? planRounds(run, blame) : [];
+  let rounds = run.request.rollbackOnFailure ? planRounds(run, blame) : [];
+  if (regressions.every((each) => originOf(each) === "workload"))
+    rounds = roundsForWorkloads(run, rounds);
   return rounds.length === 0 ? undefined : { change, rounds, code, regressions };
+}
+
+/** A user's workload undoes neither the control plane nor a finished hop. A revert that has begun is completed. */
+function roundsForWorkloads(run: RunState, rounds: readonly Round[]): readonly Round[] {
+  const listed = run.progress.hop?.nodes.map(({ node }) => node) ?? [];
+  const cheap = (run.progress.hop?.kind === "kubernetes" ? rounds : [])
+    .map(({ addOns, kubelets }) => ({
+      addOns,
+      kubelets: kubelets.filter(({ node }) => listed.includes(node.name)),
+      controlPlane: [],
+    }))
+    .filter(({ addOns, kubelets }) => addOns.length + kubelets.length > 0);
+  const hasBegun = rounds
+    .flatMap(({ controlPlane }) => controlPlane)
+    .some(({ part, node }) => patchStateOn(part, node) === "reverted");
+  return isClusterRollbackOpen(run) && (hasBegun || cheap.length === 0) ? rounds : cheap;
 }
 
 /** Returns the error that says how it ended; undefined if nothing was to be rolled back. */
@@ -200,7 +213,7 @@ async function undoKubernetes(
   }
 }
 
-/** If that does not help, it continues with the Kubernetes hop that the same update has made before. */
+/** If the system still fails, it continues with the Kubernetes hop that the same update has made before. */
 async function undoBoots(
   run: RunState,
   cause: Cause,
@@ -210,13 +223,14 @@ async function undoBoots(
     all: [],
     unhealthy: new Map(),
     untested: [],
-    failure: cause.failure,
+    ...cause,
   };
   announce(run);
   try {
+    const due = dueRegressions(run);
     const problem = await revertAndVerify(run, first, rollbacks);
     let regressions = concludedRegressions(run).filter(
-      ({ evidence }) => evidence.withoutChange !== "untested",
+      (each) => isConfirmed(each) || due.some((other) => isSameRegression(each, other)),
     );
     const kubernetes = await undoEarlierHop(run, { ...cause, problem, regressions }, rollbacks);
     if (kubernetes !== undefined && kubernetes.problem === undefined) {
@@ -250,12 +264,17 @@ async function undoEarlierHop(
   { all }: Rollbacks,
 ): Promise<KubernetesResult | undefined> {
   const { problem, regressions } = remainder;
-  const isOnlyGuard = hasKind(problem, "health-check") && !(await failsHealthCheck(run));
-  const hasEnded =
-    regressions.length > 0 && regressions.every(({ evidence }) => evidence.withChange === "works");
-  if ((problem === undefined || isOnlyGuard || hasEnded) && !isClusterRollbackOpen(run))
-    return undefined;
-  const remaining = asKubernetesRegressions(regressions, problem?.code ?? remainder.code, []);
+  // Workloads and health checks may fail after any reboot, including that of the rollback.
+  const ofSystem = regressions.filter(
+    (each) =>
+      originOf(each) === "system" &&
+      each.evidence.withChange !== "works" &&
+      !(each.signal === "node" && isConfirmed(each)),
+  );
+  const persists =
+    problem !== undefined && !hasKind(problem, "health-check") && ofSystem.length > 0;
+  if (!persists && !isClusterRollbackOpen(run)) return undefined;
+  const remaining = asKubernetesRegressions(ofSystem, "CHECKS_FAILED", []);
   const rollback = planKubernetesRollback(run, remainder, remaining);
   const verify = async (): Promise<void> => {
     for (const { turn } of all) await awaitNodeReady(turn.run, turn.change, turn.bootId);

@@ -1,16 +1,21 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
-import type { Evidence } from "../../model/regression";
 import { unlessPortError } from "../../ports";
 import { stallReason } from "../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { requireHealthChecks, checksFailedError } from "../checks";
 import { isConfirmed, needsRollbackTest, type ObservedRegression } from "../failure/judge";
-import { concludedRegressions, concludeRegression, reportRegression } from "../failure/regressions";
+import {
+  concludedRegressions,
+  concludeRegression,
+  recoveryAfterRevert,
+  reportRegression,
+} from "../failure/regressions";
 import { failsHealthCheck } from "../node/observe-health-checks";
 import { moveFailingPods } from "../observation/move-pods";
 import { retestRegression } from "../observation/observe-changes";
 import { wasHealthy } from "../observation/working-templates";
 import type { RunState } from "../run-state";
+import { isAsUnsteadyAsBefore } from "../workloads/earlier-problems";
 import { problemOf } from "./outcomes";
 import { waitFor } from "../../verify/wait-for";
 import { templateKey } from "../../workloads/workload";
@@ -18,8 +23,7 @@ import { steadyMsFor } from "../observation/pod-symptoms";
 import { workingMs } from "../observation/pod-history";
 import { describeDuration } from "../../model/text";
 
-/** Time for a probe, or for a scrape and the evaluation of an alert. What recovers later may have another cause. */
-export const promptRecoveryMs = 120_000;
+const restartMs = 120_000;
 const maxSteadyMs = 300_000;
 const intervalMs = 10_000;
 
@@ -41,10 +45,12 @@ export function testedRegressions(run: RunState, signal?: string): readonly Obse
 export function concludeTests(
   run: RunState,
   regressions: readonly ObservedRegression[],
-  withoutChange: Evidence["withoutChange"],
+  result: "works" | "keeps-failing",
 ): void {
-  for (const each of regressions)
+  for (const each of regressions) {
+    const withoutChange = result === "works" ? recoveryAfterRevert(run, each) : result;
     concludeRegression(run, { ...each, evidence: { ...each.evidence, withoutChange } });
+  }
 }
 
 /** Call once the nodes are back in service. */
@@ -67,19 +73,10 @@ export async function retestSignals(
 
 /** Waits for the user's health checks, and concludes their regressions. Returns the error if one keeps failing. */
 export async function retestHealthChecks(run: RunState): Promise<UpgradeError | undefined> {
-  const { clock } = run.ports;
-  const regressions = testedRegressions(run, "health-check");
-  const until = clock.now() + promptRecoveryMs;
-  let isFailing = regressions.length > 0 && (await failsHealthCheck(run));
-  while (isFailing && clock.now() < until && !run.stopping.signal.aborted) {
-    await clock.sleep(intervalMs);
-    isFailing = await failsHealthCheck(run);
-  }
   const problem = await problemOf(requireHealthChecks(run, "after the rollback"));
   // The check that fails now may be only a guard.
-  if (problem !== undefined && (await failsHealthCheck(run)))
-    concludeTests(run, regressions, "keeps-failing");
-  else concludeTests(run, regressions, isFailing ? "recovers-late" : "works");
+  const isFailing = problem !== undefined && (await failsHealthCheck(run));
+  concludeTests(run, testedRegressions(run, "health-check"), isFailing ? "keeps-failing" : "works");
   return problem;
 }
 
@@ -89,7 +86,7 @@ export async function restartCrashedPods(run: RunState): Promise<readonly PodFac
   const isReplaced = (pod: PodFacts): boolean => pod.controller !== undefined && !pod.isMirror;
   const crashed = pods
     .filter((pod) => isActive(pod) && isReplaced(pod) && wasHealthy(run, pod))
-    .filter((pod) => stallReason(pod) === "CrashLoopBackOff");
+    .filter((pod) => stallReason(pod) === "CrashLoopBackOff" && !isAsUnsteadyAsBefore(run, pod));
   if (crashed.length > 0) await moveFailingPods(run, crashed);
   return crashed;
 }
@@ -105,7 +102,7 @@ export async function awaitSteadyReplacements(
   const what = "the restarted pods to keep running";
   const result = await waitFor(run.ports, {
     what,
-    deadlineMs: steadyMs + promptRecoveryMs,
+    deadlineMs: steadyMs + restartMs,
     intervalMs,
     poll: async () => {
       const unsteady = (await run.ports.kubernetes.listPods({}, "watch"))

@@ -152,6 +152,8 @@ export const verifyKubernetes: Step = {
       await requireRecovery(run, nodes, "NODE_HAS_LESS", { recoveredAt });
       await clearBaselines(run, nodes);
     }
+    // A pod may have crashed during those waits.
+    await requirePodsHealthy(run, { stage: "ending" });
     // From now on, the kubelets can go back only together with the control plane.
     if (isReached) forgetChangedNodes(run, progress.hop?.nodes.map(({ node }) => node) ?? []);
     if (!isRepairing(run)) recordSuspectRollouts(run, []);

@@ -26,7 +26,12 @@ export function recordStartTime(run: RunState, pod: PodFacts): void {
 export function expectedStartMs(run: RunState, pod: PodFacts): number {
   const { waitMs } = run.request.drain;
   if (isStateful(workloadOf(pod)) || needsOperator(run, pod)) return waitMs;
-  return Math.min(waitMs, 2 * (startTimes(run).get(workloadName(pod)) ?? 0));
+  return Math.min(waitMs, 2 * knownStartMs(run, pod));
+}
+
+/** How long the pod's predecessors took to become ready; 0 if that is unknown. */
+export function knownStartMs(run: RunState, pod: PodFacts): number {
+  return startTimes(run).get(workloadName(pod)) ?? 0;
 }
 
 /** Whether the pod stays unready until someone acts, like a sealed Vault member. */

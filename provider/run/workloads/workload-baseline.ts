@@ -9,6 +9,7 @@ import { isRepairing } from "../begun-hop";
 import { pendingHop } from "../progress";
 import type { RunState } from "../run-state";
 import { abortError } from "../stopping";
+import { hasExpired, isAsUnsteadyAsBefore, noteEarlierProblems } from "./earlier-problems";
 import { emptyBaseline, holdsCopies, loadBaseline, merge, parseAmounts } from "./stored-baselines";
 import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
 import { findUnhealthyResources, readResourceHealth, warnUnreadable } from "./workload-health";
@@ -73,6 +74,11 @@ export async function recordBaseline(
       const reads = unused ?? newCachedReads(run, scopeFor(nodes));
       unused = undefined;
       const found = await readNodes(reads, nodes);
+      if (nodes.length >= run.snapshot.nodes.length)
+        noteEarlierProblems(
+          run,
+          found.flatMap(({ pods }) => pods),
+        );
       const all = found.some(({ object }) => holdsCopies(object)) ? await listNodes(reads) : [];
       const read = await Promise.all(
         found.map(async (node) => {
@@ -101,9 +107,9 @@ export async function recordBaseline(
     // What a fallback removed only comes back with the node's next upgrade.
     const applies = isRetry || withFallback.every((node) => node.name !== name);
     const earlier = (applies ? stored : undefined) ?? emptyBaseline;
-    const expected = Object.entries(earlier.ready).filter(
-      ([key]) => !(isRetry && isPartRepair) || isNodeBound(parseWorkloadKey(key)),
-    );
+    const expected = Object.entries(earlier.ready)
+      .filter(([key]) => !hasExpired(run, key))
+      .filter(([key]) => !(isRetry && isPartRepair) || isNodeBound(parseWorkloadKey(key)));
     // What this node's own upgrade has degraded must recover with its repair.
     const isPostponed = awaitsRepair && !(isRetry && isUnverified(run, name));
     const kept = {
@@ -344,14 +350,15 @@ export async function findLosses(
       // Nodes that are down right now have taken replicas along, which are checked when those nodes are back.
       const maxRequired = run.progress.nodes.skipped.size > 0 && only === undefined ? 1 : Infinity;
       const toleratesRollout = names.length > 1;
+      const shortfalls = await lostWorkloads(reads, withoutAcceptedLosses(run.request, ready), {
+        node,
+        maxRequired,
+        toleratesRollout,
+      });
       return {
         node: name,
         isDeleted: node === undefined,
-        workloads: await lostWorkloads(reads, withoutAcceptedLosses(run.request, ready), {
-          node,
-          maxRequired,
-          toleratesRollout,
-        }),
+        workloads: shortfalls.filter((shortfall) => !isUsual(run, shortfall)),
         unhealthy: await findUnhealthyResources(reads, health, unrepaired),
         resources: node === undefined ? [] : lostResources(run.request, resources, node),
       };
@@ -361,6 +368,13 @@ export async function findLosses(
     ({ workloads, unhealthy, resources }) =>
       workloads.length + unhealthy.length + resources.length > 0,
   );
+}
+
+/** A stateful pod is waited for nevertheless, because its peers may need it for their quorum. */
+function isUsual(run: RunState, { unreadyPods }: Shortfall): boolean {
+  const isTolerated = (pod: PodFacts): boolean =>
+    isAsUnsteadyAsBefore(run, pod) && !isStateful(workloadOf(pod));
+  return unreadyPods.length > 0 && unreadyPods.every(isTolerated);
 }
 
 function withoutAcceptedLosses(request: Request, baseline: Amounts): Amounts {

@@ -65,7 +65,9 @@ export async function runUntidy(
 
   const isUpgraded = [...sim.nodes.values()]
     .map(versionsOf)
-    .every(({ talos, kubelet }) => talos === wanted.talosVersion && kubelet === wanted.kubernetesVersion);
+    .every(
+      ({ talos, kubelet }) => talos === wanted.talosVersion && kubelet === wanted.kubernetesVersion,
+    );
   const errors = Object.entries({
     "the release is held": isHeld,
     "the control plane went back": reverts.apiServer > 0,
