@@ -143,7 +143,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
         endWait(event.wait);
         break;
       case "node-upgraded":
-        finished.set(event.node, `Runs ${event.component ?? "Talos"} ${event.version}`);
+        finished.set(event.node, `${event.version} (${event.component ?? "Talos"})`);
         break;
       default:
         break;
@@ -152,17 +152,21 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
   const current = (): Activity => {
     const now = clock.now();
     const active = new Map<string, string>();
+    const activeRows = new Map<string, string>();
     const states = new Map<string, string>();
     const phases = new Map<string, string>();
     for (const [name, subject] of subjects) {
       const shown = selectShown(subject, name !== "", now);
       const text = describe(shown, now, durations);
-      if (text !== undefined) active.set(name, redact(text));
+      if (text !== undefined) {
+        active.set(name, redact(text));
+        activeRows.set(name, redact(describeReasonFirst(name, shown, now) ?? text));
+      }
       states.set(name, stateOf(shown));
       if (name !== "" && subject.phase !== undefined) phases.set(name, subject.phase.name);
     }
     const rows = new Map<string, string>();
-    for (const [name, text] of [...queue, ...finished, ...active]) {
+    for (const [name, text] of [...queue, ...finished, ...activeRows]) {
       rows.delete(name);
       if (name !== "") rows.set(name, text);
     }
@@ -221,6 +225,18 @@ function describe(
   const elapsed = withElapsed({ ...phase, name: phaseName(phase.name) }, now);
   if (selfExplanatory.includes(phase.name)) return `${elapsed}${usual(durations.get(phase.name))}`;
   return [elapsed, detail?.name, detail?.reason].filter((part) => part !== undefined).join(": ");
+}
+
+/** On a terminal of 100 columns, Pulumi cuts a row after 25 characters. Undefined if there is only a phase to show. */
+function describeReasonFirst(node: string, { phase, detail }: Shown, now: number): string | undefined {
+  if (detail === undefined) return undefined;
+  // The row has the node's name already.
+  const reason = detail.reason?.replace(`${node}: `, "");
+  const context =
+    phase === undefined
+      ? [withElapsed(detail, now)]
+      : [detail.name, withElapsed({ ...phase, name: phaseName(phase.name) }, now)];
+  return reason ? [reason, ...context].join(" · ") : capitalize(context.join(" · "));
 }
 
 function stateOf({ phase, detail }: Shown): string {

@@ -79,10 +79,8 @@ function recordedBlame(hop: BegunHop, change: KubernetesChange): Blame {
     nodes.filter(({ hasFailed, patched }) => hasFailed && patched).map(({ node }) => node);
   const components = failed(change.controlPlane);
   const kubelets = components.length > 0 ? [] : failed(hop.nodes);
-  const suspects = begunRollouts(change).filter(({ isSuspect }) => isSuspect);
-  // A later hop has not observed the rollouts, so any of them may be the cause.
-  const isUnknown = hop.kind !== "kubernetes" && suspects.length === 0;
-  return { components, kubelets, rollouts: isUnknown ? begunRollouts(change) : suspects };
+  const rollouts = begunRollouts(change).filter(({ isSuspect }) => isSuspect);
+  return { components, kubelets, rollouts };
 }
 
 function listRounds({ hop, snapshot, diagnosis }: FailureFacts, blame: Blame): readonly Round[] {

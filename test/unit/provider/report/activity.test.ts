@@ -42,16 +42,16 @@ describe("trackActivity", () => {
     ({ kind: "waiting", wait: { node: "w-1", what, isHook: true } }) as const;
   for (const [phase, event, row] of [
     ["waits", hook("the beforeNode hook ./gate"), "Waiting for the beforeNode hook ./gate, 50 s"],
-    ["waits", waiting("your health checks", "a: b"), "Waiting for your health checks, 50 s: a: b"],
+    ["waits", waiting("your health checks", "a: b"), "a: b · waiting for your health checks, 50 s"],
     [
       "drains",
       { ...waiting("its pods to leave", "1 left"), elapsedMs: 30_000 },
-      "Draining, 55 s: waiting for its pods to leave: 1 left",
+      "1 left · waiting for its pods to leave · Draining, 55 s",
     ],
     ["installs", status("upgrading to Talos 1.13.0"), "Installing, 55 s"],
     ["reboots", waiting("it to boot", "unreachable"), "Rebooting, 55 s"],
     ["reboots", hook("the afterNode hook x"), "Waiting for the afterNode hook x, 50 s"],
-    ["settles", status("uncordoned"), "Verifying, 55 s: uncordoned"],
+    ["settles", status("uncordoned"), "Uncordoned · Verifying, 55 s"],
   ] as const)
     it(`shows "${row}" in the node's row and in the headline`, () => {
       const run = start();
@@ -99,7 +99,7 @@ describe("trackActivity", () => {
       [...current().rows],
       [
         ["w-2", "Queued"],
-        ["w-0", "Runs Talos 1.13.0"],
+        ["w-0", "1.13.0 (Talos)"],
         ["w-3", "Stopped while draining"],
         ["w-1", "Rebooting, 5 s of ~50 s"],
       ],
@@ -117,7 +117,7 @@ describe("trackActivity", () => {
       wait: { node: "w-1", what: "the soak period to end" },
       reason: "4 min left",
     });
-    assert.equal(row("w-1"), "Waiting for the soak period to end, 1 min: 4 min left");
+    assert.equal(row("w-1"), "4 min left · waiting for the soak period to end, 1 min");
     end();
     assert.equal(row("w-1"), "Queued");
   });
