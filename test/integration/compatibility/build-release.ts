@@ -22,6 +22,7 @@ export const releaseCommits = [
   "be6a3cf623100bf10db7b9b44d509b4598590281",
   "29a8a6eb9aebf229142f635dd52fdecb41128a4f",
   "3503989e055d44931a80cd4ce2c220c47de09177",
+  "8f34901569e6cce35513202a04212fca7bbf2233",
 ] as const;
 
 /**

@@ -6,6 +6,7 @@ import { workloadObject } from "../../../simulator/cluster/add-ons/stateful-oper
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { crashingPlugin } from "../../../simulator/cluster/defects/passive-defects";
 import { deployment, injectObjects } from "../../../simulator/cluster/defects/workload-defects";
+import { internalsOf } from "../../../simulator/cluster/internals";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { detachedPods } from "../../../simulator/invariants/replacements";
 import { simulatedStack } from "../../simulation/simulated-stack";
@@ -46,6 +47,17 @@ const hasUpgraded = (component: string) => (sim: SimulatedCluster) =>
     ({ name, version }) => name === component && version !== versions.kubernetesVersion,
   );
 
+export function isProxyPaused(sim: SimulatedCluster): boolean {
+  const proxy = internalsOf(sim).store.peek("DaemonSet", "kube-system", "kube-proxy");
+  return JSON.stringify(proxy?.spec ?? {}).includes('"OnDelete"');
+}
+
+function hasRecordedRegression(sim: SimulatedCluster): boolean {
+  const lease = internalsOf(sim).store.peek("Lease", "kube-system", "pulumi-talos-upgrade");
+  const record = lease?.metadata.annotations?.["talos-upgrade.pulumi.com/run"] ?? "";
+  return record.includes('"withChange":"fails"');
+}
+
 const scenarios = {
   "half-a-minor": {
     request: { kubernetesVersion: "1.36.3" },
@@ -73,6 +85,19 @@ const scenarios = {
       injectObjects(sim, [deployment({ name: "shop", replicas: 2 })]);
       injectDefect(sim, { kind: "kubelet-breaks-pods", app: "shop", pods: "all", ...patch });
     },
+  },
+  "held-kubernetes": {
+    request: { ...patch, rollbackOnFailure: true },
+    arrange: (sim) => injectDefect(sim, { kind: "component-crashes", component: "kube-scheduler", ...patch }),
+  },
+  "paused-proxy": { request: { ...patch, rollbackOnFailure: true }, killAfter: isProxyPaused },
+  "open-regression": {
+    request: { ...upgrade, nodes: [worker, "demo-worker-2"] },
+    arrange: (sim) => {
+      sim.defects.add({ kind: "plugin-crashes", talosVersion: "1.13.4" });
+      injectObjects(sim, [deployment({ name: crashingPlugin, replicas: 2 })]);
+    },
+    killAfter: hasRecordedRegression,
   },
   installation: { request: upgrade, killAfter: hasLogged("lifecycle-upgrade") },
   "open-rollback": { ...rollback, killAfter: hasLogged("rollback") },

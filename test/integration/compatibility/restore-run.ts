@@ -16,6 +16,8 @@ export interface Stored {
   readonly nodes: readonly StoredObject[];
   /** The detached pods. */
   readonly pods: readonly StoredObject[];
+  /** The DaemonSet of kube-proxy, if its rollout was paused. */
+  readonly proxy?: StoredObject;
   /** What ran a new version of Kubernetes, for the scenarios that upgrade it. */
   readonly upgraded?: readonly string[];
   /** File names. */
@@ -61,6 +63,7 @@ export async function restoreRun(commit: string, name: ScenarioName) {
   for (const node of stored.nodes)
     overwrite(store.peek("Node", undefined, node.metadata.name), node);
   for (const each of stored.pods) overwrite(pod, each);
+  if (stored.proxy) overwrite(store.peek("DaemonSet", "kube-system", "kube-proxy"), stored.proxy);
   Object.assign(stack.state, stored.state);
   stack.messages.length = 0;
   const start = sim.log.length;
