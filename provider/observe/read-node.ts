@@ -7,10 +7,11 @@ import type {
   TalosApi,
   TalosVersionFacts,
 } from "../ports";
+import type { ConfigurationReading } from "./configuration-facts";
 import { type Candidate, talosVersionIn } from "./find-candidates";
 import { isSameUuid } from "./identity";
 import { readPendingServices } from "../ports/pending-services";
-import type { ConfigurationReading, ReadConfiguration } from "./configuration-reader";
+import type { ReadConfiguration } from "./configuration-reader";
 
 /** Identifies the machine behind a node. */
 export interface NodeIdentity {

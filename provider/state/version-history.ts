@@ -1,4 +1,3 @@
-import { desiredSystem, selects } from "../model/desired-system";
 import { type Fallback, isLostInUpgrade } from "../model/fallback";
 import {
   type Component,
@@ -11,11 +10,7 @@ import {
   failedLaterReason,
 } from "../model/gate";
 import { installerContents } from "../model/images";
-import type { Node } from "../model/node";
-import type { Hop } from "../model/plan";
-import type { Request } from "../model/request";
 import { type ClusterSnapshot, unreadNodes } from "../model/snapshot";
-import type { NodeState } from "../model/state";
 import { runningVersions } from "../model/target-versions";
 import type { BegunHop, Unresolved } from "../model/unresolved";
 import {
@@ -28,6 +23,7 @@ import {
 } from "../model/version";
 import { withStop } from "./outages";
 import { countsAgainst, lacksRecord, maxEntries, timesIn, withRestarts } from "./read-history";
+import { type RollbackFacts, listRollbacks, versionKeys } from "./version-rollbacks";
 
 /** A stored format, which the error code completes. */
 const failureReason = "its upgrade failed with ";
@@ -41,16 +37,10 @@ export function failureCodeOf(
   return reason.startsWith(failureReason) ? reason.slice(failureReason.length) : undefined;
 }
 
-export interface Observation {
-  readonly snapshot: ClusterSnapshot;
-  readonly request: Request;
-  /** The planned hops; none for a refresh, whose request may be out of date. */
-  readonly hops: readonly Hop[];
+export interface Observation extends RollbackFacts {
   readonly unresolved: Unresolved;
   /** The unresolved fallbacks. */
   readonly fallbacks: readonly Fallback[];
-  /** The nodes at the previous observation. */
-  readonly storedNodes?: readonly Pick<NodeState, "name" | "talosVersion" | "kubeletVersion">[];
   /** The stored history is that of a cluster that this one has replaced. */
   readonly isRebuilt?: boolean;
   /** The time of day, in ISO 8601. */
@@ -118,7 +108,7 @@ function withUnrecorded(
   let history = withRestarts(stored ?? empty, [snapshot.lastRestart]);
   if (hasLostMachine(seen)) history = withErasure(history, observedAt);
   if (seen.isRebuilt) {
-    const ended = mapLastRecords(history, (record) => ({ until: now, ...record }));
+    const ended = mapLastRecords(history, (record) => endedAt(record, now));
     history = { ...withErasure(ended, observedAt), lastRun: null, rebuilt: now };
   }
   history = withIntermediates(history, seen);
@@ -149,11 +139,8 @@ function withFailure(history: VersionHistory, seen: Observation, started: string
       (each) => each.component === component && isOlder(record.version, each.version),
     );
     const hasLeft = newer.length > 0 && mayRunNewer({ component, version: record.version }, seen);
-    return {
-      ...(newer.some(isFinal(history)) && { upgradeStarted: started }),
-      ...(hasLeft && { until: started }),
-      ...record,
-    };
+    const upgrading = newer.some(isFinal(history)) ? upgradingSince(record, started) : record;
+    return hasLeft ? endedAt(upgrading, started) : upgrading;
   });
   if (!code) return ended;
   const finished = begun.filter((each) => hasFinishedEarlier(each, seen));
@@ -195,8 +182,6 @@ function listUnverified(history: VersionHistory, seen: Observation): ComponentVe
   });
 }
 
-const versionKeys = { talos: "talosVersion", kubernetes: "kubeletVersion" } as const;
-
 /** Remembers the patch of each minor on the way to the requested versions, until a version of that minor is requested. */
 function withIntermediates(history: VersionHistory, seen: Observation): VersionHistory {
   const { hops, unresolved, request } = seen;
@@ -223,109 +208,85 @@ function withVersions(
   seen: Observation,
   { at, isVerified }: { readonly at: string; readonly isVerified: boolean },
 ): VersionHistory {
-  const { snapshot, fallbacks, now } = seen;
-  const isPassed = ({ component, version }: ComponentVersion): boolean =>
-    isOlder(version, lowestRunning(snapshot, component) ?? version);
-  const isIntermediate = (each: ComponentVersion): boolean =>
-    isPassed(each) && stored.intermediate?.some(isSameVersion(each)) === true;
-  const replaced = listUnverified(stored, seen).filter(
-    (each) => isPassed(each) && !stored[each.component].some((r) => r.version === each.version),
-  );
-  let history = withRejected(stored, replaced, "it was replaced before it was verified", now);
-  history = mapLastRecords(history, (record, component) => {
+  let history = rejectReplaced(stored, seen);
+  history = updateLastRecords(history, seen, at);
+  history = forgetPassedIntermediates(history, seen.snapshot);
+  history = rejectFallbacks(history, seen);
+  const rollbacks = listRollbacks(history, seen);
+  for (const { reason, ...version } of rollbacks) history = withRejected(history, [version], reason, seen.now);
+  if (!isVerified || seen.snapshot.unreadable.length > 0) return history;
+  return recordRunningVersions(history, seen, rollbacks);
+}
+
+/** Whether every node runs a newer version. */
+function isPassed({ component, version }: ComponentVersion, snapshot: ClusterSnapshot): boolean {
+  return isOlder(version, lowestRunning(snapshot, component) ?? version);
+}
+
+function rejectReplaced(history: VersionHistory, seen: Observation): VersionHistory {
+  const hasRecord = ({ component, version }: ComponentVersion): boolean =>
+    history[component].some((record) => record.version === version);
+  const replaced = listUnverified(history, seen).filter((each) => isPassed(each, seen.snapshot) && !hasRecord(each));
+  return withRejected(history, replaced, "it was replaced before it was verified", seen.now);
+}
+
+/** Notes when the cluster began to leave each verified version, and when it had left it. */
+function updateLastRecords(history: VersionHistory, { snapshot }: Observation, at: string): VersionHistory {
+  return mapLastRecords(history, (record, component) => {
     const { version } = record;
     const newer = runningVersions(snapshot, component).filter((each) => isOlder(version, each));
-    const hasStarted = newer.some((each) => isFinal(stored)({ component, version: each }));
-    const started = hasStarted && { upgradeStarted: at };
-    if (isPassed({ component, version })) return { ...started, until: at, ...record };
-    if (newer.length > 0) return { ...started, ...record };
+    const hasStarted = newer.some((each) => isFinal(history)({ component, version: each }));
+    const upgrading = hasStarted ? upgradingSince(record, at) : record;
+    if (isPassed({ component, version }, snapshot)) return endedAt(upgrading, at);
+    if (newer.length > 0) return upgrading;
     // While the last run has failed, `upgradeStarted` shows later stacks that it failed on a newer version.
-    const isSettled = record.until === undefined && stored.lastRun?.result !== "failed";
+    const isSettled = record.until === undefined && history.lastRun?.result !== "failed";
     return isSettled ? { version, since: record.since } : record;
   });
-  const rejected = history.rejected?.filter((each) => !isIntermediate(each));
-  history = { ...history, rejected: rejected?.length ? rejected : undefined };
+}
+
+/** An earlier time is kept. */
+function upgradingSince(record: VersionSince, time: string): VersionSince {
+  return { ...record, upgradeStarted: record.upgradeStarted ?? time };
+}
+
+/** An earlier time is kept. */
+function endedAt(record: VersionSince, time: string): VersionSince {
+  return { ...record, until: record.until ?? time };
+}
+
+/** An intermediate version is meant to be replaced, so that is no reason to reject it. */
+function forgetPassedIntermediates(history: VersionHistory, snapshot: ClusterSnapshot): VersionHistory {
+  const rejected = history.rejected?.filter((each) => isFinal(history)(each) || !isPassed(each, snapshot));
+  return { ...history, rejected: rejected?.length ? rejected : undefined };
+}
+
+function rejectFallbacks(stored: VersionHistory, { fallbacks, now }: Observation): VersionHistory {
+  let history = stored;
   for (const { node, image, kind } of fallbacks) {
     const reason = `${node} ${kind === "rolled-back" ? "was rolled back" : "fell back"}`;
     const { version } = installerContents(image);
     if (version) history = withRejected(history, [{ component: "talos", version }], reason, now);
   }
-  const rollbacks = listRollbacks(history, seen);
-  for (const { reason, ...each } of rollbacks) history = withRejected(history, [each], reason, now);
-  if (!isVerified || snapshot.unreadable.length > 0) return history;
+  return history;
+}
+
+/** Starts the soak of each version that all nodes have reached, unless something counts against it. */
+function recordRunningVersions(
+  stored: VersionHistory,
+  { snapshot, fallbacks, now }: Observation,
+  rollbacks: readonly ComponentVersion[],
+): VersionHistory {
+  let history = stored;
   for (const component of components) {
-    const [records, version] = [history[component], lowestRunning(snapshot, component)];
+    const records = history[component];
+    const version = lowestRunning(snapshot, component);
     if (version === undefined || !lacksRecord(records, version)) continue;
     if (rollbacks.some(isSameVersion({ component, version }))) continue;
     if (fallbacks.some(countsAgainst({ component, version }))) continue;
     history = { ...history, [component]: [...records, { version, since: now }].slice(-maxEntries) };
   }
   return history;
-}
-
-/**
- * The versions that a node has gone back from, or is planned to. A node that is to get its version again has only been
- * reinstalled from an older image, unless no other node runs that version either.
- */
-function listRollbacks(history: VersionHistory, seen: Observation) {
-  const { snapshot, request, hops, storedNodes = [] } = seen;
-  const stored = new Map(storedNodes.map((node) => [node.name, node]));
-  const done = components.flatMap((component) => {
-    const running = [...new Set(runningVersions(snapshot, component))];
-    return snapshot.nodes.flatMap((node) => {
-      const to = node[versionKeys[component]];
-      const from = parseVersion(stored.get(node.name)?.[versionKeys[component]] ?? "") ?? to;
-      if (!isOlder(to, from)) return [];
-      const desired =
-        component === "talos" ? desiredTalos(node, request) : (request.kubernetesVersion ?? to);
-      const isKept = !isOlder(desired, from) && running.some((each) => !isOlder(each, from));
-      return isKept ? [] : { component, from, to, reason: `${node.name} was rolled back` };
-    });
-  });
-  const planned = hops.flatMap(({ kind: component, changes }) =>
-    component === "reboot"
-      ? []
-      : changes.map(({ from, to }) => ({
-          component,
-          from,
-          to,
-          reason: "a rollback was requested",
-        })),
-  );
-  return [...done, ...planned, ...listHeldBack(history, seen)].flatMap(
-    ({ component, from, to, reason }) =>
-      [from, ...history[component].map(({ version }) => version)]
-        .filter((version) => isOlder(to, version) && !isOlder(from, version))
-        .map((version) => ({ component, version, reason })),
-  );
-}
-
-/**
- * The nodes that the request keeps below the Talos version that is soaking. An observation between a manual rollback
- * and its override takes the node for a reinstalled one, so only this shows the rollback.
- */
-export function listHeldBack(
-  history: VersionHistory | undefined,
-  { snapshot, request }: Pick<Observation, "snapshot" | "request">,
-) {
-  const record = history?.talos.at(-1);
-  if (record === undefined || record.until !== undefined || request.talosVersion === undefined)
-    return [];
-  const isBelow = (version: Version): boolean => isOlder(version, record.version);
-  return snapshot.nodes
-    .filter((node) => isBelow(node.talosVersion) && isBelow(desiredTalos(node, request)))
-    .map(({ name, talosVersion }) => ({
-      component: "talos" as const,
-      from: record.version,
-      to: talosVersion,
-      reason: `${name} is held at Talos ${talosVersion}`,
-    }));
-}
-
-/** The Talos version that the node runs once the request is applied. */
-function desiredTalos(node: Node, request: Request): Version {
-  const isManaged = selects(request, node, request) && node.lock === undefined;
-  return (isManaged ? desiredSystem(node, request).talosVersion : undefined) ?? node.talosVersion;
 }
 
 /** A worker that is switched off and skipped counts with the versions that it last reported. */

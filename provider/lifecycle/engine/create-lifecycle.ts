@@ -7,7 +7,7 @@ import {
 } from "../../backup/directory/persistent-directory";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { isHistoryBehind, timesIn, withRestarts } from "../../state/read-history";
-import { historyAfterObservation, listHeldBack } from "../../state/version-history";
+import { historyAfterObservation,  } from "../../state/version-history";
 import { parseRequest } from "../../inputs/parse-request";
 import { unknownValue } from "../../inputs/unknown-values";
 import { fieldsOf, isFields, textIn } from "../../model/fields";
@@ -24,6 +24,7 @@ import { engineText } from "../../adapters/system/engine-log";
 import { toWire } from "../../adapters/system/to-wire";
 import { authorityOf } from "../../adapters/talos/credentials";
 import { accessFacts } from "../../adapters/talos/facts";
+import { listHeldBack } from "../../state/version-rollbacks";
 import { applyProfile } from "../connect/profile-file";
 import { readTalosconfig } from "../connect/read-access";
 import { providerCallWrapper, readCurrentStack } from "../connect/stack-context";

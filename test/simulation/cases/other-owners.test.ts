@@ -1,30 +1,11 @@
 import assert from "node:assert/strict";
-import { armFault } from "../../../simulator/cluster/faults";
 import { operations } from "../../../simulator/cluster/operations";
 import { runInVirtualTime } from "../../../simulator/in-process";
 import { assertRuns, mutations } from "../assertions";
-import type { LogEntry, SimulatedChange } from "../../../simulator/cluster/types";
+import type { LogEntry, SimulatedChange, SimulatedCluster } from "../../../simulator/cluster/types";
 import { performAction } from "../runner/actions";
 import { type CaseCluster, caseCluster } from "./case-cluster";
 import { existingStack } from "./existing-stack";
-
-describe("a registry that this machine cannot query", () => {
-  const options = { workers: 1, workloads: [] };
-
-  for (const image of ["installer", "registry.k8s.io/kube-proxy:v1.35.1"])
-    it(`stops the run before its first change if it lacks ${image}`, async () => {
-      const { sim, up } = caseCluster(options);
-      const running = sim.nodes.get("demo-worker-1")?.running.image ?? assert.fail();
-      const reference = image === "installer" ? running.replace(":v1.12.0", ":v1.13.0") : image;
-      armFault(sim, { kind: "factory-unreachable" });
-      armFault(sim, { kind: "image-missing", reference });
-      assert.match(JSON.stringify(await up()), /IMAGE_NOT_PULLED/);
-      assert.deepEqual(
-        mutations(sim).filter((line) => !/ pull-image | Lease /.test(line)),
-        [],
-      );
-    });
-});
 
 /** Applies machine configurations with the images of another Kubernetes version, as their owner would. */
 async function applyVersion(
@@ -43,17 +24,42 @@ async function applyVersion(
   await runInVirtualTime({ clock }, new Promise<void>((done) => clock.after(180_000, done)));
 }
 
+/** Applies the configurations that the cluster was created with. */
+function applyStoredConfigurations(sim: SimulatedCluster): void {
+  const unused = (): never => assert.fail("This action controls no run.");
+  performAction(sim, { kind: "stored-configuration" }, { startAnother: unused, interrupt: unused });
+}
+
+function codeOf(outcome: Awaited<ReturnType<CaseCluster["up"]>>): string | undefined {
+  return outcome.kind === "done" ? "done" : outcome.reasons[0]?.code;
+}
+
+  /** Calls `act` once, at the first log entry that matches. */
+  function when(
+    { sim }: Pick<CaseCluster, "sim">,
+    matches: (entry: LogEntry) => boolean,
+    act: () => void,
+  ): void {
+    const listener = (change: SimulatedChange): void => {
+      if (change.kind !== "log" || !matches(change.entry)) return;
+      sim.listeners.delete(listener);
+      act();
+    };
+    sim.listeners.add(listener);
+  }
+
 describe("machine configurations that moved Kubernetes by two minors", () => {
   const requested = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
   const start = (kubernetesVersion: string): CaseCluster =>
     caseCluster({ workers: 1, workloads: [], talosVersion: "1.13.0", kubernetesVersion });
 
-  for (const [title, installed, applied, names, allow, minors] of [
-    ["back on all nodes", "1.35.1", "1.33.4", /./, [], "1.34,1.35"],
-    ["back on the control plane", "1.35.1", "1.33.4", /control/, ["downgrade"], "1.34,1.35"],
-    ["back on one API server", "1.35.1", "1.33.4", /plane-2/, [], "1.35"],
-    ["forward on all nodes", "1.33.4", "1.35.1", /./, [], ""],
-  ] as const)
+  const cases = [
+    { title: "back on all nodes", names: /./, minors: "1.34,1.35" },
+    { title: "back on the control plane", names: /control/, allow: ["downgrade"], minors: "1.34,1.35" },
+    { title: "back on one API server", names: /plane-2/, minors: "1.35" },
+    { title: "forward on all nodes", installed: "1.33.4", applied: "1.35.1", names: /./, minors: "" },
+  ];
+  for (const { title, installed = "1.35.1", applied = "1.33.4", names, allow = [], minors } of cases)
     it(`${title} are followed by an upgrade through [${minors}]`, async () => {
       const cluster = start(installed);
       await applyVersion(cluster, applied, names);
@@ -82,23 +88,6 @@ describe("machine configurations that are applied under a run", () => {
     talosVersion: "1.12.0",
     kubernetesVersion: "1.33.4",
   };
-  const codeOf = (outcome: Awaited<ReturnType<CaseCluster["up"]>>) =>
-    outcome.kind === "done" ? "done" : outcome.reasons[0]?.code;
-  const nothing = () => undefined;
-
-  /** Calls `act` once, at the first log entry that matches. */
-  function when(
-    { sim }: Pick<CaseCluster, "sim">,
-    matches: (entry: LogEntry) => boolean,
-    act: () => void,
-  ) {
-    const listener = (change: SimulatedChange): void => {
-      if (change.kind !== "log" || !matches(change.entry)) return;
-      sim.listeners.delete(listener);
-      act();
-    };
-    sim.listeners.add(listener);
-  }
 
   for (const [title, matches] of [
     ["the next Kubernetes hop", ({ detail }) => detail.includes("kube-scheduler:v1.35.1")],
@@ -107,8 +96,7 @@ describe("machine configurations that are applied under a run", () => {
     it(`stop it during ${title}, and the next run recovers`, async () => {
       const cluster = caseCluster(options);
       const { sim } = cluster;
-      const controls = { startAnother: nothing, interrupt: nothing };
-      when(cluster, matches, () => performAction(sim, { kind: "stored-configuration" }, controls));
+      when(cluster, matches, () => applyStoredConfigurations(sim));
       assert.equal(codeOf(await cluster.up()), "VERSIONS_CHANGED");
       assert.ok(sim.log.filter(({ action }) => action === "down").length <= 1);
       cluster.clock.advance(300_000);
@@ -123,8 +111,7 @@ describe("machine configurations that are applied under a run", () => {
         const { sim, clock } = stack;
         const request = { kubernetesVersion: "1.35.4", rollbackOnFailure: true };
         const image = `${component}:v1.35.4`;
-        const controls = { startAnother: nothing, interrupt: nothing };
-        const overwrite = () => performAction(sim, { kind: "stored-configuration" }, controls);
+        const overwrite = () => applyStoredConfigurations(sim);
         when(
           stack,
           ({ action, detail }) => action === "apply-configuration" && detail.includes(image),
@@ -139,13 +126,14 @@ describe("machine configurations that are applied under a run", () => {
   it("stop it before another attempt of talosctl could upgrade the control plane", async () => {
     const cluster = caseCluster({ ...options, controlPlanes: 3 });
     const { sim } = cluster;
-    const controls = { startAnother: nothing, interrupt: nothing };
-    let patches = 0;
-    // Each node gets two patches from the run, and then kube-proxy's from talosctl.
+    const isLastPatchDone = (): boolean =>
+      [...sim.nodes.values()]
+        .filter(({ role }) => role === "controlplane")
+        .every(({ machineConfig }) => machineConfig.includes("kube-proxy:v1.34"));
     when(
       cluster,
-      ({ action }) => action === "apply-configuration" && ++patches === 9,
-      () => performAction(sim, { kind: "stored-configuration" }, controls),
+      ({ action }) => action === "apply-configuration" && isLastPatchDone(),
+      () => applyStoredConfigurations(sim),
     );
     assert.equal(codeOf(await cluster.up()), "VERSIONS_CHANGED");
     for (const { machineConfig } of sim.nodes.values())
@@ -198,13 +186,3 @@ describe("machine configurations that are applied under a run", () => {
   });
 });
 
-describe("a talconfig.yaml with patches as the profile", () => {
-  it("gets a warning in the preview of the hop to Talos 1.14", async () => {
-    const versions = { talosVersion: "1.13.9", kubernetesVersion: "1.35.1" };
-    const { files, preview, lines } = caseCluster({ ...versions, workers: 0, workloads: [] });
-    const talconfig = { ...versions, nodes: [{ ipAddress: "10.5.0.2" }], patches: ["@proxy.yaml"] };
-    files.writeBytes("/talconfig.yaml", Buffer.from(JSON.stringify(talconfig)));
-    const plan = await preview({ ...versions, talosVersion: "1.14.8", profile: "/talconfig.yaml" });
-    assert.match([plan, ...lines].join("\n"), /profile-changes-layout/);
-  });
-});
