@@ -1,5 +1,12 @@
 import { createHash } from "node:crypto";
-import type { ComponentSettings, ConfigurationFacts, ConfiguredComponent, InstallConfiguration, OptionalComponent, Role } from "../model/node";
+import type {
+  ComponentSettings,
+  ConfigurationFacts,
+  ConfiguredComponent,
+  InstallConfiguration,
+  OptionalComponent,
+  Role,
+} from "../model/node";
 import { componentLocations } from "../model/configuration-patch";
 import { type Fields, isFields } from "../model/fields";
 
@@ -201,4 +208,3 @@ function textIn(parent: Fields | undefined, key: string): string | undefined {
   const value = parent?.[key];
   return typeof value === "string" && value !== "" ? value : undefined;
 }
-

@@ -228,7 +228,11 @@ function describe(
 }
 
 /** On a terminal of 100 columns, Pulumi cuts a row after 25 characters. Undefined if there is only a phase to show. */
-function describeReasonFirst(node: string, { phase, detail }: Shown, now: number): string | undefined {
+function describeReasonFirst(
+  node: string,
+  { phase, detail }: Shown,
+  now: number,
+): string | undefined {
   if (detail === undefined) return undefined;
   // The row has the node's name already.
   const reason = detail.reason?.replace(`${node}: `, "");

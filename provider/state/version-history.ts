@@ -213,7 +213,8 @@ function withVersions(
   history = forgetPassedIntermediates(history, seen.snapshot);
   history = rejectFallbacks(history, seen);
   const rollbacks = listRollbacks(history, seen);
-  for (const { reason, ...version } of rollbacks) history = withRejected(history, [version], reason, seen.now);
+  for (const { reason, ...version } of rollbacks)
+    history = withRejected(history, [version], reason, seen.now);
   if (!isVerified || seen.snapshot.unreadable.length > 0) return history;
   return recordRunningVersions(history, seen, rollbacks);
 }
@@ -226,12 +227,18 @@ function isPassed({ component, version }: ComponentVersion, snapshot: ClusterSna
 function rejectReplaced(history: VersionHistory, seen: Observation): VersionHistory {
   const hasRecord = ({ component, version }: ComponentVersion): boolean =>
     history[component].some((record) => record.version === version);
-  const replaced = listUnverified(history, seen).filter((each) => isPassed(each, seen.snapshot) && !hasRecord(each));
+  const replaced = listUnverified(history, seen).filter(
+    (each) => isPassed(each, seen.snapshot) && !hasRecord(each),
+  );
   return withRejected(history, replaced, "it was replaced before it was verified", seen.now);
 }
 
 /** Notes when the cluster began to leave each verified version, and when it had left it. */
-function updateLastRecords(history: VersionHistory, { snapshot }: Observation, at: string): VersionHistory {
+function updateLastRecords(
+  history: VersionHistory,
+  { snapshot }: Observation,
+  at: string,
+): VersionHistory {
   return mapLastRecords(history, (record, component) => {
     const { version } = record;
     const newer = runningVersions(snapshot, component).filter((each) => isOlder(version, each));
@@ -256,8 +263,13 @@ function endedAt(record: VersionSince, time: string): VersionSince {
 }
 
 /** An intermediate version is meant to be replaced, so that is no reason to reject it. */
-function forgetPassedIntermediates(history: VersionHistory, snapshot: ClusterSnapshot): VersionHistory {
-  const rejected = history.rejected?.filter((each) => isFinal(history)(each) || !isPassed(each, snapshot));
+function forgetPassedIntermediates(
+  history: VersionHistory,
+  snapshot: ClusterSnapshot,
+): VersionHistory {
+  const rejected = history.rejected?.filter(
+    (each) => isFinal(history)(each) || !isPassed(each, snapshot),
+  );
   return { ...history, rejected: rejected?.length ? rejected : undefined };
 }
 

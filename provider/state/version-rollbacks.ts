@@ -1,5 +1,10 @@
 import { desiredSystem, selects } from "../model/desired-system";
-import { type Component, type ComponentVersion, components, type VersionHistory } from "../model/gate";
+import {
+  type Component,
+  type ComponentVersion,
+  components,
+  type VersionHistory,
+} from "../model/gate";
 import type { Node } from "../model/node";
 import type { Hop } from "../model/plan";
 import type { Request } from "../model/request";
@@ -31,7 +36,10 @@ interface RolledBackVersion extends ComponentVersion {
 }
 
 /** The versions that a node has gone back from, or is planned to, including the recorded ones on its way down. */
-export function listRollbacks(history: VersionHistory, facts: RollbackFacts): readonly RolledBackVersion[] {
+export function listRollbacks(
+  history: VersionHistory,
+  facts: RollbackFacts,
+): readonly RolledBackVersion[] {
   const moves = [
     ...components.flatMap((component) => observedRollbacks(component, facts)),
     ...facts.hops.flatMap(plannedMoves),
@@ -44,7 +52,10 @@ export function listRollbacks(history: VersionHistory, facts: RollbackFacts): re
   );
 }
 
-function observedRollbacks(component: Component, { snapshot, request, storedNodes = [] }: RollbackFacts): readonly Move[] {
+function observedRollbacks(
+  component: Component,
+  { snapshot, request, storedNodes = [] }: RollbackFacts,
+): readonly Move[] {
   const key = versionKeys[component];
   const earlier = new Map(storedNodes.map((node) => [node.name, parseVersion(node[key])]));
   const running = [...new Set(runningVersions(snapshot, component))];
@@ -52,7 +63,8 @@ function observedRollbacks(component: Component, { snapshot, request, storedNode
     const to = node[key];
     const from = earlier.get(node.name) ?? to;
     if (!isOlder(to, from)) return [];
-    const desired = component === "talos" ? desiredTalos(node, request) : (request.kubernetesVersion ?? to);
+    const desired =
+      component === "talos" ? desiredTalos(node, request) : (request.kubernetesVersion ?? to);
     // It was only reinstalled from an older image if it is to get its version again, and another node still runs that.
     const isReinstalled = !isOlder(desired, from) && running.some((each) => !isOlder(each, from));
     return isReinstalled ? [] : { component, from, to, reason: `${node.name} was rolled back` };
@@ -61,7 +73,12 @@ function observedRollbacks(component: Component, { snapshot, request, storedNode
 
 function plannedMoves({ kind: component, changes }: Hop): readonly Move[] {
   if (component === "reboot") return [];
-  return changes.map(({ from, to }) => ({ component, from, to, reason: "a rollback was requested" }));
+  return changes.map(({ from, to }) => ({
+    component,
+    from,
+    to,
+    reason: "a rollback was requested",
+  }));
 }
 
 /**
@@ -91,4 +108,3 @@ function desiredTalos(node: Node, request: Request): Version {
   const isManaged = selects(request, node, request) && node.lock === undefined;
   return (isManaged ? desiredSystem(node, request).talosVersion : undefined) ?? node.talosVersion;
 }
-

@@ -7,7 +7,7 @@ import {
 } from "../../backup/directory/persistent-directory";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { isHistoryBehind, timesIn, withRestarts } from "../../state/read-history";
-import { historyAfterObservation,  } from "../../state/version-history";
+import { historyAfterObservation } from "../../state/version-history";
 import { parseRequest } from "../../inputs/parse-request";
 import { unknownValue } from "../../inputs/unknown-values";
 import { fieldsOf, isFields, textIn } from "../../model/fields";

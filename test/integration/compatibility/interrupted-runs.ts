@@ -88,7 +88,8 @@ const scenarios = {
   },
   "held-kubernetes": {
     request: { ...patch, rollbackOnFailure: true },
-    arrange: (sim) => injectDefect(sim, { kind: "component-crashes", component: "kube-scheduler", ...patch }),
+    arrange: (sim) =>
+      injectDefect(sim, { kind: "component-crashes", component: "kube-scheduler", ...patch }),
   },
   "paused-proxy": { request: { ...patch, rollbackOnFailure: true }, killAfter: isProxyPaused },
   "open-regression": {

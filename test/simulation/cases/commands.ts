@@ -11,7 +11,10 @@ import { settings, type Stack } from "./existing-stack";
 
 function openCommand({ sim, files }: Stack, given: Properties) {
   const { dependencies } = startProcess({ sim, files, name: "cli", onLine: () => undefined });
-  const parsed = parseRequest({ ...settings, ...given, talosconfig: "none" }, dependencies.inputContext());
+  const parsed = parseRequest(
+    { ...settings, ...given, talosconfig: "none" },
+    dependencies.inputContext(),
+  );
   assert.ok(parsed.kind === "request");
   return { dependencies, request: parsed.request };
 }
@@ -26,10 +29,18 @@ export async function printStatus(stack: Stack, given: Properties): Promise<stri
 /** What `plan --markdown` prints. */
 export async function printPullRequest(stack: Stack, given: Properties): Promise<string> {
   const { dependencies, request } = openCommand(stack, given);
-  const { view, preview } = await stack.settle(readView(request, { checksBackup: false }, dependencies));
+  const { view, preview } = await stack.settle(
+    readView(request, { checksBackup: false }, dependencies),
+  );
   const { snapshot } = preview;
   const pace = paceOf({ snapshot, request });
-  return planAsMarkdown(view, { stack: undefined, target: undefined, nodes: snapshot.nodes, pace, advisories: [] });
+  return planAsMarkdown(view, {
+    stack: undefined,
+    target: undefined,
+    nodes: snapshot.nodes,
+    pace,
+    advisories: [],
+  });
 }
 
 /** What `pulumi destroy` logs. */

@@ -11,7 +11,11 @@ import { printPullRequest, printStatus } from "./commands";
 import { existingStack, versions, worker } from "./existing-stack";
 
 const talos = { talosVersion: "1.13.4" };
-const automatic = { rollbackOnFailure: true, timeouts: { recoverySeconds: 60 }, __run: { isPreview: false } };
+const automatic = {
+  rollbackOnFailure: true,
+  timeouts: { recoverySeconds: 60 },
+  __run: { isPreview: false },
+};
 
 function settingsIn(text: string): string[] {
   return [...text.matchAll(/pulumi config set (\w+)/g)].map(([, name = ""]) => name);
@@ -39,7 +43,10 @@ describe("the explanation of a failure", () => {
 
     assert.equal((await stack.up(versions)).code, "done");
     const { versionHistory } = readStoredState(stack.state.outputs);
-    assert.deepEqual(blamedVersions(versionHistory).map(({ version }) => version), [talos.talosVersion]);
+    assert.deepEqual(
+      blamedVersions(versionHistory).map(({ version }) => version),
+      [talos.talosVersion],
+    );
     // Later stacks must still wait for both.
     assert.equal(versionHistory?.rejected?.length, 2);
   });
@@ -56,7 +63,11 @@ describe("the explanation of a failure", () => {
     const request = { ...automatic, ...talos, nodes: [worker] };
     const first = await stack.up(request);
     assert.equal(first.code, "ROLLBACK_DID_NOT_HELP");
-    for (const text of [first.text, (await stack.up(request)).text, await printStatus(stack, request)]) {
+    for (const text of [
+      first.text,
+      (await stack.up(request)).text,
+      await printStatus(stack, request),
+    ]) {
       assert.ok(text.includes(crashingPlugin), text);
       assert.doesNotMatch(text, /config set .*talosVersion/);
     }
@@ -69,13 +80,19 @@ describe("the explanation of a failure", () => {
       isArmed = false;
       throw new TypeError("unforeseen");
     }
-    const stack = simulatedStack({ ...versions, workloads: [] }, { onCall: decodeUnforeseenResponse });
+    const stack = simulatedStack(
+      { ...versions, workloads: [] },
+      { onCall: decodeUnforeseenResponse },
+    );
     isArmed = true;
     const { code, text } = await stack.job({ ...versions, ...talos });
     assert.equal(code, "RUN_BROKE");
     assert.match(text, /pulumi-talos-upgrade \d+\.\d+\.\d+[^]*decodeUnforeseenResponse/);
     assert.ok(!text.includes(__dirname));
     const run = readStoredState(stack.state.outputs).report?.runs.at(-1);
-    assert.match(`${run?.toolVersion ?? ""} ${run?.trace?.[0] ?? ""}`, /^\d.*decodeUnforeseenResponse/);
+    assert.match(
+      `${run?.toolVersion ?? ""} ${run?.trace?.[0] ?? ""}`,
+      /^\d.*decodeUnforeseenResponse/,
+    );
   });
 });

@@ -40,7 +40,13 @@ describe("what a killed run leaves in the cluster", () => {
     assert.equal((await stack.up(versions)).code, "TALOS_DOWNGRADE");
     const refusal = stack.lines.join("\n");
     for (const text of [refusal, await printStatus(stack, request), await printDestroy(stack)])
-      assert.deepEqual(kubectlCommands(text), ["uncordon", "label node", "annotate node", "taint nodes", "label pod"]);
+      assert.deepEqual(kubectlCommands(text), [
+        "uncordon",
+        "label node",
+        "annotate node",
+        "taint nodes",
+        "label pod",
+      ]);
     assert.equal(mutations(sim).length, changes);
   });
 
@@ -48,7 +54,11 @@ describe("what a killed run leaves in the cluster", () => {
     const stack = await existingStack();
     const { store } = internalsOf(stack.sim);
     const request = { kubernetesVersion: "1.35.4", rollbackOnFailure: true };
-    await killWhen(stack, request, () => JSON.stringify(store.peek("DaemonSet", "kube-system", "kube-proxy")?.spec).includes("OnDelete"));
+    await killWhen(stack, request, () =>
+      JSON.stringify(store.peek("DaemonSet", "kube-system", "kube-proxy")?.spec).includes(
+        "OnDelete",
+      ),
+    );
     assert.deepEqual(kubectlCommands(await printStatus(stack, request)), ["patch daemonset"]);
     assert.equal((await stack.up(request)).code, "done");
     assert.deepEqual(kubectlCommands(await printDestroy(stack)), []);

@@ -34,19 +34,19 @@ function codeOf(outcome: Awaited<ReturnType<CaseCluster["up"]>>): string | undef
   return outcome.kind === "done" ? "done" : outcome.reasons[0]?.code;
 }
 
-  /** Calls `act` once, at the first log entry that matches. */
-  function when(
-    { sim }: Pick<CaseCluster, "sim">,
-    matches: (entry: LogEntry) => boolean,
-    act: () => void,
-  ): void {
-    const listener = (change: SimulatedChange): void => {
-      if (change.kind !== "log" || !matches(change.entry)) return;
-      sim.listeners.delete(listener);
-      act();
-    };
-    sim.listeners.add(listener);
-  }
+/** Calls `act` once, at the first log entry that matches. */
+function when(
+  { sim }: Pick<CaseCluster, "sim">,
+  matches: (entry: LogEntry) => boolean,
+  act: () => void,
+): void {
+  const listener = (change: SimulatedChange): void => {
+    if (change.kind !== "log" || !matches(change.entry)) return;
+    sim.listeners.delete(listener);
+    act();
+  };
+  sim.listeners.add(listener);
+}
 
 describe("machine configurations that moved Kubernetes by two minors", () => {
   const requested = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
@@ -55,11 +55,29 @@ describe("machine configurations that moved Kubernetes by two minors", () => {
 
   const cases = [
     { title: "back on all nodes", names: /./, minors: "1.34,1.35" },
-    { title: "back on the control plane", names: /control/, allow: ["downgrade"], minors: "1.34,1.35" },
+    {
+      title: "back on the control plane",
+      names: /control/,
+      allow: ["downgrade"],
+      minors: "1.34,1.35",
+    },
     { title: "back on one API server", names: /plane-2/, minors: "1.35" },
-    { title: "forward on all nodes", installed: "1.33.4", applied: "1.35.1", names: /./, minors: "" },
+    {
+      title: "forward on all nodes",
+      installed: "1.33.4",
+      applied: "1.35.1",
+      names: /./,
+      minors: "",
+    },
   ];
-  for (const { title, installed = "1.35.1", applied = "1.33.4", names, allow = [], minors } of cases)
+  for (const {
+    title,
+    installed = "1.35.1",
+    applied = "1.33.4",
+    names,
+    allow = [],
+    minors,
+  } of cases)
     it(`${title} are followed by an upgrade through [${minors}]`, async () => {
       const cluster = start(installed);
       await applyVersion(cluster, applied, names);
@@ -185,4 +203,3 @@ describe("machine configurations that are applied under a run", () => {
     assert.equal(codeOf(await cluster.up()), "done");
   });
 });
-

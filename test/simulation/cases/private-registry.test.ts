@@ -20,4 +20,3 @@ describe("a registry that this machine cannot query", () => {
       );
     });
 });
-
