@@ -1,34 +1,15 @@
 import { resetEntry } from "../model/allow";
-import { type Fields, fieldsOf, textIn } from "../model/fields";
+import { textIn } from "../model/fields";
 import { parseImageReference } from "../model/images";
-import {
-  digestSecret,
-  fieldManagers,
-  fieldNames,
-  foreignManagers,
-  isTalosManager,
-  type ManagedPath,
-  ownsPath,
-  valueAt,
-} from "../model/managed-fields";
+import { valueAt } from "../model/managed-fields";
 import type { Request } from "../model/request";
 import { listed } from "../model/text";
 import type { ManifestFacts } from "../ports/inspection";
 import type { ManifestPair } from "./facts";
-import { differences, type FieldPath } from "./manifest-differences";
 import { describeObject, isBuiltIn } from "./manifest-downgrades";
 import { versionChanges } from "./version-changes";
 import { isKubeProxy } from "../model/changes/kubernetes-change";
-
-/** A field of a bootstrap manifest's object to which another manager has given another value. */
-export interface Edit {
-  readonly manager: string;
-  readonly path: ManagedPath;
-  /** For a Secret, a digest. */
-  readonly value: unknown;
-  /** The manifest's value; undefined if it lacks the field. */
-  readonly shipped: unknown;
-}
+import { type Edit, findEdits, isMetadata, fieldOf, differingPaths } from "./find-edits";
 
 const unsafeReasons = {
   secret: "the run does not copy Secrets",
@@ -59,24 +40,14 @@ export function decideEdits(
   const releases = pairs
     .flatMap(editedVersions)
     .filter(({ manager }) => !manualEditor.test(manager));
-  const mayDowngrade = request.allow.includes("downgrade-manifests");
+  const rules = {
+    releases,
+    isServerSide,
+    mayDowngrade: request.allow.includes("downgrade-manifests"),
+  };
   const candidates = pairs
     .filter(({ manifest }) => !request.resetManifests?.includes(resetEntry(manifest)))
-    .map((pair): Candidate => {
-      const related = releases.filter((release) => mayInclude(release, pair.manifest));
-      const installers = related.map(({ manager }) => manager);
-      const givenUp = related
-        .filter(
-          (release) => mayDowngrade && release.isDowngrade && includes(release, pair.manifest),
-        )
-        .map(({ manager }) => manager);
-      const edits = findEdits(pair)
-        .filter(({ shipped }) => !isServerSide || shipped !== undefined)
-        .filter((edit) => !changesOnlyVersion(pair, edit))
-        .filter((edit) => !labelsRelease(edit, installers))
-        .filter((edit) => isMetadata(edit) || !givenUp.includes(edit.manager));
-      return { manifest: pair.manifest, edits, reason: whyUnsafe(pair, edits, installers) };
-    });
+    .map((pair) => toCandidate(pair, rules));
   const objects = fitIntoLease(candidates);
   const isFull = objects.some((object) => object.kind === "unsafe" && object.reason === "size");
   return isFull ? fitIntoLease(candidates.map(withoutTracking)) : objects;
@@ -84,6 +55,43 @@ export function decideEdits(
 
 interface Candidate extends Pick<EditedObject, "manifest" | "edits"> {
   readonly reason: UnsafeReason | undefined;
+}
+
+interface EditRules {
+  /** The versions that a tool such as Helm has installed over those of the manifests. */
+  readonly releases: readonly EditedVersion[];
+  readonly isServerSide: boolean;
+  readonly mayDowngrade: boolean;
+}
+
+function toCandidate(pair: ManifestPair, rules: EditRules): Candidate {
+  const { manifest } = pair;
+  const installers = rules.releases
+    .filter((release) => mayInclude(release, manifest))
+    .map(({ manager }) => manager);
+  const edits = findEdits(pair)
+    .filter((edit) => isReset(edit, rules))
+    .filter((edit) => !changesOnlyVersion(pair, edit))
+    .filter((edit) => !labelsRelease(edit, installers))
+    .filter((edit) => !isGivenUp(edit, manifest, rules));
+  return { manifest, edits, reason: whyUnsafe(pair, edits, installers) };
+}
+
+function isReset({ shipped }: Edit, { isServerSide }: EditRules): boolean {
+  return !isServerSide || shipped !== undefined;
+}
+
+/** A user who accepts the downgrade of a release also gives up the settings that came with it. */
+function isGivenUp(
+  edit: Edit,
+  manifest: ManifestFacts,
+  { releases, mayDowngrade }: EditRules,
+): boolean {
+  if (!mayDowngrade || isMetadata(edit)) return false;
+  return releases.some(
+    (release) =>
+      release.manager === edit.manager && release.isDowngrade && includes(release, manifest),
+  );
 }
 
 function fitIntoLease(candidates: readonly Candidate[]): readonly EditedObject[] {
@@ -216,104 +224,6 @@ function changesOnlyVersion(pair: ManifestPair, edit: Edit): boolean {
   const live = parseImageReference(textIn(edit.value) ?? "");
   const shipped = parseImageReference(textIn(edit.shipped) ?? "");
   return live?.registry === shipped?.registry && live?.repository === shipped?.repository;
-}
-
-/** A field that Talos owns too has the value of an earlier manifest. */
-export function findEdits({ manifest, live = {} }: ManifestPair): readonly Edit[] {
-  const objects: ComparedObjects =
-    manifest.kind === "Secret"
-      ? {
-          live: { metadata: live["metadata"], data: digestSecret(live) },
-          manifest: { metadata: manifest.object["metadata"], data: manifest.secretDigests },
-        }
-      : { live, manifest: manifest.object };
-  if (fieldManagers(live).length === 0) return untrackedAdditions(objects);
-  const talos = fieldManagers(live).filter(({ name }) => isTalosManager(name));
-  return foreignManagers(live).flatMap(({ name, fields }) =>
-    differingFields(objects, fields, [])
-      .filter(({ path }) => !talos.some((manager) => ownsPath(manager, path)))
-      .map((field) => ({ ...field, manager: name })),
-  );
-}
-
-type ComparedObjects = Readonly<Record<"live" | "manifest", Fields>>;
-
-/**
- * An object that was created without any field, such as a plain ServiceAccount, has no managers, and updates add none.
- * Its `spec` is omitted, because additions are indistinguishable from defaults there.
- */
-function untrackedAdditions(objects: ComparedObjects): readonly Edit[] {
-  const { metadata, data, binaryData, imagePullSecrets, automountServiceAccountToken } =
-    objects.live;
-  const fields = { metadata, data, binaryData, imagePullSecrets, automountServiceAccountToken };
-  return differingFields(objects, fieldSetOf(fields), [])
-    .filter(({ shipped }) => shipped === undefined)
-    .map((field) => ({ ...field, manager: "an unknown client" }));
-}
-
-function fieldSetOf(value: unknown): Fields {
-  return Object.fromEntries(
-    Object.entries(fieldsOf(value)).map(([name, inner]) => [`f:${name}`, fieldSetOf(inner)]),
-  );
-}
-
-function differingFields(
-  objects: ComparedObjects,
-  owned: Fields,
-  parent: ManagedPath,
-): readonly Omit<Edit, "manager">[] {
-  return childKeys(owned).flatMap((key) => {
-    const path = [...parent, key];
-    if (isBookkeeping(path)) return [];
-    const value = valueAt(objects.live, path);
-    if (value === undefined) return [];
-    const shipped = valueAt(objects.manifest, path);
-    const below = fieldsOf(owned[key]);
-    const isNewEntry = shipped === undefined && key.startsWith("k:") && "." in below;
-    if (!isNewEntry && childKeys(below).length > 0) return differingFields(objects, below, path);
-    const field = { path, value, shipped };
-    // Owning the map of labels is no edit of its entries.
-    if (isMetadata(field)) return typeof value === "string" && value !== shipped ? [field] : [];
-    // Even an added `false` or 0 may override a default.
-    if (shipped === undefined && typeof value !== "object") return [field];
-    return differingPaths(field).length > 0 ? [field] : [];
-  });
-}
-
-function differingPaths({ path, value, shipped }: Omit<Edit, "manager">): readonly FieldPath[] {
-  const names = fieldNames(path);
-  return [...differences(shipped, value, names), ...differences(value, shipped, names)];
-}
-
-/** Whether the edit is of a label or an annotation, of the object or of its template. */
-export function isMetadata({ path }: Pick<Edit, "path">): boolean {
-  return path[0] !== "f:data" && path.includes("f:metadata");
-}
-
-/** These describe an earlier state of the object, hold a copy of it, or are set by Kubernetes or Talos. */
-const generatedKeys: ReadonlySet<string> = new Set([
-  "config.k8s.io/owning-inventory",
-  "deployment.kubernetes.io/revision",
-  "deprecated.daemonset.template.generation",
-  "kapp.k14s.io/original",
-  "kubectl.kubernetes.io/last-applied-configuration",
-  "kubectl.kubernetes.io/restartedAt",
-  "kubernetes.io/metadata.name",
-  "objectset.rio.cattle.io/applied",
-]);
-
-function isBookkeeping(path: ManagedPath): boolean {
-  if (!isMetadata({ path })) return path[0] === "f:status";
-  const [section = "f:labels", key = ""] = path.slice(path.indexOf("f:metadata") + 1);
-  return !["f:labels", "f:annotations"].includes(section) || generatedKeys.has(key.slice(2));
-}
-
-function childKeys(owned: Fields): readonly string[] {
-  return Object.keys(owned).filter((key) => /^[fk]:/.test(key));
-}
-
-function fieldOf({ path }: Pick<Edit, "path">): string {
-  return fieldNames(path).join(".");
 }
 
 /** Names fields, and never their values. */

@@ -29,7 +29,7 @@ import { toleratedChecks } from "./begun-hop";
 import { type Condition, maxPassAgeMs } from "../verify/await-conditions";
 import { requireConditions } from "./require-conditions";
 import { perRun, type RunState } from "./run-state";
-import { stopError } from "./stopping";
+import { stopError, ignoringGracefulStops } from "./stopping";
 import { isRollback } from "../state/repair";
 import { getOrCreate } from "../model/memoize";
 import type { Focus } from "../observe/settled-workers";
@@ -42,6 +42,7 @@ import { pendingDamage } from "./damage";
 import { overruleCommand, overruledIn, warnOverruled } from "./overruling";
 import { isOverrulable } from "../model/overrulable";
 import { isRecoveringFromReboot } from "./workloads/still-recovering";
+import { unlessComponentFailed } from "./kubernetes/failed-components";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -112,7 +113,11 @@ export async function waitForChecks(
       const isFull = clock.now() - fullAt >= fullPollMs;
       if (isFull) fullAt = clock.now();
       const focus = isFull ? undefined : awaited.focus;
-      const polled = await pollChecks(run, { ...awaited, checks: due, focus });
+      const polled = await unlessComponentFailed(
+        run,
+        awaited,
+        pollChecks(run, { ...awaited, checks: due, focus }),
+      );
       if (polled.kind === "passed") due = checks;
       return polled;
     },
@@ -330,6 +335,15 @@ function timeoutTracker(run: RunState): (failure: FailedCheck, failingMs: number
 export async function requireHealthChecks(run: RunState, before: string): Promise<void> {
   const condition = await healthChecksPass(run, before);
   if (condition !== undefined) await requireConditions(run, [condition], { before });
+}
+
+/** Like `requireHealthChecks`, to verify a change: without the checks that only guard the next one, and past a graceful stop. */
+export function requireChecksOfChange(run: RunState, when: string): Promise<void> {
+  const healthChecks = run.request.healthChecks.filter(({ guardOnly }) => guardOnly !== true);
+  return requireHealthChecks(
+    { ...ignoringGracefulStops(run), request: { ...run.request, healthChecks } },
+    when,
+  );
 }
 
 /** The condition of `requireHealthChecks`; undefined if no check applies. */

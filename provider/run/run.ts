@@ -18,7 +18,6 @@ import { throwIfStopped } from "./stopping";
 import { sharedObservations } from "./shared-observations";
 import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-state";
 import { steps, hopSteps } from "./steps";
-import { cancelEarlyPulls } from "./steps/images";
 import { withEvidence } from "./node/evidence";
 import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
 import { isContained } from "../model/containment";
@@ -93,7 +92,6 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     });
     return await failed(run, withAcceptingEntries(run, outcome), started);
   } finally {
-    await cancelEarlyPulls(run);
     run.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: undefined });
     run.watch?.stop();
     await endSilence?.();

@@ -15,14 +15,9 @@ import { allowCommand, configSetCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { allowEntries, resetEntry } from "../../model/allow";
 import { fieldNames } from "../../model/managed-fields";
-import {
-  decideEdits,
-  describeEdits,
-  describeUnsafe,
-  type EditedObject,
-  isMetadata,
-} from "../manifest-edits";
+import { decideEdits, describeEdits, describeUnsafe, type EditedObject } from "../manifest-edits";
 import { manifestSyncs } from "../manifest-sync";
+import { isMetadata } from "../find-edits";
 
 /**
  * Talos-managed objects that were modified, which `upgrade-k8s` force-applies (go-kubernetes v0.2.41

@@ -1,10 +1,11 @@
 import type { Node } from "../../model/node";
 import { etcdAlarms, etcdMembers, machinesRunning, nodesReady } from "../../verify/checks";
-import { asWaiting } from "../../verify/wait-for";
 import { checkIntervalMs, checksFailedError, pollChecks } from "../checks";
 import type { Condition } from "../../verify/await-conditions";
 import { type RunState, isReverting } from "../run-state";
+import { unlessComponentFailed } from "../kubernetes/failed-components";
 
+const what = "every other node to be healthy";
 const safetyChecks = [nodesReady, machinesRunning, etcdMembers, etcdAlarms];
 
 /** Until the last check before the reboot, Talos may lag behind Kubernetes on the previous control-plane node. */
@@ -20,7 +21,6 @@ export function otherNodesAreHealthy(
     focus: { isSafetyCheck: true },
     toleratesLag: !isLast,
   };
-  const what = "every other node to be healthy";
   return {
     what,
     intervalMs: checkIntervalMs,
@@ -30,7 +30,7 @@ export function otherNodesAreHealthy(
       error: (reason, remedy) => checksFailedError({ what, node }, reason, remedy),
     },
     probe: async () => {
-      const result = await pollChecks(run, polled).catch(asWaiting);
+      const result = await unlessComponentFailed(run, { what, node }, pollChecks(run, polled));
       if (result.kind !== "passed") return result;
       const { lagging } = result;
       return lagging === undefined ? { kind: "passed" } : { kind: "waiting", reason: lagging };
@@ -43,7 +43,8 @@ export function nodesAreHealthy(run: RunState, node: Node): Condition {
   return {
     ...otherNodesAreHealthy(run, node),
     probe: async () => {
-      const result = await pollChecks(run, { checks: safetyChecks, focus: {} }).catch(asWaiting);
+      const polling = pollChecks(run, { checks: safetyChecks, focus: {} });
+      const result = await unlessComponentFailed(run, { what, node: node.name }, polling);
       return result.kind === "passed" ? { kind: "passed" } : result;
     },
   };

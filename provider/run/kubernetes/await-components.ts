@@ -7,10 +7,14 @@ import { imageAt } from "../../model/changes/kubernetes-images";
 import type { PatchPart } from "../../model/changes/parts";
 import { minorDistance } from "../../model/version";
 import { checkApiServer } from "./serving-api-servers";
+import { findFailedComponent } from "./failed-components";
+import { abortError } from "../stopping";
+
+/** Even a cancelled run waits this long, so that it usually leaves every API server running. */
+const usualRestartMs = 90_000;
 
 interface AwaitedComponents {
   readonly images: KubernetesImages;
-  readonly deadlineMs: number;
   /** How long the same containers must run. Before Talos 1.14, an API server that keeps crashing is Ready in between. */
   readonly steadyMs: number;
 }
@@ -21,19 +25,22 @@ export function withApiServer({ configuration }: Node, images: KubernetesImages)
   return image === undefined ? images : { "kube-apiserver": image, ...images };
 }
 
-/** Waits until the node's control-plane components run the images. Returns what is missing if it times out. */
+/** Waits until the node's control-plane components run the images. Returns what is missing if one fails, or at the timeout. */
 export async function awaitComponents(
   run: RunState,
   node: Node,
-  { images, deadlineMs, steadyMs }: AwaitedComponents,
+  { images, steadyMs }: AwaitedComponents,
 ): Promise<string | undefined> {
   const wanted = controlPlaneNames.flatMap((component) => {
     const { version } = installerContents(images[component] ?? "");
     return version === undefined ? [] : { address: node.address, component, version };
   });
   const { clock } = run.ports;
+  const started = clock.now();
   let running = { ids: "", since: clock.now() };
-  const poll = async (): Promise<PollResult<undefined>> => {
+  const poll = async (): Promise<PollResult<string | undefined>> => {
+    const failure = await findFailedComponent(run);
+    if (failure !== undefined) return { kind: "passed", value: failure };
     const ids: string[] = [];
     for (const each of wanted) {
       const containers = await readContainers(run.ports.talos, each);
@@ -54,11 +61,15 @@ export async function awaitComponents(
   const result = await waitFor(run.ports, {
     node: node.name,
     what: "its control-plane components to restart",
-    deadlineMs: deadlineMs + steadyMs,
+    deadlineMs: usualRestartMs + run.request.timeouts.verifyMs + steadyMs,
+    interruption: () =>
+      clock.now() - started < usualRestartMs
+        ? undefined
+        : abortError(run, `while the control plane of ${node.name} restarted`),
     intervalMs: 1_000,
     poll,
   });
-  return result.kind === "passed" ? undefined : result.lastReason;
+  return result.kind === "passed" ? result.value : result.lastReason;
 }
 
 async function checkPods(
@@ -95,7 +106,6 @@ export async function awaitStaticPods(
   );
   return awaitComponents(run, node, {
     images,
-    deadlineMs: run.request.timeouts.verifyMs,
     steadyMs: 10_000,
   });
 }

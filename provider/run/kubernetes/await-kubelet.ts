@@ -4,11 +4,9 @@ import { type PollResult, waitFor } from "../../verify/wait-for";
 import { findNode, throwIfDeleted } from "../drain/cordon";
 import { followNode } from "../follow-node";
 import type { RunState } from "../run-state";
+import { findFailedComponent, failedComponentMs } from "./failed-components";
 
 type Target = Pick<UpgradeNode, "kind" | "node" | "address" | "to">;
-
-/** Kubernetes evicts the pods of a node that has not been Ready for five minutes. A rollback must come before that. */
-const rollbackAfterMs = 120_000;
 
 /** Why a kubelet does not work. */
 export interface KubeletProblem {
@@ -19,30 +17,33 @@ export interface KubeletProblem {
 
 /** Waits until the node's kubelet runs the version. Returns undefined if it does. */
 export async function awaitKubelet(
-  { ports, request }: RunState,
+  run: RunState,
   target: Target,
 ): Promise<KubeletProblem | undefined> {
+  const { ports, request } = run;
   const { verifyMs } = request.timeouts;
   let isObserved = false;
-  const poll = async (): Promise<PollResult<undefined>> => {
+  const poll = async (): Promise<PollResult<KubeletProblem | undefined>> => {
     isObserved = false;
     const reason = await findKubeletProblem(ports, target).catch(async (error: unknown) => {
       await throwIfDeleted(ports.kubernetes, target);
       throw error;
     });
     isObserved = true;
-    return reason === undefined
-      ? { kind: "passed", value: undefined }
-      : { kind: "waiting", reason };
+    if (reason === undefined) return { kind: "passed", value: undefined };
+    const failure = await findFailedComponent(run);
+    return failure === undefined
+      ? { kind: "waiting", reason }
+      : { kind: "passed", value: { reason: failure, isObserved } };
   };
   const result = await waitFor(ports, {
     node: target.node,
     what: `its kubelet to run ${target.to}`,
-    deadlineMs: request.rollbackOnFailure ? Math.min(verifyMs, rollbackAfterMs) : verifyMs,
+    deadlineMs: request.rollbackOnFailure ? Math.min(verifyMs, failedComponentMs) : verifyMs,
     intervalMs: 2_000,
     poll,
   });
-  return result.kind === "passed" ? undefined : { reason: result.lastReason, isObserved };
+  return result.kind === "passed" ? result.value : { reason: result.lastReason, isObserved };
 }
 
 /** A Node stays Ready for a while without its kubelet, so the version and Talos' service count too. Throws PortError. */

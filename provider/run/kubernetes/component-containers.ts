@@ -20,12 +20,15 @@ export async function readContainers(
   return all?.filter(({ id, image }) => {
     // Talos reports a digest instead of a tag if it cannot match the container to an image.
     const { version: runs = version } = installerContents(image);
-    return (
-      id.startsWith(`kube-system/${component}-`) &&
-      id.includes(`:${component}:`) &&
-      runs === version
-    );
+    return isContainerOf(component, { id }) && runs === version;
   });
+}
+
+export function isContainerOf(
+  component: ComponentAt["component"],
+  { id }: Pick<ContainerFacts, "id">,
+): boolean {
+  return id.startsWith(`kube-system/${component}-`) && id.includes(`:${component}:`);
 }
 
 /** Whether a container has exited and none runs in its place. */

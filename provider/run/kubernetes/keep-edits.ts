@@ -13,7 +13,6 @@ import {
   decideEdits,
   describeEdits,
   describeUnsafe,
-  findEdits,
   type EditedObject,
 } from "../../preflight/manifest-edits";
 import { readStale } from "../../preflight/read-manifests";
@@ -23,6 +22,7 @@ import { type LiveRun, type SavedObject, isLive, writeSaved, readSaved } from ".
 import { appliesServerSide } from "../../preflight/manifest-sync";
 import type { ManifestPair } from "../../preflight/facts";
 import { announceManifests } from "./announce-manifests";
+import { findEdits } from "../../preflight/find-edits";
 
 /** talosctl waits for rollouts after it has applied the manifests, and their new pods should find the edits. */
 const pollMs = 2_000;

@@ -3,22 +3,23 @@ import { newImages } from "../../model/changes/kubernetes-images";
 import { controlPlanePatches } from "../../model/changes/node-patches";
 import type { NodePatch } from "../../model/changes/parts";
 import type { Node } from "../../model/node";
-import type { Version } from "../../model/version";
+import { type Version, minorDistance } from "../../model/version";
 import { awaitEtcdHealth } from "../etcd/quorum";
 import type { RunState } from "../run-state";
-import { throwIfStopped } from "../stopping";
-import { describeOutcome } from "../talosctl-command";
 import { awaitComponents, withApiServer } from "./await-components";
-import { requireComponentsReady } from "./broken-components";
+import { findBroken } from "./broken-components";
 import { applyPatch, preparePatch } from "./patch-images";
 import { pullingKubeProxy } from "./pull-proxy";
 import { requirePatchKept } from "../other-writers";
+import { pullAll, type ImagePull } from "../node/pull-image";
+import { apiServerVersionsOf } from "../../model/snapshot";
+import { componentError } from "./component-error";
 
-/** After this time, the wait looks for a crash loop. */
-const usualRestartMs = 90_000;
 /** The first node shows whether the version starts at all. */
 const firstSteadyMs = 10_000;
 const laterSteadyMs = 5_000;
+/** Once a second API server has the new minor, no way leads back. */
+const newMinorSteadyMs = 120_000;
 
 interface Turn {
   readonly node: Node;
@@ -47,10 +48,8 @@ export async function patchControlPlane(
   const turns = changes.flatMap((change) =>
     run.snapshot.nodes.filter(({ name }) => name === change.node).map((node) => ({ node, change })),
   );
-  const pulls = await Promise.allSettled(
-    turns.map(({ node, change }) => pullImages(run, node, change)),
-  );
-  for (const pull of pulls) if (pull.status === "rejected") throw pull.reason;
+  // The kubelet stops a static pod before it pulls the new image.
+  await pullAll(run, turns.flatMap(pullsOf), run.request.timeouts.nodeMs);
   await pullingKubeProxy(run, version, () => takeTurns(run, turns, hooks));
 }
 
@@ -59,7 +58,12 @@ async function takeTurns(run: RunState, turns: readonly Turn[], hooks: TurnHooks
     await awaitEtcdHealth(run);
     await hooks.before(node);
     try {
-      await patchNode(run, node, change, index === 0 ? firstSteadyMs : laterSteadyMs);
+      await patchNode(
+        run,
+        node,
+        change,
+        index === 0 ? firstSteadyMsOf(run, change.to) : laterSteadyMs,
+      );
       await hooks.after(node);
     } finally {
       run.ports.reporter.emit({
@@ -72,27 +76,21 @@ async function takeTurns(run: RunState, turns: readonly Turn[], hooks: TurnHooks
   }
 }
 
-/** The kubelet stops a static pod before it pulls the new image. */
-async function pullImages(run: RunState, node: Node, { part }: NodePatch): Promise<void> {
-  const { name, address } = node;
-  const options = {
+function pullsOf({ node, change }: Turn): readonly ImagePull[] {
+  const images = Object.values(newImages(change.part, node));
+  return images.map((image) => ({
+    node: node.name,
+    address: node.address,
+    image,
     namespace: "cri",
-    deadlineMs: run.request.timeouts.nodeMs,
-    signal: run.stopping.signal,
-  } as const;
-  for (const image of Object.values(newImages(part, node))) {
-    const result = await run.ports.talosctl.pullImage(address, image, options);
-    if (result.exitCode === 0) continue;
-    throwIfStopped(run, `before ${name} had its images`);
-    const values = {
-      node: name,
-      address,
-      image,
-      oneImage: image,
-      outcome: describeOutcome(result),
-    };
-    throw new UpgradeError("IMAGE_NOT_PULLED", { values });
-  }
+  }));
+}
+
+function firstSteadyMsOf({ snapshot }: RunState, version: Version): number {
+  const isNewMinor = apiServerVersionsOf(snapshot).every(
+    (each) => minorDistance(each, version) > 0,
+  );
+  return isNewMinor ? newMinorSteadyMs : firstSteadyMs;
 }
 
 async function patchNode(
@@ -104,16 +102,14 @@ async function patchNode(
   const { from, to, part } = change;
   const node = await preparePatch(run, known, change);
   await applyPatch(run, node, change);
-  const awaited = { images: withApiServer(node, newImages(part, node)), steadyMs };
-  let missing = await awaitComponents(run, node, { ...awaited, deadlineMs: usualRestartMs });
-  // This also finds a component that has crashed on an earlier node in the meantime.
-  await requireComponentsReady(run, to);
-  missing &&= await awaitComponents(run, node, {
-    ...awaited,
-    deadlineMs: run.request.timeouts.verifyMs,
+  const missing = await awaitComponents(run, node, {
+    images: withApiServer(node, newImages(part, node)),
+    steadyMs,
   });
   if (missing !== undefined) {
     await requirePatchKept(run, node, change);
+    const broken = await findBroken(run, to);
+    if (broken.length > 0) throw await componentError(run, broken, to);
     const outcome = `the machine configuration of ${node.name} was patched`;
     throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values: { from, to, outcome, missing } });
   }

@@ -1,7 +1,7 @@
 import { previousImages } from "../../model/changes/kubernetes-images";
 import { patchOf } from "../../model/changes/node-patches";
 import type { PatchPart } from "../../model/changes/parts";
-import type { Node } from "../../model/node";
+import { type Node, controlPlaneNames } from "../../model/node";
 import type { Version } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { callFailedError } from "../../verify/wait-for";
@@ -9,6 +9,7 @@ import type { RunState } from "../run-state";
 import { awaitComponents, awaitStaticPods, withApiServer } from "./await-components";
 import { awaitKubelet, findKubeletProblem } from "./await-kubelet";
 import { findBroken } from "./broken-components";
+import { hasFailedOn } from "./failed-components";
 
 /** How a run checks each kind of patch. `applyPatch` and `revertPatch` write the images of all kinds in the same way. */
 interface PatchEffects {
@@ -28,6 +29,7 @@ export const patchEffects: Readonly<Record<PatchPart["kind"], PatchEffects>> = {
 };
 
 async function isKubeletDown(run: RunState, node: Node, version: Version): Promise<boolean> {
+  if (hasFailedOn(run, node.name, ["kubelet"])) return true;
   const target = { node: node.name, address: node.address, to: version };
   return (await unlessPortError(findKubeletProblem(run.ports, target))) !== undefined;
 }
@@ -43,6 +45,7 @@ async function awaitPreviousKubelet(
 }
 
 async function isControlPlaneDown(run: RunState, node: Node, version: Version): Promise<boolean> {
+  if (hasFailedOn(run, node.name, controlPlaneNames)) return true;
   // The first observation of a resumed run already has the new version.
   if (node.components.some((pod) => pod.version === version && !pod.ready)) return true;
   return (await findBroken(run, version)).some((broken) => broken.node.name === node.name);
@@ -55,10 +58,8 @@ function awaitPreviousControlPlane(
   node: Node,
   part: PatchPart,
 ): Promise<string | undefined> {
-  const deadlineMs = run.request.timeouts.verifyMs;
   return awaitComponents(run, node, {
     images: withApiServer(node, previousImages(part, node)),
-    deadlineMs,
     steadyMs,
   });
 }

@@ -3,17 +3,28 @@
 // pkg/controlplane/controller/kubernetesservice/controller.go). Reading that needs no access to the node's port 6443.
 import { listOf } from "../../model/fields";
 import type { Node } from "../../model/node";
-import { unlessPortError } from "../../ports";
+import { unlessPortError, type Ports } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 
 type Target = Pick<Node, "name" | "address" | "role">;
 
+/** What the check needs of a run. */
+export interface ServingContext extends Pick<RunState, "progress"> {
+  readonly ports: Pick<Ports, "clock" | "reporter"> & {
+    readonly kubernetes: Pick<Ports["kubernetes"], "objects">;
+  };
+  readonly snapshot: { readonly nodes: readonly Pick<Node, "role">[] };
+}
+
 /** The most endpoints that the Service has had before a restart. */
 const baseline = perRun(() => ({ count: 0 }));
 
 /** Call before a change that may restart the node's API server. */
-export async function countServingApiServers(run: RunState, { name, role }: Target): Promise<void> {
+export async function countServingApiServers(
+  run: ServingContext,
+  { name, role }: Target,
+): Promise<void> {
   if (role !== "controlplane" || countControlPlane(run) < 2) return;
   // An API that stays down must not prevent its repair.
   const result = await waitFor(run.ports, {
@@ -34,7 +45,7 @@ export async function countServingApiServers(run: RunState, { name, role }: Targ
 
 /** Passes once the node's API server is back in the Service. Throws PortError. */
 export async function checkApiServer(
-  run: RunState,
+  run: ServingContext,
   { name, address, role }: Target,
 ): Promise<PollResult<undefined>> {
   const expected =
@@ -46,12 +57,12 @@ export async function checkApiServer(
   return { kind: "waiting", reason: `kube-apiserver on ${name} is not serving yet` };
 }
 
-function countControlPlane({ snapshot }: RunState): number {
+function countControlPlane({ snapshot }: ServingContext): number {
   return snapshot.nodes.filter(({ role }) => role === "controlplane").length;
 }
 
 /** Undefined if the EndpointSlice does not exist, or may not be read. */
-async function readAddresses({ ports }: RunState): Promise<readonly unknown[] | undefined> {
+async function readAddresses({ ports }: ServingContext): Promise<readonly unknown[] | undefined> {
   const request = ports.kubernetes.objects({
     apiVersion: "discovery.k8s.io/v1",
     kind: "EndpointSlice",

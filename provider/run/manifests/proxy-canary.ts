@@ -28,7 +28,6 @@ import {
   observeRollouts,
   type RolloutFailure,
   requireRollouts,
-  blamesRollout,
   explainTimeout,
 } from "./verify-rollouts";
 import { abortError } from "../stopping";
@@ -42,6 +41,9 @@ import {
 } from "./trial-template";
 import { differences } from "../../preflight/manifest-differences";
 import { expectsHealthPort, probeHealthPort } from "./proxy-health-port";
+import { pauseNote } from "./paused-rollout";
+import { requireNoPodDown } from "../kubernetes/pods-down";
+import { requireChecksOfChange } from "../checks";
 
 /** For a crash loop to show, and to last. */
 const minDeadlineMs = 180_000;
@@ -54,7 +56,8 @@ const intervalMs = 2_000;
  * faulty one out within seconds. One that cannot sync never opens the health-check ports of Services with the policy
  * Local, and their load balancers would be left without a target.
  *
- * @throws UpgradeError ROLLOUT_FAILED, after which the rollback resumes the DaemonSet; CLUSTER_CALL_FAILED, RUN_STOPPED.
+ * @throws UpgradeError ROLLOUT_FAILED, CLUSTER_CALL_FAILED, RUN_STOPPED, or that of a failing pod or health check. The
+ * DaemonSet then stays paused until it is restored.
  */
 export async function tryNewProxy(
   run: RunState,
@@ -65,21 +68,13 @@ export async function tryNewProxy(
   if (!wouldBeRolledBack(run, change) && (await findPausedProxy(run)) === undefined) return;
   const node = await startTrial(run, change, { version: change.to, isHeld });
   if (node === undefined) return undoUnfinishedTrial(run);
-  const failure = await findFailure(run, node).catch((error: unknown) => {
-    notePause(run);
-    throw error;
-  });
-  if (failure !== undefined) {
-    if (!blamesRollout(failure) || !wouldBeRolledBack(run, change)) notePause(run);
-    throw concludeRollout(run, failure);
-  }
+  run.progress.notes.push(pauseNote);
+  const failure = await findFailure(run, node);
+  if (failure !== undefined) throw concludeRollout(run, failure);
+  await requireNoPodDown(run);
+  await requireChecksOfChange(run, `with the new kube-proxy on ${node}`);
   await resumeKubeProxy(run);
   if ((await unlessPortError(willOtherPodsChange(run))) ?? true) await finishRollout(run);
-}
-
-/** Resuming it would give the untried version to every node. */
-function notePause({ progress }: RunState): void {
-  progress.notes.push("the rollout of kube-proxy is paused (OnDelete) until the next run");
 }
 
 /** Throws PortError. */

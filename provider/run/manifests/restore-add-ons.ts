@@ -1,5 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { kubeProxyWorkload, isSameWorkload } from "../../model/changes/kubernetes-change";
+import {
+  kubeProxyWorkload,
+  isSameWorkload,
+  isKubeProxy,
+} from "../../model/changes/kubernetes-change";
 import { type Fields, fieldsOf, listOf } from "../../model/fields";
 import { metadataOf } from "../../model/kubernetes-objects";
 import { templateHashLabel } from "../../model/surge";
@@ -22,7 +26,7 @@ import {
   withImage,
   withTemplate,
 } from "../../workloads/templates";
-import { isPausedByRun, resumed } from "./paused-rollout";
+import { isPausedByRun, resumed, pauseNote } from "./paused-rollout";
 import { withUpdatesAsApplied } from "../../model/managed-fields";
 import { findChangedSettings } from "./add-on-settings";
 import { minSteadyMs } from "../observation/pod-symptoms";
@@ -144,12 +148,15 @@ export function resumeKubeProxy(run: RunState): Promise<void> {
 }
 
 /** Under any other field manager, the next upgrade would keep the change as a user's edit. */
-export function writeAsTalos(
-  { ports }: RunState,
-  { apiVersion = "apps/v1", kind }: WorkloadRef,
+export async function writeAsTalos(
+  { ports, progress: { notes } }: RunState,
+  reference: WorkloadRef,
   object: Fields,
 ): Promise<void> {
-  return ports.kubernetes.replaceObject({ ...object, apiVersion, kind }, "talos");
+  const { apiVersion = "apps/v1", kind } = reference;
+  await ports.kubernetes.replaceObject({ ...object, apiVersion, kind }, "talos");
+  if (isKubeProxy(reference) && !isPausedByRun(object) && notes.includes(pauseNote))
+    notes.splice(notes.indexOf(pauseNote), 1);
 }
 
 /** A newer API server may have added defaults to the template, so its images identify it too. */

@@ -153,10 +153,6 @@ export async function explainTimeout(
   return failures.find(({ kind }) => kind === "failing") ?? withBlockingNode(run, first);
 }
 
-export function blamesRollout({ affects }: RolloutFailure): boolean {
-  return affects !== "node";
-}
-
 async function withBlockingNode(run: RunState, failure: RolloutFailure): Promise<RolloutFailure> {
   const nodes = (await unlessPortError(run.ports.kubernetes.nodes())) ?? [];
   for (const { name } of nodes.filter(({ ready }) => !ready))
@@ -199,7 +195,7 @@ export function requireSuspectRollouts(run: RunState): Promise<void> {
 export function concludeRollout(run: RunState, failure: RolloutFailure): UpgradeError {
   const { suspects, reason, affects } = failure;
   const isOfNetwork = affects === "pod-network";
-  for (const suspect of blamesRollout(failure) ? suspects : [])
+  for (const suspect of affects === "node" ? [] : suspects)
     concludeRegression(run, {
       signal: "rollout",
       subject: describeWorkload(suspect),

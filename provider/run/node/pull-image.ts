@@ -6,8 +6,9 @@ import { describeOutcome, endWhenStalled } from "../talosctl-command";
 import { describeDuration, groupBy } from "../../model/text";
 import { throwIfStopped } from "../stopping";
 import { withRetry } from "../../verify/wait-for";
-import { readNode } from "../drain/cordon";
+import { readNode, isDeleted } from "../drain/cordon";
 import { namesImage } from "../../model/images";
+import { runPool, pullsAtOnce } from "../pool";
 
 /** An image, and the node that pulls it. */
 export interface ImagePull extends Pick<UpgradeNode, "node" | "address" | "image"> {
@@ -112,4 +113,32 @@ export function notPulled(failures: readonly (readonly [ImagePull, string])[]): 
   const outcome = groups.size === 1 ? (first?.[1] ?? "") : outcomes;
   const example = first && { oneImage: first[0].image, address: first[0].address };
   return new UpgradeError("IMAGE_NOT_PULLED", { values: { node, image, outcome, ...example } });
+}
+
+/** Pulls on several nodes at once. Throws UpgradeError IMAGE_NOT_PULLED, RUN_STOPPED. */
+export async function pullAll(
+  run: RunState,
+  pulls: readonly ImagePull[],
+  deadlineMs: number,
+): Promise<void> {
+  const failures = new Map<ImagePull, string>();
+  const errors = await runPool({
+    items: pulls,
+    limit: pullsAtOnce,
+    work: async (change) => {
+      throwIfStopped(run, `before ${change.node} got its image`);
+      // A pull that fails on one node is likely to fail on the others. Pulls in progress are allowed to finish.
+      if (failures.size > 0 || run.stopping.signal.aborted) return;
+      const outcome = await pullImage(run, change, deadlineMs);
+      if (outcome === undefined) return;
+      // An autoscaler may have removed the node since the plan. The checks report a missing control-plane node.
+      if (!(await isDeleted(run.ports.kubernetes, change.node))) failures.set(change, outcome);
+    },
+  });
+  const [first] = errors;
+  if (first !== undefined) throw first.error;
+  if (failures.size === 0) return;
+  // A pull that a stop request cancelled is not a failure.
+  throwIfStopped(run, "before every node had its image");
+  throw notPulled([...failures]);
 }

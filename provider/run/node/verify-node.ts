@@ -12,6 +12,7 @@ import { failedDaemonPodRemover, removeFailedDaemonPods } from "../workloads/fai
 import { isTalosLagging } from "../workloads/static-pods";
 import { checkApiServer } from "../kubernetes/serving-api-servers";
 import type { NodeTurn } from "./node-turn";
+import { unlessComponentFailed } from "../kubernetes/failed-components";
 
 const intervalMs = 2_000;
 
@@ -26,6 +27,8 @@ export async function awaitNodeReady(
   change: UpgradeNode,
   previousBootId: string,
 ): Promise<void> {
+  const goal = { what: describeGoal(change), node: change.node };
+  const isLagging = () => isTalosLagging(run, change.node);
   const result = await waitFor(run.ports, {
     node: change.node,
     what: "it to be ready",
@@ -33,14 +36,10 @@ export async function awaitNodeReady(
     intervalMs,
     whileWaiting: failedDaemonPodRemover(run.ports, change.node),
     poll: () =>
-      checkReady(run.ports, change, previousBootId, () => isTalosLagging(run, change.node)),
+      unlessComponentFailed(run, goal, checkReady(run.ports, change, previousBootId, isLagging)),
   });
   if (result.kind === "passed") return removeFailedDaemonPods(run.ports, result.value);
-  throw checksFailedError(
-    { what: describeGoal(change), node: change.node },
-    result.lastReason,
-    result.remedy,
-  );
+  throw checksFailedError(goal, result.lastReason, result.remedy);
 }
 
 /**
@@ -74,7 +73,8 @@ export async function awaitApiServer({ run, node, change }: NodeTurn): Promise<v
     ...wait,
     deadlineMs: run.request.timeouts.verifyMs,
     intervalMs,
-    poll: () => checkApiServer(run, { ...node, address: change.address }),
+    poll: () =>
+      unlessComponentFailed(run, wait, checkApiServer(run, { ...node, address: change.address })),
   });
   if (result.kind !== "passed") throw checksFailedError(wait, result.lastReason, result.remedy);
 }

@@ -20,6 +20,7 @@ import { historyOf, unchangedMs } from "./pod-history";
 import { pollPods } from "./pod-regressions";
 import type { Selection } from "./signal";
 import { isOnlyApiServer } from "../failure/only-api-server";
+import { unlessComponentFailed } from "../kubernetes/failed-components";
 
 const intervalMs = 2_000;
 /** Just over the kubelet's longest backoff. A pod that was waiting for another has been started again by then. */
@@ -73,12 +74,13 @@ export async function awaitLastingFaults(run: RunState, wait: FaultWait): Promis
     // A run that must stop still completes a verification that finds nothing.
     return hasFaults ? abortError(run, "while pods were failing on a changed node") : undefined;
   };
+  const what = "the pods on the changed nodes to work";
   const result = await waitFor(run.ports, {
-    what: "the pods on the changed nodes to work",
+    what,
     deadlineMs: Math.max(recoveryMs, run.request.drain.waitMs) + recoveryMs + 2 * maxBackoffMs,
     intervalMs,
     interruption,
-    poll,
+    poll: () => unlessComponentFailed(run, { what }, poll()),
   });
   if (result.kind === "passed") return result.value;
   throw new UpgradeError("CHANGED_NODE_UNHEALTHY", { values: { symptom: result.lastReason } });

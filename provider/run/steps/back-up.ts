@@ -1,7 +1,6 @@
 import { hasClusterChanges } from "../../model/plan";
 import { requireBackup, requireReadableCluster, type RunState, type Step } from "../run-state";
 import { backUpUnlessRetry } from "../backup";
-import { startEarlyPulls } from "./images";
 
 /** Required before the first change: an etcd snapshot, read back and verified by `ensureBackup`. */
 export const backUpEtcd: Step = {
@@ -14,10 +13,7 @@ export const backUpEtcd: Step = {
     hasClusterChanges(planned.plan) || (progress.hop?.nodes.length ?? 0) > 0,
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.backupMs,
-  action: (run) => {
-    startEarlyPulls(run);
-    return backUpUnlessRetry(run);
-  },
+  action: backUpUnlessRetry,
   verify: requireTaken,
 };
 

@@ -1,18 +1,15 @@
-import { perRun, requireBackup, type RunState, type Step } from "../run-state";
+import { requireBackup, type RunState, type Step } from "../run-state";
 import { disables } from "../../model/node";
 import { isRebootOnly, type Plan, type UpgradeNode } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
-import { changeKey, pendingNodes, pendingKubelets } from "../progress";
-import { isDeleted } from "../drain/cordon";
-import { throwIfStopped } from "../stopping";
-import { type ImagePull, notPulled, pullImage } from "../node/pull-image";
+import { pendingNodes } from "../progress";
+import { type ImagePull, pullAll } from "../node/pull-image";
 import { listed } from "../../model/text";
 import { imageSources, schematicIn } from "../../model/images";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { desiredSystem, isImageChosen } from "../../model/desired-system";
 import { imageAt } from "../../model/changes/kubernetes-images";
-import { pullsAtOnce, runPool } from "../pool";
 
 /** A registry may admit only the nodes. A missing image must not stop the run after an earlier hop. */
 export const pullUncheckedImages: Step = {
@@ -110,98 +107,14 @@ export const pullInstallerImages: Step = {
   isDue: (run) => pendingImages(run).length > 0,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
-  action: (run, deadlineMs) => finishPulls(run, pendingImages(run), deadlineMs),
+  action: (run, deadlineMs) => pullAll(run, pendingImages(run), deadlineMs),
   // `pullImage` verifies each pull.
   verify: () => Promise.resolve(),
 };
-
-/** The pulls of the first hop's installers or kubelets, which start before their step. */
-interface EarlyPulls {
-  /** The `changeKey` of each node's change. */
-  readonly changes: ReadonlySet<string>;
-  readonly finished: Promise<void>;
-  readonly cancellation: AbortController;
-}
-
-const earlyPulls = perRun((): { started?: EarlyPulls } => ({}));
-
-/**
- * Lets the nodes pull their images while etcd is backed up. `finishPulls` reports the result. A registry
- * may depend on a beforeRun hook, or on a node that an earlier run has left cordoned, so those runs do not pull early.
- */
-export function startEarlyPulls(run: RunState): void {
-  const { request, unresolved, snapshot, stopping } = run;
-  const hasLeftoverCordon = snapshot.nodes.some(({ cordonState }) => cordonState !== undefined);
-  if (request.hooks.beforeRun.length > 0 || unresolved.isUnverified || hasLeftoverCordon) return;
-  const pending = [...pendingImages(run), ...pendingKubelets(run)];
-  const cancellation = new AbortController();
-  const signal = AbortSignal.any([stopping.signal, cancellation.signal]);
-  const cancellable = { ...run, stopping: { ...stopping, signal } };
-  const finished = pullAll(cancellable, pending, request.timeouts.nodeMs);
-  // A pull can fail before anything awaits it.
-  finished.catch(() => undefined);
-  earlyPulls(run).started = { changes: new Set(pending.map(changeKey)), finished, cancellation };
-}
-
-/**
- * Awaits the early pulls, and pulls the images of the changes that they did not include.
- *
- * @throws UpgradeError IMAGE_NOT_PULLED, RUN_STOPPED.
- */
-export async function finishPulls(
-  run: RunState,
-  changes: readonly UpgradeNode[],
-  deadlineMs: number,
-): Promise<void> {
-  const early = takeEarlyPulls(run);
-  await early?.finished;
-  const remaining = changes.filter((change) => !early?.changes.has(changeKey(change)));
-  await pullAll(run, remaining, deadlineMs);
-}
-
-/** Ends the early pulls of a run that has not reached their step, so that no talosctl outlives the run. */
-export async function cancelEarlyPulls(run: RunState): Promise<void> {
-  const early = takeEarlyPulls(run);
-  early?.cancellation.abort();
-  await early?.finished.catch(() => undefined);
-}
-
-function takeEarlyPulls(run: RunState): EarlyPulls | undefined {
-  const { started } = earlyPulls(run);
-  delete earlyPulls(run).started;
-  return started;
-}
 
 function pendingImages(run: RunState): readonly UpgradeNode[] {
   return [
     ...pendingNodes(run, "upgrade-control-plane-node"),
     ...pendingNodes(run, "upgrade-worker"),
   ].filter((change) => !isRebootOnly(change));
-}
-
-async function pullAll(
-  run: RunState,
-  pulls: readonly ImagePull[],
-  deadlineMs: number,
-): Promise<void> {
-  const failures = new Map<ImagePull, string>();
-  const errors = await runPool({
-    items: pulls,
-    limit: pullsAtOnce,
-    work: async (change) => {
-      throwIfStopped(run, `before ${change.node} got its image`);
-      // A pull that fails on one node is likely to fail on the others. Pulls in progress are allowed to finish.
-      if (failures.size > 0 || run.stopping.signal.aborted) return;
-      const outcome = await pullImage(run, change, deadlineMs);
-      if (outcome === undefined) return;
-      // An autoscaler may have removed the node since the plan. The checks report a missing control-plane node.
-      if (!(await isDeleted(run.ports.kubernetes, change.node))) failures.set(change, outcome);
-    },
-  });
-  const [first] = errors;
-  if (first !== undefined) throw first.error;
-  if (failures.size === 0) return;
-  // A pull that a stop request cancelled is not a failure.
-  throwIfStopped(run, "before every node had its image");
-  throw notPulled([...failures]);
 }

@@ -19,28 +19,21 @@ import {
   requireNothing,
 } from "../run-state";
 import { throwIfStopped } from "../stopping";
-import { cancelEarlyPulls, finishPulls } from "./images";
 import { patchControlPlane } from "../kubernetes/patch-control-plane";
 import { recordEarlierProblems } from "./check-drains";
 import { recordBaseline } from "../workloads/workload-baseline";
 import { backUpEtcd } from "./back-up";
-import {
-  requireChangedNodesHealthy,
-  requirePodsHealthy,
-  acceptStaticPods,
-} from "../observation/observe-changes";
+import { requireChangedNodesHealthy, acceptStaticPods } from "../observation/observe-changes";
 import { runsChange } from "../observation/changed-nodes";
 import { applyManifests, warnOfManifests, prepareManifests } from "../manifests/apply-manifests";
 import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
 import { awaitNodeConditions } from "../conditions/node-conditions";
 import type { Node } from "../../model/node";
 import { repairFailedKubelets } from "./upgrade-kubelets";
-import { lastRunMsOf, type PodFacts } from "../../workloads/pod";
-import { minSteadyMs } from "../observation/pod-symptoms";
-import { usualStartMs } from "../observation/pod-faults";
-import { workingMs } from "../observation/pod-history";
 import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
 import { recordedRollouts } from "../manifests/record-rollouts";
+import { pullAll } from "../node/pull-image";
+import { requireNoPodDown } from "../kubernetes/pods-down";
 
 // talosctl waits for kube-proxy and the network plugin, which are replaced one node at a time.
 const minTimeoutMs = 3_600_000;
@@ -67,15 +60,11 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   await guardEtcd(run);
   await recordWorkloads(run);
   run.progress.kubernetesVersion = undefined;
-  if (hasOnlyKubeletsLeft(run, change.to)) {
-    // Each kubelet's turn requires its image.
-    await cancelEarlyPulls(run);
-    return requirePodNetwork(run);
-  }
+  if (hasOnlyKubeletsLeft(run, change.to)) return requirePodNetwork(run);
   run.progress.dataPath = await measureDataPath(run);
   forgetOverwrittenNodes(run);
   // A missing image must stop the hop before its control plane changes.
-  await finishPulls(run, pendingKubelets(run), run.request.timeouts.nodeMs);
+  await pullAll(run, pendingKubelets(run), run.request.timeouts.nodeMs);
   const manifests = await prepareManifests(run, change);
   await repairFailedKubelets(run);
   const started = run.ports.clock.now();
@@ -97,19 +86,12 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
     run.progress.timings.push({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });
 }
 
-/** Operators exit whenever they lose their API server. Whether they then keep running is verified after the last one. */
 async function checkBeforeChange(run: RunState, node: Node): Promise<void> {
-  await requirePodsHealthy(run, { stage: "under-way", includes: (pod) => isDownNow(run, pod) });
+  await requireNoPodDown(run);
   await requirePodNetwork(run);
   await awaitNodeConditions(run, node, "in-place");
   await renewBackup(run);
   recordCheckedControlPlane(run);
-}
-
-/** A container that exits soon after each start is ready in between. */
-function isDownNow(run: RunState, pod: PodFacts): boolean {
-  const lastRunMs = lastRunMsOf(pod);
-  return !pod.ready || (lastRunMs <= usualStartMs && workingMs(run, pod) < lastRunMs + minSteadyMs);
 }
 
 /** What must work after the hop. It is stored, so that the retry of a failed run requires the same. */

@@ -6,8 +6,8 @@ import { toUpgradeError } from "../run-result";
 import { requireChangedNodesHealthy } from "../observation/observe-changes";
 import { requirePodNetwork } from "../manifests/data-path";
 import { requireRecovery } from "../workloads/workload-baseline";
-import { requireHealthChecks } from "../checks";
 import { finishKubeletWatches } from "../observation/watch-kubelet";
+import { requireChecksOfChange } from "../checks";
 
 /**
  * A window, a deadline or a pause can end a run between a change and the checks before the next one. This makes those
@@ -26,7 +26,7 @@ export async function verifyBeforeStop(run: RunState, error: UpgradeError): Prom
 }
 
 async function verifyLastChange(run: RunState): Promise<void> {
-  const { progress, request } = run;
+  const { progress } = run;
   await finishKubeletWatches(run);
   await requireChangedNodesHealthy(run, { stage: "ending" });
   // The turn of a node that reboots has verified these.
@@ -34,10 +34,5 @@ async function verifyLastChange(run: RunState): Promise<void> {
     await requirePodNetwork(run);
     await requireRecovery(run, [...progress.workloadBaselines.keys()]);
   }
-  // A guard only protects the next change.
-  const healthChecks = request.healthChecks.filter(({ guardOnly }) => guardOnly !== true);
-  await requireHealthChecks(
-    { ...run, request: { ...request, healthChecks } },
-    "after the last change",
-  );
+  await requireChecksOfChange(run, "after the last change");
 }

@@ -10,19 +10,40 @@ import type { ApplicationCluster } from "./install-database";
 
 const { running, nextPatch } = kubernetesReleases;
 
-const failingNft = `#!/bin/sh
+/** A script that replaces a binary in the image of the next kube-proxy. */
+interface ProxyFault {
+  readonly name: string;
+  readonly path: string;
+  readonly script: string;
+}
+
+/** It starts and is ready, but cannot write its rules. */
+const cannotSync: ProxyFault = {
+  name: "cannot-sync",
+  path: "usr/local/sbin/nft",
+  script: `#!/bin/sh
 [ "$*" != "-f -" ] || { echo "Segmentation fault" >&2; exit 139; }
 exec /usr/sbin/nft "$@"
-`;
+`,
+};
 
-/** Moves kube-proxy to a repository whose next patch starts and is ready, but cannot write its rules. The result moves it back. */
-export async function breakNextProxy(cluster: ApplicationCluster): Promise<() => Promise<void>> {
-  const fault = join(cluster.nodes.directory, "config/failing-nft");
-  const script = join(fault, "usr/local/sbin/nft");
-  await mkdir(dirname(script), { recursive: true });
-  await writeFile(script, failingNft, { mode: 0o755 });
+/** It writes no rules, opens no port, and exits 25 s after each start. */
+export const crashesLate: ProxyFault = {
+  name: "crashes-late",
+  path: "usr/local/bin/kube-proxy",
+  script: "#!/bin/sh\nsleep 25\nexit 1\n",
+};
 
-  const repository = "cannot-sync/kube-proxy";
+/** Moves kube-proxy to a repository whose next patch has the fault. The result moves it back. */
+export async function breakNextProxy(
+  cluster: ApplicationCluster,
+  { name, path, script }: ProxyFault = cannotSync,
+): Promise<() => Promise<void>> {
+  const fault = join(cluster.nodes.directory, "config", name);
+  await mkdir(dirname(join(fault, path)), { recursive: true });
+  await writeFile(join(fault, path), script, { mode: 0o755 });
+
+  const repository = `${name}/kube-proxy`;
   const image = (version: string, ...layers: readonly string[]): Image => ({
     name: `${repository}:v${version}`,
     layers: ["debian", `layers/kubernetes-${version}`, ...layers],

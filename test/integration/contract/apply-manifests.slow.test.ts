@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { talosctl } from "../../../provider/adapters/talosctl/talosctl";
 import { type Fields, fieldsOf } from "../../../provider/model/fields";
-import { findEdits } from "../../../provider/preflight/manifest-edits";
 import { findEtcd, findKubeApiserver, findTalosctl } from "../../../scripts/find-tools";
 import { virtualClock } from "../../../simulator/cluster/clocks";
 import { createCluster } from "../../../simulator/cluster/create-cluster";
@@ -19,6 +18,7 @@ import {
 } from "../../simulation/cases/shipped-objects";
 import { makeScratch } from "../wire/wire-cluster";
 import { openAccess } from "./kubernetes-under-test";
+import { findEdits } from "../../../provider/preflight/find-edits";
 
 function release(version: number): readonly KubernetesObject[] {
   return [

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { fieldsOf } from "../../../provider/model/fields";
 import { withValueAt } from "../../../provider/model/managed-fields";
-import { findEdits } from "../../../provider/preflight/manifest-edits";
 import { openAccess } from "./kubernetes-under-test";
 import { startRealKubernetes } from "./real-kubernetes";
+import { findEdits } from "../../../provider/preflight/find-edits";
 
 const labels = { app: "dns" };
 const container = {

@@ -240,6 +240,27 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     fails,
     beforeKubelets,
   ],
+  "the first API server of a minor is rolled back if it crashes after 30 s": [
+    { ...crashingApiServer, shape: "3+0", step: "minor", settings: "template" },
+    rollsBack,
+    installs("kube-apiserver", 1),
+    endsWithin(6),
+  ],
+  "a single node's kubelet that fails after a boot gets two minutes": [
+    { shape: "1+0" },
+    rollsBack,
+    endsWithin(8),
+  ],
+  "a single node's kubelet that exits later gets two minutes": [
+    { culprit: "kubelet", symptom: "crashes later", seconds: 30, shape: "1+0" },
+    rollsBack,
+    endsWithin(7),
+  ],
+  "a scheduler that never starts gets two minutes": [
+    { culprit: "kube-scheduler" },
+    rollsBack,
+    endsWithin(6),
+  ],
   "the user's own broken rollout reverts nothing": [
     { culprit: "coincidence with Kubernetes", onsetSeconds: 150, outageMinutes: 15, shape: "3+3" },
     revertsNothing,

@@ -7,9 +7,6 @@ import {
   pullUncheckedImages,
   pullInstallerImages,
 } from "../../../../../provider/run/steps/images";
-import { runUpgrade } from "../../../../../provider/run/run";
-import { nothingUnresolved } from "../../../../../provider/model/unresolved";
-import type { Fault } from "../../../../../simulator/cluster/fault";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { leaveCluster } from "../../../../../simulator/cluster/node/join-and-leave";
 import { mutations } from "../../../../simulation/assertions";
@@ -158,89 +155,6 @@ describe("step pull-installer-images", () => {
       /no such image[^]*Code: IMAGE_NOT_PULLED$/,
     );
     assert.equal(pulls.length, 16);
-  });
-});
-
-describe("pulls during the backup", () => {
-  const cluster = { ...reached.sim, workers: 1, workloads: [] };
-
-  /** Runs an upgrade, and lists when its pulls start and end, and when its backup is complete. */
-  async function upgradeWith({
-    request = {},
-    unresolved = {},
-    options = {},
-    faults = [] as Fault[],
-    pullMs = 20_000,
-    sim = {},
-    name = "installer",
-  }) {
-    const simulation = simulate({
-      sim: { ...cluster, ...sim, durations: { pullImage: pullMs } },
-      request,
-    });
-    for (const fault of faults) armFault(simulation.sim, fault);
-    const { upgrade } = simulation.start(options);
-    const { ports, record } = upgrade;
-    const events: string[] = [];
-    const pullImage: typeof ports.talosctl.pullImage = async (node, image, given) => {
-      if (!image.includes(name)) return ports.talosctl.pullImage(node, image, given);
-      events.push("pull");
-      const result = await ports.talosctl.pullImage(node, image, given);
-      events.push(result.exitCode === 0 ? "pulled" : "not pulled");
-      return result;
-    };
-    const note: typeof record.note = (event) => {
-      if (event.kind === "backed-up") events.push("backup");
-      record.note(event);
-    };
-    const result = await simulation.settle(
-      runUpgrade({
-        ...upgrade,
-        ports: { ...ports, talosctl: { ...ports.talosctl, pullImage } },
-        record: { ...record, note },
-        unresolved: { ...nothingUnresolved, ...unresolved },
-      }),
-    );
-    return { ...simulation, events, code: result.kind === "failed" ? result.error.code : "done" };
-  }
-
-  const onEachNode = (event: string) => Array<string>(4).fill(event);
-
-  for (const given of [
-    { name: "installer" },
-    { name: "kubelet", sim: { kubernetesVersion: "1.35.0" } },
-  ])
-    it(`of the ${given.name} start before the backup is complete, and are not repeated`, async () => {
-      const { events, code } = await upgradeWith(given);
-      assert.equal(code, "done");
-      assert.deepEqual(events, [...onEachNode("pull"), "backup", ...onEachNode("pulled")]);
-    });
-
-  const beforeRun = [{ kind: "command", command: ["start-mirror"], timeoutMs: 60_000 }];
-  const hooks = { beforeRun, beforeNode: [], afterNode: [], afterRun: [] };
-  for (const [title, given] of [
-    ["with a beforeRun hook", { request: { hooks } }],
-    ["after an unfinished run", { unresolved: { isUnverified: true } }],
-  ] as const)
-    it(`wait for their step ${title}`, async () => {
-      const { events } = await upgradeWith(given);
-      assert.deepEqual(events, ["backup", ...onEachNode("pull"), ...onEachNode("pulled")]);
-    });
-
-  it("are cancelled if the backup fails", async () => {
-    const options = { talosctlFault: () => "damages-file" };
-    const { events, code, clock } = await upgradeWith({ options, pullMs: 500_000 });
-    assert.equal(code, "BACKUP_UNPROVEN");
-    assert.deepEqual(events, [...onEachNode("pull"), ...onEachNode("not pulled")]);
-    assert.ok(clock.now() < 500_000);
-  });
-
-  it("stop the run before the first cordon if they fail", async () => {
-    const { code, sim } = await upgradeWith({
-      faults: [{ kind: "pull-fails", node: "demo-worker-1" }],
-    });
-    assert.equal(code, "IMAGE_NOT_PULLED");
-    assert.doesNotMatch(mutations(sim).join(), /cordon/);
   });
 });
 

@@ -1,0 +1,144 @@
+// A wait for a slow node takes as long as its timeout allows. One for a component that keeps exiting does not.
+import { type Node, controlPlaneNames } from "../../model/node";
+import { perRun, type RunState } from "../run-state";
+import { openRollbacks } from "../../state/rollbacks";
+import { concludedRegressions } from "../failure/regressions";
+import { isRepairing } from "../begun-hop";
+import { unlessPortError, type ServiceFacts } from "../../ports";
+import { describeDuration } from "../../model/text";
+import { type Wait, type Waiting, type Failed, asWaiting } from "../../verify/wait-for";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { isCrashed, isContainerOf } from "./component-containers";
+import { checkApiServer } from "./serving-api-servers";
+
+/** Kubernetes evicts the pods of a node that has not been Ready for five minutes. A rollback must come before that. */
+export const failedComponentMs = 120_000;
+/** Shorter than the first backoff of a container, and no multiple of the 5 s after which Talos restarts a service. */
+const probeIntervalMs = 7_000;
+const maxNodes = 3;
+
+/** A component that was seen to have exited. */
+interface Exit {
+  readonly component: string;
+  /** Something that it needs is down. */
+  readonly isExcused: boolean;
+}
+
+/** A series of exits, by the run's clock. */
+export interface CrashLoop {
+  readonly since: number;
+  readonly lastSeen: number;
+  /** An exit from this time on is a definite failure. */
+  readonly deadline: number;
+}
+
+const memory = perRun(() => ({ loops: new Map<string, CrashLoop>(), probedAt: -Infinity }));
+
+/** The loop after another exit was seen. */
+export function extendLoop(
+  known: CrashLoop | undefined,
+  now: number,
+  isExcused: boolean,
+): CrashLoop {
+  if (known === undefined || now - known.lastSeen > failedComponentMs)
+    return { since: now, lastSeen: now, deadline: now + failedComponentMs };
+  // The kubelet's backoff doubles, so the next start may take as long as the loop has lasted.
+  const backoffMs = now - known.since;
+  const deadline = isExcused ? now + backoffMs + failedComponentMs : known.deadline;
+  return { ...known, lastSeen: now, deadline };
+}
+
+/**
+ * A clause, if a kubelet or a control-plane component of a node that this run has changed has been exiting for two
+ * minutes. Call it whenever a wait is not over yet. Throws no PortError.
+ */
+export async function findFailedComponent(run: RunState): Promise<string | undefined> {
+  const state = memory(run);
+  const now = run.ports.clock.now();
+  if (run.progress.begun.length === 0 || now - state.probedAt < probeIntervalMs) return undefined;
+  // A rollback and a repair begin with components that have failed.
+  if (
+    openRollbacks(run.progress.hop).length > 0 ||
+    concludedRegressions(run).length > 0 ||
+    isRepairing(run)
+  )
+    return undefined;
+  state.probedAt = now;
+  for (const node of suspectNodes(run))
+    for (const { component, isExcused } of (await unlessPortError(readExits(run, node))) ?? []) {
+      const name = `${component} on ${node.name}`;
+      const loop = extendLoop(state.loops.get(name), now, isExcused);
+      state.loops.set(name, loop);
+      if (now >= loop.deadline)
+        return `${name} has kept exiting for ${describeDuration(now - loop.since)}`;
+    }
+  return undefined;
+}
+
+/** Returns the result of a poll, or CHECKS_FAILED in place of "not yet" once a component has definitely failed. */
+export async function unlessComponentFailed<Result extends { readonly kind: string }>(
+  run: RunState,
+  { what, node = "" }: Pick<Wait<unknown>, "what" | "node">,
+  polling: Promise<Result>,
+): Promise<Result | Waiting | Failed> {
+  const result = await polling.catch(asWaiting);
+  const reasons = result.kind === "waiting" ? await findFailedComponent(run) : undefined;
+  if (reasons === undefined) return result;
+  return {
+    kind: "failed",
+    error: new UpgradeError("CHECKS_FAILED", { values: { what, node, reasons, remedy: "" } }),
+  };
+}
+
+/** Whether one of these has ended a wait of this run. It may be between two exits by now. */
+export function hasFailedOn(run: RunState, node: string, components: readonly string[]): boolean {
+  return components.some((component) => {
+    const loop = memory(run).loops.get(`${component} on ${node}`);
+    return loop !== undefined && loop.lastSeen >= loop.deadline;
+  });
+}
+
+/** The nodes that were changed last. Their number is fixed, so that the load does not grow with the cluster. */
+function suspectNodes({ progress, snapshot }: RunState): readonly Node[] {
+  const names = progress.begun
+    .flatMap((change) => ("node" in change ? change.node : []))
+    .slice(-maxNodes);
+  return snapshot.nodes.filter(({ name }) => names.includes(name));
+}
+
+/** Talos restarts a kubelet forever, and reports it as waiting in between (v1.13.0 system/runner/restart). */
+export function hasExited({
+  state,
+  lastEvent,
+}: Pick<ServiceFacts, "state" | "lastEvent">): boolean {
+  // The pre stage pulls the image.
+  if (state === "Failed") return !/pre stage/.test(lastEvent);
+  return state === "Waiting" && lastEvent.includes("going to restart");
+}
+
+async function readExits(run: RunState, node: Node): Promise<readonly Exit[]> {
+  const { talos } = run.ports;
+  const services = await talos.services(node.address);
+  if (services.some((each) => each.id === "kubelet" && hasExited(each)))
+    return [{ component: "kubelet", isExcused: false }];
+  if (node.role !== "controlplane") return [];
+  const containers = await talos.containers(node.address);
+  const crashed = controlPlaneNames.filter((name) =>
+    isCrashed(containers.filter((each) => isContainerOf(name, each))),
+  );
+  if (crashed.length === 0) return [];
+  const isBooted = ["kubelet", "etcd"].every((id) =>
+    services.some((each) => each.id === id && each.running && each.healthy),
+  );
+  // The other components exit whenever they lose their API server.
+  const hasApi = isBooted && !crashed.includes("kube-apiserver") && (await isServing(run, node));
+  return crashed.map((component) => ({
+    component,
+    isExcused: component === "kube-apiserver" ? !isBooted : !hasApi,
+  }));
+}
+
+async function isServing(run: RunState, node: Node): Promise<boolean> {
+  if ((await unlessPortError(run.ports.kubernetes.nodes(node.name))) === undefined) return false;
+  return (await unlessPortError(checkApiServer(run, node)))?.kind === "passed";
+}

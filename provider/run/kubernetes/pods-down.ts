@@ -1,0 +1,20 @@
+import type { RunState } from "../run-state";
+import { requirePodsHealthy } from "../observation/observe-changes";
+import { type PodFacts, lastRunMsOf } from "../../workloads/pod";
+import { usualStartMs } from "../observation/pod-faults";
+import { workingMs } from "../observation/pod-history";
+import { minSteadyMs } from "../observation/pod-symptoms";
+
+/**
+ * The check between two changes of the whole cluster. Operators exit whenever they lose their API server, so whether they
+ * keep running is verified after the last one. Throws as `requirePodsHealthy`.
+ */
+export function requireNoPodDown(run: RunState): Promise<void> {
+  return requirePodsHealthy(run, { stage: "under-way", includes: (pod) => isDownNow(run, pod) });
+}
+
+/** A container that exits soon after each start is ready in between. */
+function isDownNow(run: RunState, pod: PodFacts): boolean {
+  const lastRunMs = lastRunMsOf(pod);
+  return !pod.ready || (lastRunMs <= usualStartMs && workingMs(run, pod) < lastRunMs + minSteadyMs);
+}
