@@ -150,7 +150,7 @@ type HopAsJson = Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards"> & {
 };
 
 /** `node` is null for a cluster-wide finding. */
-type FindingAsJson = Omit<Finding, "node" | "recommendedTalos"> & {
+type FindingAsJson = Omit<Finding, "node" | "recommendedTalos" | "remedyInRetry"> & {
   readonly node: string | null;
 };
 

@@ -246,6 +246,8 @@ export interface Finding {
   readonly message: string;
   /** What to do next, one sentence. */
   readonly remedy: Message;
+  /** Replaces `remedy` in a retry, whose own error prints the way back. Some of its commands must run only once. */
+  readonly remedyInRetry?: Message;
   /** The release that a note recommends. */
   readonly recommendedTalos?: Version;
   /** All workloads that will have no ready replica for a while. The message names only the first few. */

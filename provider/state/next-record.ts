@@ -180,7 +180,7 @@ function withFailure(record: LeaseRecord, event: Failed): LeaseRecord {
   const failed = {
     ...record,
     failure,
-    diagnosis: event.diagnosis,
+    ...(event.diagnosis && { diagnosis: event.diagnosis }),
     failedChecks: event.checkNames,
     workWaits: undefined,
   };

@@ -45,8 +45,8 @@ import {
   renderFailures,
   requireRequest,
   withLastFailure,
+  withoutRepeatedAdvice,
 } from "./failures";
-import { lastRunFailed } from "./last-failure";
 import { logDeletion } from "./log-deletion";
 import { type Preview, previewCache, type PreviewCache, previewUpgrade } from "./preview";
 import {
@@ -71,6 +71,7 @@ import {
 import { confirmProblem, describeOutage } from "./observe-health";
 import { inProject } from "../../gate/stack-names";
 import { parseUrn } from "../../model/urn";
+import { isClosed } from "./read-gate";
 import { upgrade, type UpgradeCall } from "./upgrade";
 import { withNodesAtStart } from "../../model/desired-system";
 import { ifSameCluster, deriveState } from "../../state/read-state";
@@ -287,9 +288,8 @@ async function checkRequest(
       occasion,
       talosAuthority: authorityOf(access),
     });
-    // The error of a refusal includes the earlier failure.
-    const logged = findings.filter(({ code }) => code !== lastRunFailed || problems.length === 0);
-    logFindings(progress, logged, occasion);
+    const isRetrying = !isPreview && !isClosed(preview.gate);
+    logFindings(progress, withoutRepeatedAdvice(findings, problems, isRetrying), occasion);
     if (hasClusterChanges(preview.planned.plan)) {
       await warnIfBackupEphemeral(request, dependencies, progress);
       const files = await readCurrentStack(request.urn, dependencies);

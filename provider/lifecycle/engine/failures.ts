@@ -77,6 +77,17 @@ export function withLastFailure(
   return [{ ...first, text: msg`${describeLastFailure(failure)}\n${first.text}` }, ...others];
 }
 
+/** The way back is printed once: in the error of a refusal or of the retry, and otherwise in a warning. */
+export function withoutRepeatedAdvice(
+  findings: readonly Finding[],
+  problems: readonly CheckProblem[],
+  isRetrying: boolean,
+): readonly Finding[] {
+  if (problems.length > 0) return findings.filter(({ code }) => code !== lastRunFailed);
+  if (!isRetrying) return findings;
+  return findings.map((each) => ({ ...each, remedy: each.remedyInRetry ?? each.remedy }));
+}
+
 /** The check failure for an UpgradeError. */
 export function failureOfError(error: UpgradeError): CheckProblem {
   const { code, values } = error;

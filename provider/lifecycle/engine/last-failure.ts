@@ -42,6 +42,7 @@ export async function readLastFailure(
     severity: "warning",
     message: `The previous run ${ending}. ${cause}`.trimEnd(),
     remedy: !mayRun && next !== undefined ? next : remedyFor(unresolved, plan, next),
+    remedyInRetry: remedyFor(unresolved, plan, undefined),
   };
 }
 

@@ -65,7 +65,7 @@ export async function recordReport(
   const run: ReportedRun = {
     began: timeText(clock.now()),
     by: describeStarter(upgrade),
-    toolVersion,
+    ...(toolVersion !== undefined && { toolVersion }),
   };
   const runs = withoutStaleAdvice([...(earlier?.runs ?? []), run]);
   const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };

@@ -7,7 +7,7 @@ import { isFailing } from "../../model/regression";
 import { boundedLine } from "../../model/text";
 import type { BegunHop, ChangedNode } from "../../model/unresolved";
 import { upgradesOf } from "../../state/way-back";
-import { hasKind } from "../failure/error-kinds";
+import { hasKind, causesOf } from "../failure/error-kinds";
 import { isConfirmed } from "../failure/judge";
 import { isOnlyApiServerFailing } from "../failure/only-api-server";
 import { concludedRegressions, failedNodes } from "../failure/regressions";
@@ -18,7 +18,8 @@ import { failsOnUnchangedNodes } from "./unchanged-nodes";
 
 /** What the run record keeps of this failure. */
 export async function diagnose(run: RunState, error: UpgradeError): Promise<Diagnosis> {
-  const own = { code: error.code, cause: describeCause(error) };
+  const cause = boundedLine(causesOf(error).map(describeCause).join(" "), maxCauseLength);
+  const own = { code: error.code, cause };
   const earlier = run.progress.begun.length === 0 ? run.unresolved.diagnosis : undefined;
   if (isStop(error)) return own;
   // A retry that fails on its backup, for example, has learned nothing about the change.
@@ -44,10 +45,10 @@ export function withFailedVersion({ progress }: RunState, error: UpgradeError): 
 
 function describeCause({ code, explanation }: UpgradeError): string {
   const { title } = catalogue[code];
-  // Anyone who may read the Lease would see the output of the user's command.
-  if (code.startsWith("HOOK_")) return title;
+  // Anyone who may read the Lease would see a hook's output. A refusal is derived again, with its own commands.
+  if (code === "HOOK_FAILED" || code === "PLAN_REFUSED") return title;
   const why = redact(render(explanation));
-  return boundedLine(code === "ROLLED_BACK" ? why : `${title} ${why}`, maxCauseLength);
+  return code === "ROLLED_BACK" ? why : `${title} ${why}`;
 }
 
 /** Whether the failure has outlasted a counter-test, an automatic rollback or a requested one. */

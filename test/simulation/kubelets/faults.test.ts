@@ -178,7 +178,7 @@ describe("a kubelet that cannot start pods", () => {
     const stack = await kubeletStack();
     stack.breakPods({ pods: "new" });
     const { text } = await stack.up({ ...guarded, talosVersion: "1.13.6" });
-    assert.match(text, /Suspect .*Kubernetes 1\.34\.3/);
+    assert.match(text, /config set kubernetesVersion 1\.34\.2/);
     assert.deepEqual(stack.logged("rollback"), []);
   });
 });
@@ -273,8 +273,11 @@ describe("a bad control plane", () => {
         for (const component of components)
           injectDefect(sim, { kind: "component-crashes", component, kubernetesVersion: patch });
         const text = await assertEnds(stack, upgrade, "COMPONENT_NOT_READY");
-        for (const [, address, images = ""] of text.matchAll(/machineconfig -n (\S+) .*?'(.*?)'/g))
-          patchImages(sim, nodes.find((node) => node.address === address) ?? assert.fail(), images);
+        for (const [command, address] of text.matchAll(/machineconfig -n (\S+) .*/g)) {
+          const node = nodes.find((each) => each.address === address) ?? assert.fail();
+          for (const [, images = ""] of command.matchAll(/'(.*?)'/g))
+            patchImages(sim, node, images);
+        }
         await stack.wait(120_000);
 
         // Without an API server, the only printed commands are those of talosctl.

@@ -69,11 +69,13 @@ const faults = {
 describe("after a commit that has raised both versions", () => {
   for (const [title, arrange] of Object.entries(faults))
     describe(title, () => {
-      it("the reverted commit leads back, and is the first remedy", async () => {
+      it("the reverted commit leads back, and the first remedy reverts only the failed hop", async () => {
         const stack = await repairStack();
         arrange(stack);
         const error = await stack.fails(bad);
-        assert.deepEqual(withConfigCommands(bad, firstRemedy(error).join("\n")), before, error);
+        const hasFailedOnTalos = title.includes("Talos");
+        const remedy = hasFailedOnTalos ? { ...bad, talosVersion: before.talosVersion } : before;
+        assert.deepEqual(withConfigCommands(bad, firstRemedy(error).join("\n")), remedy, error);
         assert.doesNotMatch(error, /overrides|talosctl (?:rollback|patch|reboot)/);
         await stack.ends(before, "done");
         stack.assertHealthyOn(before);

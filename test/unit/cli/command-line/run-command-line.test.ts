@@ -58,10 +58,10 @@ describe("runCommandLine", () => {
     ["flushes all output and exits despite a pending timer", "long", 2, /^beside$/],
     ["waits for the deadline of a command that hangs", "hang", 1, /^no answer$/],
     [
-      "reports an unhandled rejection without secrets or a stack trace",
+      "reports an unhandled rejection without secrets",
       "crash",
       1,
-      /^The command crashed\.\nWhy: no answer from https:..\[redacted\]@example(?![^]*(?:hunter|abcdef|\n\s+at ))/,
+      /^The command crashed\.\nWhy: no answer from https:..\[redacted\]@example(?![^]*(?:hunter|abcdef))/,
     ],
   ];
   for (const [title, name, code, words] of ends) {
@@ -175,12 +175,12 @@ Code: COMMAND_LINE_WRONG
     ["reports an unknown command", two, "loko", 1, "", unknownCommand],
     ["reports catalogued errors", failing(unusable), "look", 1, "", `${unusable.message}\n`],
     [
-      "reports other errors without a stack trace",
+      "reports other errors with the version and a stack trace",
       failing(new TypeError("x is not a function")),
       "look",
       1,
       "",
-      /^The command crashed\.\nWhy: x is not a function\n(?![^]*\n\s+at )/,
+      /^The command crashed\.\nWhy: x is not a function\n[^]* \d+\.\d+\.\d+, TypeError\n\s+at /,
     ],
     [
       "keeps the JSON shape on failure",

@@ -139,9 +139,9 @@ describe("the contract with the engine", () => {
     const { outs } = await lifecycle.update("the id", properties, news);
     assert.deepEqual(outs["plan"], []);
     assert.deepEqual(await lifecycle.diff("the id", outs, news), { changes: false });
-    const { opened, ran } = sim.calls;
+    const { ran } = sim.calls;
     await lifecycle.delete("the id", properties);
-    assert.deepEqual([sim.calls.opened, sim.calls.ran], [opened, ran]);
+    assert.equal(sim.calls.ran, ran);
   });
 
   it("reports changes after a partial failure even if the cluster is unreachable", async () => {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { holderIdentity } from "../../../../provider/model/holder";
-import { waitingTaint } from "../../../../provider/model/node";
 import { describePreviousRun, describeProgress } from "../../../../provider/state/describe-run";
 import { assertLike } from "../../../support/assert-like";
 import { buildAnnotatedNode, buildRecord } from "./build-record";
@@ -22,11 +21,13 @@ describe("describePreviousRun", () => {
     assert.doesNotMatch(line, /step|annotations|backup|failed|taint|undefined/);
   });
 
-  it("names the failure, its checks and a taint that may be left", () => {
+  it("names the failure, its checks and its cause", () => {
     const failed = { failure: "HEALTH_CHECK_CLOSED", failedChecks: ["alerts", "ping"] };
     assertLike(
-      describePreviousRun(buildRecord({ ...failed, hasTaints: true })),
-      `… failed with HEALTH_CHECK_CLOSED (…: alerts; ping). … taint ${waitingTaint.key}. …`,
+      describePreviousRun(
+        buildRecord({ ...failed, diagnosis: { code: failed.failure, cause: "Why." } }),
+      ),
+      `… failed with HEALTH_CHECK_CLOSED (…: alerts; ping). Why. …`,
     );
     assertLike(describePreviousRun(buildRecord({ failure: "NODE_BUSY" })), "… with NODE_BUSY. …");
   });

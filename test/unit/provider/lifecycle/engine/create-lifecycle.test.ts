@@ -37,16 +37,15 @@ function useFixture(): void {
 describe("the lifecycle", () => {
   useFixture();
 
-  it("creates, updates with the same ID, and deletes without contacting the cluster", async () => {
+  it("creates, updates with the same ID, and deletes without a cluster", async () => {
     const { id, outs } = await lifecycle.create(sim.inputs);
     assert.equal(id, clusterUid);
     const news = { ...sim.inputs, talosVersion: "1.13.0" };
     const { outs: updated } = await lifecycle.update(id, outs, news);
     assert.equal(updated["talosVersion"], "1.13.0");
-    const { opened } = sim.calls;
+    sim.openingError = unreachable();
     await lifecycle.delete(id, updated);
-    assert.equal(sim.calls.opened, opened);
-    assert.match(sim.logs.at(-1) ?? "", /not changed/);
+    assert.match(sim.logs.slice(-2).join(), /not changed.*status/);
   });
 
   it("names its stack in printed commands, and keeps what the stack inherits", async () => {

@@ -103,11 +103,12 @@ describe("upgrade", () => {
     const { outputs } = await start(request);
     const { runs, nodes, tracks, warnings, to } = report(outputs);
     assert.deepEqual(runs, [
-      { began: "2026-11-23T10:00:00Z", by: "alice@laptop, stack dev" },
+      { began: "2026-11-23T10:00:00Z", by: "alice@laptop, stack dev", toolVersion: "0.0.0" },
       {
         began: "2026-11-23T10:01:00Z",
         ended: "2026-11-23T10:01:00Z",
         by: "alice@laptop, stack dev",
+        toolVersion: "0.0.0",
       },
     ]);
     assert.deepEqual(to, request);

@@ -86,7 +86,11 @@ export async function fakeEnvironment(): Promise<FakeEnvironment> {
         talos: Object.create(unusedPort(), {
           nodeId: { value: () => Promise.resolve("") },
         }) as never,
-        kubernetes: unusedPort(),
+        kubernetes: Object.create(unusedPort(), {
+          clusterUid: { value: () => Promise.resolve(sim.snapshot.clusterUid) },
+          nodes: { value: () => Promise.resolve([]) },
+          objects: { value: () => Promise.resolve([]) },
+        }) as never,
         leases: sim.leases,
         journals: sim.journals,
         inspection: { talos: unusedPort(), kubernetes: unusedPort() },

@@ -7,7 +7,7 @@ import { imageVersion } from "../../../../../simulator/cluster/compatibility";
 import { injectConfiguration } from "../../../../../simulator/cluster/defects/configuration-defects";
 import { withField } from "../../../../../simulator/cluster/machine-configuration/layout";
 import { controlPlanesOf } from "../../../../../simulator/cluster/nodes";
-import { applyConfiguration } from "../../../../../simulator/cluster/operations/apply-configuration";
+import { patchImages } from "../../../../../simulator/in-process/talosctl/patch";
 import { assertRuns } from "../../../../simulation/assertions";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 
@@ -42,14 +42,10 @@ function versionsOf({ sim }: Simulation, component: string): (string | undefined
 
 /** Does what the printed talosctl commands do. */
 function paste({ sim, clock }: Simulation, message: string): void {
-  const commands = message.matchAll(/talosctl patch machineconfig -n (\S+) --patch '(.*?)'/g);
-  for (const [, address, patch = ""] of commands) {
+  for (const [command, address] of message.matchAll(/talosctl patch machineconfig -n (\S+) .*/g)) {
     const node = controlPlanesOf(sim).find((each) => each.address === address) ?? assert.fail();
-    const { cluster } = JSON.parse(patch) as { cluster: Record<string, { image: string }> };
-    for (const [key, { image }] of Object.entries(cluster)) {
-      const yaml = withField(node.machineConfig, ["cluster", key, "image"], image);
-      applyConfiguration(sim, node, { yaml, mode: "auto", dryRun: false });
-    }
+    for (const [, patch = ""] of command.matchAll(/--patch '(.*?)'/g))
+      patchImages(sim, node, patch);
   }
   clock.advance(120_000);
 }
