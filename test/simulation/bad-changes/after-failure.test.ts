@@ -42,6 +42,12 @@ async function nextJob(stack: Stack, request: Properties): Promise<string | unde
   return (await stack.up(request)).code;
 }
 
+/** A DaemonSet that recovers after a rollback earns the version a second try. */
+async function failUntilHeld(stack: Stack, request: Properties): Promise<void> {
+  for (const attempt of ["first", "second"])
+    assert.equal(await nextJob(stack, request), "ROLLED_BACK", attempt);
+}
+
 /** Acts while the run waits for the first node, which has booted its new system by then. */
 function duringFirstWait(stack: Stack, act: () => void): void {
   stack.at("down", 1, () => stack.clock.after(4 * minute, act));
@@ -238,7 +244,7 @@ describe("a rejected change", () => {
 
   it("is refused in another image of the same version", async () => {
     const stack = await brokenStack();
-    await stack.up(withRollback);
+    await failUntilHeld(stack, withRollback);
 
     const code = await nextJob(stack, {
       ...withRollback,
@@ -251,7 +257,7 @@ describe("a rejected change", () => {
 
   it("does not block a reboot, and outlasts it", async () => {
     const stack = await brokenStack();
-    await stack.up(withRollback);
+    await failUntilHeld(stack, withRollback);
     stack.stage(workers);
 
     assert.equal(await nextJob(stack, { rollbackOnFailure: true, rebootIfStaged: true }), "done");
@@ -273,14 +279,14 @@ describe("a rejected change", () => {
   it("is not accepted by an entry of allow that is left from an earlier version", async () => {
     const stack = await newStack();
     const repair = await breakDaemonSet(stack);
-    await stack.up(withRollback);
+    await failUntilHeld(stack, withRollback);
     repair();
     const accepted = { ...withRollback, allow: [`retry-fallback:${worker}`] };
     assert.equal(await nextJob(stack, accepted), "done");
     const repairAgain = await breakDaemonSet(stack, "1.13.6");
     const later = { ...accepted, talosVersion: "1.13.6" };
 
-    assert.equal(await nextJob(stack, later), "ROLLED_BACK");
+    await failUntilHeld(stack, later);
     const { code, text } = await stack.up(later);
     assert.equal(code, "NODE_FELL_BACK_BEFORE");
     repairAgain();

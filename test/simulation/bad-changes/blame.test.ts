@@ -32,7 +32,7 @@ async function stackWithChecks(shape: Shape) {
 
 for (const [component, target] of Object.entries({ Talos: {}, kubelet: kubernetes }))
   describe(`health checks and a new ${component}`, () => {
-    it("keep the version held although a guard fails after its rollback", async () => {
+    it("hold the version after its second try, although a guard failed after the first", async () => {
       const stack = await stackWithChecks("3+0");
       let wasInstalled = false;
       stack.sim.listeners.add(() => (wasInstalled ||= countUpgraded(stack, component) > 0));
@@ -41,6 +41,7 @@ for (const [component, target] of Object.entries({ Talos: {}, kubelet: kubernete
       const healthChecks = [{ command: ["smoke"] }, { command: ["backup"], guardOnly: true }];
       await stack.nextJob({ ...target, healthChecks });
       stack.fails.delete("backup");
+      assert.equal((await stack.nextJob({ ...target, healthChecks })).code, "ROLLED_BACK");
       assert.equal(
         (await stack.nextJob({ ...target, healthChecks })).code,
         "NODE_FELL_BACK_BEFORE",

@@ -70,7 +70,7 @@ describe("the turns of the control plane", () => {
     assert.doesNotMatch(changes, /demo-control-plane/);
   });
 
-  it("are undone if an operator exits two minutes after each start", async () => {
+  it("stay, and the run fails, if an operator exits two minutes after each start", async () => {
     const stack = await kubeletStack({ controlPlanes: 1, workers: 0, replicas: 1 });
     const restart = programContainers(stack.sim, {
       selects: ({ metadata }) => metadata.labels?.["app"] === "shop",
@@ -78,8 +78,9 @@ describe("the turns of the control plane", () => {
     });
     stack.onApplied("kubelet", patch, 1, () => restart());
     const { code, text } = await stack.up(guarded);
-    assert.equal(code, "ROLLED_BACK", text);
-    assert.deepEqual(versionsOf(stack, "kube-apiserver"), [old]);
+    assert.equal(code, "ROLLBACK_DID_NOT_HELP", text);
+    assert.ok(text.includes(`config set kubernetesVersion ${old}`), text);
+    assert.deepEqual(versionsOf(stack, "kube-apiserver"), [patch]);
   });
 });
 
@@ -141,26 +142,25 @@ describe("a CoreDNS that crashes", () => {
 });
 
 describe("a rollback that does not help", () => {
-  it("withdraws the hold only once", async () => {
+  it("is not repeated, and holds nothing", async () => {
     const stack = await kubeletStack({ controlPlanes: 1, workers: 0 });
-    for (let job = 0; job < 2; job += 1) {
+    for (const [job, expected] of ["ROLLBACK_DID_NOT_HELP", "CHANGED_NODE_UNHEALTHY"].entries()) {
       const fixes = [stack.breakPods()];
       stack.onApplied("kubelet", patch, job + 1, () =>
         fixes.push(stack.breakPods({ kubernetesVersion: old })),
       );
       const { code, text } = await stack.up(guarded);
-      assert.equal(code, "ROLLBACK_DID_NOT_HELP", text);
-      assert.deepEqual(versionsOf(stack, "kube-proxy"), [old]);
+      assert.equal(code, expected, text);
       for (const fix of fixes) fix();
       await stack.wait(hourMs);
     }
-    await assertEnds(stack, {}, "NODE_FELL_BACK_BEFORE");
+    await assertEnds(stack, {}, "done");
   });
 
-  it("continues from Talos to the Kubernetes hop before it, and holds only that", async () => {
-    const stack = await kubeletStack({ workers: 0, kind: "DaemonSet" });
+  it("continues from Talos to the Kubernetes hop before it if the system fails, and holds only that", async () => {
+    const stack = await kubeletStack({ workers: 0 });
     programContainers(stack.sim, {
-      selects: ({ metadata }) => metadata.labels?.["app"] === "shop",
+      selects: ({ metadata }) => metadata.name.startsWith("kube-proxy"),
       behave: ({ node }) =>
         node.lastDownAt !== undefined && versionsOf(stack, "kube-proxy").includes(patch)
           ? crash

@@ -340,7 +340,7 @@ describe("a pod that fails for another reason than the release", () => {
   });
 
   for (const shape of ["1+0", "1+2"] as const)
-    it(`holds no version back on ${shape} nodes if the rollback does not help, but only once`, async () => {
+    it(`holds no version back on ${shape} nodes if the rollback does not help, and tests only once`, async () => {
       const stack = await stackWithApplications(shape, rollback);
       let until = 0;
       const breakConfigMap = () => (until = stack.clock.now() + 45 * minuteMs);
@@ -348,8 +348,8 @@ describe("a pod that fails for another reason than the release", () => {
       stack.program("app", { behave: () => (stack.clock.now() < until ? crash : {}) });
       for (const count of [1, 3]) stack.afterHosts("down", count, breakConfigMap);
       await assertJob(stack, "ROLLBACK_DID_NOT_HELP");
-      await assertJob(stack, "ROLLBACK_DID_NOT_HELP");
-      await assertJob(stack, "NODE_FELL_BACK_BEFORE");
+      await assertJob(stack, "NODE_HAS_LESS");
+      await assertJob(stack, "done");
     });
 });
 

@@ -29,13 +29,17 @@ describe("rollbackOnFailure", () => {
         const { code, text } = await stack.up(request);
         assert.equal(code, "ROLLED_BACK", text);
         assertRestored(stack, breakage);
-        await stack.wait(3_600_000);
-        await stack.up(request);
-        assert.equal(stack.logged("down").length, 2);
+        const tries = ["a DaemonSet crashes", "a health check fails"].includes(title) ? 2 : 1;
+        for (let job = 0; job < tries; job += 1) {
+          await stack.wait(3_600_000);
+          await stack.up(request);
+        }
+        assert.equal(stack.logged("down").length, 2 * tries);
       });
 
   it("rejects the version for later stacks, and lets another one through", async () => {
     const { stack, request } = await arrange(crash);
+    await stack.up(request);
     await stack.up(request);
     assert.match(JSON.stringify(stack.state), /"rejected":\[\{[^}]*"1\.13\.4"/);
     assert.equal((await stack.up({ ...request, nodes: [worker] })).code, "NODE_FELL_BACK_BEFORE");
@@ -45,10 +49,11 @@ describe("rollbackOnFailure", () => {
   it("contains the node instead once the version is accepted by name", async () => {
     const { stack, request } = await arrange(crash);
     await stack.up({ ...request, nodes: [worker] });
+    await stack.up({ ...request, nodes: [worker] });
     const accepted = { ...request, nodes: [worker], allow: [`retry-fallback:${worker}`] };
     assert.equal((await stack.up(accepted)).code, "NODE_HAS_LESS");
     assert.equal((await stack.up(accepted)).code, "NODE_HAS_LESS");
-    assert.deepEqual(stack.boots(), [0, 0, 0, 3]);
+    assert.deepEqual(stack.boots(), [0, 0, 0, 5]);
     assert.deepEqual(cordonedNodes(stack), [worker]);
   });
 

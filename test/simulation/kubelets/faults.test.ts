@@ -43,6 +43,13 @@ function breakFirstKubelet({ sim, onApplied }: KubeletStack): void {
   );
 }
 
+async function assertHeldAfterSecondTry(stack: KubeletStack, request: object): Promise<void> {
+  assert.deepEqual(stack.kubelets(), [old]);
+  await stack.wait(hourMs);
+  await assertEnds(stack, request, "ROLLED_BACK");
+  await assertUndoneAndHeld(stack, request);
+}
+
 describe("a kubelet under which running pods fail", () => {
   for (const kind of workloadKinds)
     for (const afterSeconds of [0, 30])
@@ -55,7 +62,7 @@ describe("a kubelet under which running pods fail", () => {
         assert.ok((stack.applied("kubelet", old)[0]?.at ?? NaN) - (changed?.at ?? NaN) < 170_000);
         assert.match(text, /kube-apiserver.*kube-proxy/);
         assert.doesNotMatch(stack.lines.join(), /rolling back.*Possible regression/s);
-        await assertUndoneAndHeld(stack, guarded);
+        await assertHeldAfterSecondTry(stack, guarded);
       });
 
   it("is undone across a minor, on a single node", async () => {
@@ -63,7 +70,7 @@ describe("a kubelet under which running pods fail", () => {
     const request = { ...guarded, kubernetesVersion: minor };
     stack.breakPods({ kubernetesVersion: minor });
     await assertEnds(stack, request, "ROLLED_BACK");
-    await assertUndoneAndHeld(stack, request);
+    await assertHeldAfterSecondTry(stack, request);
   });
 
   for (const kind of workloadKinds)
@@ -91,6 +98,7 @@ describe("a kubelet under which running pods fail", () => {
       const stack = await kubeletStack({ workers: 1 });
       const fix = stack.breakPods();
       await assertEnds(stack, guarded, "ROLLED_BACK");
+      await assertHeldAfterSecondTry(stack, guarded);
       fix();
       await assertEnds(stack, { ...guarded, ...request }, "done");
       assert.deepEqual(stack.kubelets(), [version]);
@@ -101,7 +109,7 @@ describe("a kubelet under which running pods fail", () => {
     for (const kubernetesVersion of [patch, "1.34.4"]) {
       stack.breakPods({ kubernetesVersion });
       await assertEnds(stack, { ...guarded, kubernetesVersion }, "ROLLED_BACK");
-      await assertUndoneAndHeld(stack, { ...guarded, kubernetesVersion });
+      await assertHeldAfterSecondTry(stack, { ...guarded, kubernetesVersion });
     }
   });
 
@@ -116,7 +124,7 @@ describe("a kubelet under which running pods fail", () => {
       await assertEnds(stack, guarded, "killed");
       await stack.wait(hourMs);
       await assertEnds(stack, guarded, "ROLLED_BACK");
-      await assertUndoneAndHeld(stack, guarded);
+      await assertHeldAfterSecondTry(stack, guarded);
     });
 
   it("keeps a configuration that was staged before its revert", async () => {
@@ -297,7 +305,7 @@ describe("a bad control plane", () => {
     assert.deepEqual(stack.applied("kube-apiserver", old), []);
   });
 
-  it("is reverted within a minor if a Deployment dies", async () => {
+  it("stays within a minor too if a Deployment dies, until the commit is reverted", async () => {
     const stack = await kubeletStack();
     stack.onApplied("kube-apiserver", patch, 1, () =>
       stack.onApplied(
@@ -307,8 +315,9 @@ describe("a bad control plane", () => {
         injectDefect(stack.sim, { kind: "pods-crash", app: "shop" }),
       ),
     );
-    await assertEnds(stack, guarded, "ROLLED_BACK");
-    await assertUndoneAndHeld(stack, guarded);
+    await assertEnds(stack, guarded, "CHANGED_NODE_UNHEALTHY");
+    assert.deepEqual(stack.applied("kube-apiserver", old), []);
+    await assertEnds(stack, { ...guarded, kubernetesVersion: old }, "done");
   });
 });
 

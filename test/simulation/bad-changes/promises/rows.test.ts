@@ -125,6 +125,10 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     rollsBack,
     endsWithin(10),
   ],
+  "a sibling's uptime does not vouch for a pod that crashes every minute under a new kubelet": [
+    { culprit: "kubelet", symptom: "crashes a workload", seconds: 60, settings: "template" },
+    rollsBack,
+  ],
   "a kubelet that fails a health check is rolled back": [
     { culprit: "kubelet", ...failingCheck, next: "fixed release" },
     rollsBack,
