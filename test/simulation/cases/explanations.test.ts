@@ -24,17 +24,18 @@ function settingsIn(text: string): string[] {
 describe("the explanation of a failure", () => {
   it("is the same everywhere, blames only the failed hop, and accepts the damage last", async () => {
     const stack = await existingStack();
-    injectDefect(stack.sim, { kind: "plugin-crashes", ...talos });
+    injectDefect(stack.sim, { kind: "pod-network-down", ...talos });
     const hooks = { afterRun: [{ webhook: "https://chat.example/hook" }] };
     const request = { ...automatic, ...talos, kubernetesVersion: "1.35.4", hooks };
     const first = await stack.up(request);
     const later = await stack.up(request);
     assert.deepEqual([first.code, later.code], ["ROLLED_BACK", "NODE_FELL_BACK_BEFORE"]);
-    assert.equal(stack.posts.length, 2);
+    const posts = stack.posts.filter((post) => post.includes("ROLLED_BACK"));
+    assert.equal(posts.length, 2);
     const cause = /^Why: (.*)/m.exec(first.text)?.[1] ?? assert.fail();
-    assert.ok(cause.includes(crashingPlugin));
+    assert.ok(cause.includes("CHANGE_BREAKS_NODE"));
     const commands = [await printStatus(stack, request), await printPullRequest(stack, request)];
-    for (const text of [first.text, later.text, ...commands, ...stack.posts]) {
+    for (const text of [first.text, later.text, ...commands, ...posts]) {
       assert.ok(text.includes(cause), text);
       assert.equal(settingsIn(text)[0], "talosVersion", text);
       assert.ok(!settingsIn(text).includes("kubernetesVersion"), text);

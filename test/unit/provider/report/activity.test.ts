@@ -40,18 +40,18 @@ describe("trackActivity", () => {
     ({ kind: "waiting", wait: { node: "w-1", what }, reason }) as const;
   const hook = (what: string) =>
     ({ kind: "waiting", wait: { node: "w-1", what, isHook: true } }) as const;
-  for (const [phase, event, row] of [
+  for (const [phase, event, row, headline = row] of [
     ["waits", hook("the beforeNode hook ./gate"), "Waiting for the beforeNode hook ./gate, 50 s"],
-    ["waits", waiting("your health checks", "a: b"), "a: b · waiting for your health checks, 50 s"],
+    ["waits", waiting("your health checks", "a: b"), "a: b · waiting for your health checks, 50 s", "Waiting for your health checks, 50 s: a: b"],
     [
       "drains",
       { ...waiting("its pods to leave", "1 left"), elapsedMs: 30_000 },
-      "1 left · waiting for its pods to leave · Draining, 55 s",
+      "1 left · waiting for its pods to leave · Draining, 55 s", "Draining, 55 s: waiting for its pods to leave: 1 left",
     ],
     ["installs", status("upgrading to Talos 1.13.0"), "Installing, 55 s"],
     ["reboots", waiting("it to boot", "unreachable"), "Rebooting, 55 s"],
     ["reboots", hook("the afterNode hook x"), "Waiting for the afterNode hook x, 50 s"],
-    ["settles", status("uncordoned"), "Uncordoned · Verifying, 55 s"],
+    ["settles", status("uncordoned"), "Uncordoned · Verifying, 55 s", "Verifying, 55 s: uncordoned"],
   ] as const)
     it(`shows "${row}" in the node's row and in the headline`, () => {
       const run = start();
@@ -60,7 +60,7 @@ describe("trackActivity", () => {
       run.reporter.emit(event);
       run.pass(50);
       assert.equal(run.row("w-1"), row);
-      assert.equal(run.current().headline, `w-1: ${row}`);
+      assert.equal(run.current().headline, `w-1: ${headline}`);
     });
 
   it("names a wait that reports nothing, unless it is short, and only until it ends", () => {
@@ -137,6 +137,6 @@ describe("trackActivity", () => {
       wait: { node: "w-1", what: "its pods to leave" },
       reason: "token: abcdefghijklmnop1234",
     });
-    assert.match(row("w-1") ?? "", /token: \[redacted\]$/);
+    assert.match(row("w-1") ?? "", /^token: \[redacted\] /);
   });
 });
