@@ -39,7 +39,7 @@ import { scopeOf } from "../model/changes/patch-traits";
 import { type Origin, type Regression, withoutEvidence } from "../model/regression";
 import { isDeepStrictEqual } from "node:util";
 import { timeOfDay } from "../ports";
-import { isSameWorkload, begunRollouts } from "../model/changes/kubernetes-change";
+import { isSameWorkload } from "../model/changes/kubernetes-change";
 
 type Run = Pick<RunState, "planned" | "progress" | "unresolved">;
 
@@ -383,9 +383,6 @@ export async function recordFailure(
 ): Promise<void> {
   // Without a backup or an earlier run, there is no record.
   if (isStop(error) || (run.progress.backup ?? run.unresolved.startedAt) === undefined) return;
-  // The error prints how to undo them, and the next run must then not apply them again.
-  if (diagnosis.failsWithoutChange && run.progress.hop?.kind === "talos")
-    recordSuspectRollouts(run, begunRollouts(run.progress.hop.kubernetes));
   const failing = await failingChecks(run, run.request.healthChecks);
   const nodes = failedNodes(run);
   // A node that a killed run left unverified fails on that run's version, whatever is requested now.

@@ -2,14 +2,14 @@ import { describeCrash } from "../errors/crash";
 import { msg, joinMessages, type Message } from "../errors/message";
 import { type UpgradeError, withoutChanges } from "../errors/upgrade-error";
 import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
-import { diagnose, factsOfFailure, withFailedVersion } from "./advice/diagnose";
+import { diagnose, factsOfFailure, withFailedVersion, recordDiagnosis } from "./advice/diagnose";
 import { explainFailure, type Explanation } from "./advice/explain-failure";
 import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
 import { withUnevictedPods } from "./drain/pods";
 import { withoutOwnProtection } from "./drain/autoscalers";
 import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
 import { factsOfEnd, runHooks, runCommandHooks } from "./hooks";
-import { isRepairing, recordFailure, recordSuspectRollouts, continuedHop } from "./begun-hop";
+import { isRepairing, recordSuspectRollouts, continuedHop } from "./begun-hop";
 import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./other-writers";
 import { replan } from "./replan";
 import { pendingHop, requireAllowed, requireProgress } from "./progress";
@@ -237,7 +237,7 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   // The last observation may be the first to show the other writer.
   const cause = withFailedVersion(run, blameOtherWriter(run, error));
   const diagnosis = await diagnose(run, cause);
-  await cleanUp(run, "The failure was not recorded", recordFailure(run, cause, diagnosis));
+  await cleanUp(run, "The failure was not recorded", recordDiagnosis(run, cause, diagnosis));
   const failure = factsOfFailure(run, cause, { diagnosis, isObserved });
   const explanation = await explainFailure(failure, run.ports.kubernetes);
   const notes = [

@@ -39,18 +39,16 @@ export function findOperatorRejection(
   nodes: readonly Node[],
   isPresent: (name: string) => boolean,
 ): Rejection | undefined {
-  if (hop?.kind !== "kubernetes") return undefined;
+  if (hop === undefined) return undefined;
   for (const changed of changedNodes(hop)) {
-    const part = recordedPatch(changed, hop.to);
+    const part = recordedPatch(changed, (hop.kubernetes ?? hop).to);
     if (part === undefined || !isOlder(part.from, part.to)) continue;
     if (!changed.patched?.isApplied) continue;
     const rejection = patchRejection(changed.node, part);
     if (changed.hasFailed && !isPresent(changed.node)) return { ...rejection, kind: "removed" };
     const node = findMachine(changed, nodes);
-    if (node === undefined) continue;
-    if (changed.hasFailed && hasRevertedComponent(part, node)) return rejection;
-    if (patchStateOn(part, node) === "reverted" && isControlPlaneAhead(part, nodes))
-      return rejection;
+    if (node === undefined || !hasRevertedComponent(part, node)) continue;
+    if (changed.hasFailed ?? isControlPlaneAhead(part, nodes)) return rejection;
   }
   return undefined;
 }
@@ -69,7 +67,7 @@ function isControlPlaneAhead({ to }: PatchPart, nodes: readonly Node[]): boolean
     .every((node) => configuredVersion(node, "kube-apiserver") === to);
 }
 
-/** A hold ends once every kubelet and kube-proxy has reached its version. That of templates ends when Talos ships others. */
+/** A hold ends once every component has reached its version. That of templates ends when Talos ships others. */
 export function isKubernetesStillHeld(
   { image, templates }: Rejection,
   nodes: readonly Node[],
@@ -81,5 +79,6 @@ export function isKubernetesStillHeld(
     .filter((node) => node.role === "controlplane" && !disables(node, "kube-proxy"))
     .flatMap((node) => configuredVersion(node, "kube-proxy") ?? []);
   const kubelets = nodes.map(({ kubeletVersion }) => kubeletVersion);
-  return [...kubelets, ...proxies].some((each) => isOlder(each, version));
+  const components = nodes.flatMap((node) => node.components.map((each) => each.version));
+  return [...kubelets, ...proxies, ...components].some((each) => isOlder(each, version));
 }

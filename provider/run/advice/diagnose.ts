@@ -2,17 +2,20 @@ import { catalogue } from "../../errors/catalogue";
 import { redact } from "../../errors/redact";
 import { render } from "../../errors/render";
 import { UpgradeError, hasCode, withValues } from "../../errors/upgrade-error";
+import { begunRollouts } from "../../model/changes/kubernetes-change";
 import { type Diagnosis, maxCauseLength } from "../../model/diagnosis";
 import { isFailing } from "../../model/regression";
 import { boundedLine } from "../../model/text";
 import type { BegunHop, ChangedNode } from "../../model/unresolved";
 import { upgradesOf } from "../../state/way-back";
+import { recordFailure, recordSuspectRollouts } from "../begun-hop";
 import { hasKind, causesOf } from "../failure/error-kinds";
 import { isConfirmed } from "../failure/judge";
 import { isOnlyApiServerFailing } from "../failure/only-api-server";
 import { concludedRegressions, failedNodes } from "../failure/regressions";
 import type { RunState } from "../run-state";
 import { isStop } from "../stopping";
+import { suspectsEarlierHop } from "./explain-failure";
 import { type FailureFacts, mayBeOfChange } from "./failure-facts";
 import { failsOnUnchangedNodes } from "./unchanged-nodes";
 
@@ -31,6 +34,17 @@ export async function diagnose(run: RunState, error: UpgradeError): Promise<Diag
     hasPersisted(run, error) ||
     (await failsOnUnchangedNodes(run));
   return persists ? { ...own, failsWithoutChange: true } : own;
+}
+
+export async function recordDiagnosis(
+  run: RunState,
+  error: UpgradeError,
+  diagnosis: Diagnosis,
+): Promise<void> {
+  // The error prints how to undo these rollouts, and the next run must then not apply them again.
+  if (suspectsEarlierHop(factsOfFailure(run, error, { diagnosis, isObserved: true })))
+    recordSuspectRollouts(run, begunRollouts(run.progress.hop?.kubernetes));
+  await recordFailure(run, error, diagnosis);
 }
 
 /** Lets the error of a rollback start with the version that has failed. */

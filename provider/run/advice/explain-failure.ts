@@ -6,6 +6,7 @@ import { type BegunHop, type ChangedNode, changedNodes } from "../../model/unres
 import { canReturnTo } from "../../plan/way-back";
 import type { KubernetesApi } from "../../ports";
 import { isRollback } from "../../state/repair";
+import { kindOfCode } from "../failure/error-kinds";
 import {
   type FailureFacts,
   hasRolledBack,
@@ -15,7 +16,7 @@ import {
 } from "./failure-facts";
 import { explainMinorLimit, readRestoredRollouts, revertKubernetes } from "./kubernetes-reverts";
 import { restoreConfigurations, stagedWarning } from "./previous-configurations";
-import { restoreSystems } from "./previous-systems";
+import { restoreSystems, isTalosIrreversible } from "./previous-systems";
 import { requestPreviousKubernetes, requestPreviousVersions } from "./previous-versions";
 
 export interface Explanation {
@@ -48,7 +49,7 @@ async function nextSteps(facts: FailureFacts, kubernetes: ObjectReader): Promise
     if (shared === undefined)
       return ["The failure also occurs without the change, so repair it first."];
     return [
-      `The failure also occurs without the change of the node. Repair it first, unless the upgrade to Kubernetes ${shared.to} is the cause.`,
+      `The failure also occurs without the last change. Repair it first, unless the upgrade to Kubernetes ${shared.to} is the cause.`,
       ...(await undoKubernetes(facts, kubernetes)),
     ];
   }
@@ -57,8 +58,36 @@ async function nextSteps(facts: FailureFacts, kubernetes: ObjectReader): Promise
   const failed = failedNow.length > 0 ? failedNow : unhealthyNodes(facts);
   const configurations = restoreConfigurations(failed, facts);
   const systems = hop.kind === "talos" ? restoreSystems(failed, facts) : undefined;
+  if (systems === undefined && isTalosIrreversible(facts))
+    return [configurations, ...(await explainEtcdLimit(facts, hop, kubernetes))];
   if (configurations === undefined || systems === undefined) return [configurations, systems];
   return [configurations, msg`If that is not the cause: ${systems}`];
+}
+
+/** No rollback can test Talos then, so an earlier Kubernetes hop remains a suspect. */
+async function explainEtcdLimit(
+  facts: FailureFacts,
+  hop: BegunHop,
+  kubernetes: ObjectReader,
+): Promise<Steps> {
+  const limit = `There is no way back for Talos on the control plane, because etcd cannot return to its previous minor. If Talos ${hop.to} is the cause, request a fixed release.`;
+  if (!suspectsEarlierHop(facts)) return [limit];
+  return [
+    limit,
+    "The upgrade of Kubernetes may also be the cause.",
+    ...(await undoKubernetes(facts, kubernetes)),
+  ];
+}
+
+/** Whether the advice for a Talos hop may undo the Kubernetes hop before it. */
+export function suspectsEarlierHop(facts: FailureFacts): boolean {
+  const { hop, diagnosis } = facts;
+  if (hop?.kind !== "talos" || clusterWideChange(hop) === undefined) return false;
+  if (diagnosis.failsWithoutChange) return true;
+  const kind = kindOfCode(diagnosis.code);
+  const isOfWorkload =
+    kind === "workloads" || kind === "health-check" || diagnosis.code === "CHANGED_NODE_UNHEALTHY";
+  return isOfWorkload && isTalosIrreversible(facts);
 }
 
 /** An edit of the stack where that works, and otherwise commands that change the cluster directly. */

@@ -16,11 +16,12 @@ import type {
 } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { machineConfigCommand } from "../../model/lossy-talosctl";
-import { begunRollouts } from "../../model/changes/kubernetes-change";
+import { begunRollouts, clusterWideChange } from "../../model/changes/kubernetes-change";
 import { canReturnTo } from "../../plan/way-back";
 import { cliCommand, placeholder } from "../../errors/commands";
 import { type KubernetesApi, unlessPortError } from "../../ports";
 import { revisionOf, templateOf } from "../../workloads/templates";
+import { kindOfCode } from "../failure/error-kinds";
 import {
   type Blame,
   type Round,
@@ -71,7 +72,7 @@ export function revertKubernetes(
 }
 
 export function explainMinorLimit(version: Version): string {
-  return `There is no way back to the previous minor for the API servers. To move on, request a release that fixes Kubernetes ${version}.`;
+  return `There is no way back to the previous minor for the API servers. If Kubernetes ${version} is the cause, request a fixed release.`;
 }
 
 function recordedBlame(hop: BegunHop, change: KubernetesChange): Blame {
@@ -93,10 +94,24 @@ function listRounds({ hop, snapshot, diagnosis }: FailureFacts, blame: Blame): r
   // The operator may have reverted the blamed kubelets already.
   if (rounds.length === 0) rounds = orderRounds(scope, { ...blame, kubelets: [] });
   const hasComponents = rounds.some(({ controlPlane }) => controlPlane.length > 0);
-  if (diagnosis.code !== "COMPONENT_NOT_READY" || hasComponents) return rounds;
+  if (hasComponents) return rounds;
+  if (diagnosis.code !== "COMPONENT_NOT_READY") {
+    // No run undoes them for a workload or a health check, but they may always be a minor behind.
+    const patches =
+      kindOfCode(diagnosis.code) === "cluster" ? [] : (clusterWideChange(hop)?.controlPlane ?? []);
+    return [
+      ...rounds,
+      { ...emptyRound, controlPlane: reversible(scope, patches).map(withoutApiServer) },
+    ];
+  }
   // A component that has never started has stored nothing, so it can go back in any hop.
   const failed = hop?.kubernetes?.controlPlane.filter(({ hasFailed }) => hasFailed) ?? [];
   return [{ ...emptyRound, controlPlane: reversible(scope, failed) }];
+}
+
+function withoutApiServer({ node, part }: PatchedNode): PatchedNode {
+  const { "kube-apiserver": _kept, ...previousTags } = part.previousTags;
+  return { node, part: { ...part, previousTags } };
 }
 
 /** Omits the components that have gone back already. */

@@ -36,8 +36,7 @@ export function restoreSystems(
   const rollbacks = withoutConflicts(failed.flatMap((name) => rollbackOf(name, facts) ?? []));
   if (rollbacks.length === 0) {
     const isOfWorkload = kindOfCode(code) === "workloads" || kindOfCode(code) === "regression";
-    if (!isOfWorkload && failed.length === 0) return undefined;
-    return (isOfWorkload ? edit : undefined) ?? explainEtcdLimit(facts);
+    return isOfWorkload ? edit : undefined;
   }
   const names = rollbacks.map(({ node }) => node.node);
   const isBack =
@@ -79,14 +78,13 @@ function overrideAdvice(rollbacks: readonly Rollback[], facts: FailureFacts): Me
   return msg`${note}Run: ${chain([...commands, pulumiUp])}`;
 }
 
-function explainEtcdLimit(facts: FailureFacts): string | undefined {
+/** Whether etcd's new minor keeps the control plane on the Talos version of the hop. */
+export function isTalosIrreversible(facts: FailureFacts): boolean {
   const { hop } = facts;
-  if (!hop?.isUpgrade) return undefined;
-  const isHeld = hop.nodes.some(
+  if (hop?.kind !== "talos" || !hop.isUpgrade) return false;
+  return hop.nodes.some(
     (each) => each.isControlPlane && isHeldByEtcd({ ...each, to: hop.to }, facts),
   );
-  if (!isHeld) return undefined;
-  return `There is no way back for the control plane, because etcd cannot return to its previous minor. If Talos ${hop.to} is the cause, request a fixed release.`;
 }
 
 function hasFallenBack({ node }: Rollback, { snapshot }: FailureFacts): boolean {

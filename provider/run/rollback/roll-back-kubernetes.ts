@@ -41,7 +41,6 @@ import {
   testedRegressions,
   awaitSteadyReplacements,
 } from "./rollback-test";
-import { isDeepStrictEqual } from "node:util";
 import { awaitPodNetwork } from "../manifests/data-path";
 import { revertRound } from "./revert-round";
 
@@ -239,15 +238,17 @@ function closeRecord(run: RunState, done: readonly Round[]): void {
   const reverted = done.flatMap(({ controlPlane }) => controlPlane);
   const restored = done.flatMap(({ addOns }) => addOns);
   const { controlPlane = [], rollouts = [] } = hop?.kubernetes ?? {};
-  const isLeft = ({ node, patched }: ChangedNode): boolean =>
-    !reverted.some(
-      (each) =>
-        each.node.name === node && isDeepStrictEqual(each.part.previousTags, patched?.previousTags),
+  // A reverted component that stayed in the record would look like an operator's revert.
+  const remainder = ({ rollback: _rollback, hasFailed: _failed, ...each }: ChangedNode) => {
+    const undone = reverted.find(({ node }) => node.name === each.node)?.part.previousTags ?? {};
+    const left = Object.entries(each.patched?.previousTags ?? {}).filter(
+      ([name]) => !(name in undone),
     );
+    const patched = each.patched && { ...each.patched, previousTags: Object.fromEntries(left) };
+    return left.length === 0 ? [] : { ...each, patched };
+  };
   updateKubernetesChange(run, {
-    controlPlane: controlPlane
-      .filter(isLeft)
-      .map(({ rollback: _rollback, hasFailed: _failed, ...each }) => each),
+    controlPlane: controlPlane.flatMap(remainder),
     rollouts: rollouts.filter((each) => !restored.some((other) => isSameWorkload(each, other))),
   });
   if (reverted.length + restored.length > 0) recordUnverifiedControlPlane(run);

@@ -182,6 +182,16 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     },
     fails,
   ],
+  "a controller manager under which a workload fails is reverted by a printed remedy": [
+    {
+      ...remedyOfMinor,
+      culprit: "kube-controller-manager",
+      symptom: "fails a workload's probe",
+      shape: "1+0",
+    },
+    fails,
+  ],
+  "a scheduler stays held although every kubelet has its version": [drawRow(74)],
   "the only API server is restored by the printed remedy": [
     { culprit: "kube-apiserver", shape: "1+0", ...manual, next: "printed remedy" },
     fails,

@@ -42,16 +42,27 @@ describe("trackActivity", () => {
     ({ kind: "waiting", wait: { node: "w-1", what, isHook: true } }) as const;
   for (const [phase, event, row, headline = row] of [
     ["waits", hook("the beforeNode hook ./gate"), "Waiting for the beforeNode hook ./gate, 50 s"],
-    ["waits", waiting("your health checks", "a: b"), "a: b · waiting for your health checks, 50 s", "Waiting for your health checks, 50 s: a: b"],
+    [
+      "waits",
+      waiting("your health checks", "a: b"),
+      "a: b · waiting for your health checks, 50 s",
+      "Waiting for your health checks, 50 s: a: b",
+    ],
     [
       "drains",
       { ...waiting("its pods to leave", "1 left"), elapsedMs: 30_000 },
-      "1 left · waiting for its pods to leave · Draining, 55 s", "Draining, 55 s: waiting for its pods to leave: 1 left",
+      "1 left · waiting for its pods to leave · Draining, 55 s",
+      "Draining, 55 s: waiting for its pods to leave: 1 left",
     ],
     ["installs", status("upgrading to Talos 1.13.0"), "Installing, 55 s"],
     ["reboots", waiting("it to boot", "unreachable"), "Rebooting, 55 s"],
     ["reboots", hook("the afterNode hook x"), "Waiting for the afterNode hook x, 50 s"],
-    ["settles", status("uncordoned"), "Uncordoned · Verifying, 55 s", "Verifying, 55 s: uncordoned"],
+    [
+      "settles",
+      status("uncordoned"),
+      "Uncordoned · Verifying, 55 s",
+      "Verifying, 55 s: uncordoned",
+    ],
   ] as const)
     it(`shows "${row}" in the node's row and in the headline`, () => {
       const run = start();
