@@ -56,7 +56,7 @@ const measurements = {
 const onRealNodes = ["real", "requests", "plain-loop", "bad-release", "kubernetes", "hop"];
 
 /** Skipped by default: all are slow, and `backups` needs 10 GiB of disk. */
-const onlyByName: readonly string[] = ["large", "rolls", "backups", ...onRealNodes];
+const onlyByName: readonly string[] = ["large", "rolls", "estimates", "backups", ...onRealNodes];
 
 /**
  * `npm run bench [-- --only <name>]… [--backup-mib <size>] [--rounds <number>]` prints figures and ratios. It fails only if

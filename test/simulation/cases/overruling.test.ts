@@ -6,6 +6,7 @@ import { addAgent } from "../bad-changes/node-losses";
 import { bad, before, type RepairStack, repairStack } from "../repairs/repair-stack";
 import { withPrintedEntry } from "../runner/config-commands";
 import { worker } from "./existing-stack";
+import { deployment, injectObjects } from "../../../simulator/cluster/defects/workload-defects";
 
 const { talosVersion, kubernetesVersion } = bad;
 const diagnostic = { id: "address-overlap", message: "addresses overlap", details: [] };
@@ -88,6 +89,17 @@ describe("overruling a signal", () => {
     const entry = `overrule:pod-network@${kubernetesVersion}`;
     await stack.ends(withPrintedEntry(bad, error, entry), "done");
     stack.assertHealthyOn(bad);
+  });
+
+  it("takes one edit after a rollback for a workload, with that workload's own entry", async () => {
+    const stack = await openStack();
+    injectObjects(stack.sim, [deployment({ name: "shop", replicas: 2 })]);
+    stack.inject({ kind: "pods-crash", app: "shop", talosVersion });
+    const error = await stack.ends({ talosVersion }, "ROLLED_BACK");
+    await stack.ends(
+      withPrintedEntry({ talosVersion }, error, "lose-workload:default/shop"),
+      "done",
+    );
   });
 
   it("still rolls back and holds the version for another failure", async () => {

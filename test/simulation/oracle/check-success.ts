@@ -8,7 +8,11 @@ import {
   baselineAnnotation,
   fallbackAnnotation,
 } from "../../../provider/model/fallback";
-import type { Degradations } from "../../../simulator/invariants/degradations";
+import {
+  type Degradations,
+  allDegradations,
+  componentDegradations,
+} from "../../../simulator/invariants/degradations";
 import { currentExtensionName } from "../../../simulator/cluster/factory/schematics";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { platformOf } from "../../../simulator/cluster/node/hardware";
@@ -156,8 +160,26 @@ export function invariantsOfOneRun(request: Properties): readonly Invariant[] {
   const others = [
     "cordon-state-restored",
     ...(mayLoseExtensions(request) ? ["no-extension-lost"] : []),
+    ...(overrulesDegradations(request) ? ["cluster-whole-before-next-node"] : []),
   ];
   return invariants.filter(({ name }) => !others.includes(name));
+}
+
+/** What must not last when a run succeeds. */
+export function forbiddenDegradations(
+  sim: SimulatedCluster,
+  request: Properties,
+): readonly string[] {
+  const overruled = overrulesDegradations(request) ? componentDegradations(sim) : [];
+  return allDegradations(sim).filter((each) => !overruled.includes(each));
+}
+
+/** Whether the operator overrules every check that `cluster-whole-before-next-node` requires. */
+function overrulesDegradations(request: Properties): boolean {
+  const allow = (request["allow"] ?? []) as readonly string[];
+  return ["diagnostics", "kube-proxy", "coredns"].every((check) =>
+    allow.some((entry) => entry.startsWith(`overrule:${check}@`)),
+  );
 }
 
 /** Whether the operator allows images without the extensions of the nodes. */

@@ -2,11 +2,7 @@ import assert from "node:assert/strict";
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
 import { attachChecker } from "../../../simulator/invariants";
 import { cordonStateRestored } from "../../../simulator/invariants/conduct";
-import {
-  allDegradations,
-  trackDegradations,
-  type Degradations,
-} from "../../../simulator/invariants/degradations";
+import { trackDegradations, type Degradations } from "../../../simulator/invariants/degradations";
 import type { InvariantOptions } from "../../../simulator/invariants/invariant";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import {
@@ -16,6 +12,7 @@ import {
   invariantsOfOneRun,
   invariantOptions,
   ScenarioFailed,
+  forbiddenDegradations,
 } from "../oracle/check-success";
 import { type Covered, coveredBy } from "./coverage";
 import { type GroundTruth, peekAll } from "../oracle/history";
@@ -178,7 +175,7 @@ async function runOnce(fixture: Fixture, run: number): Promise<RunEnd> {
   });
   trace("operator", `pulumi up, run ${run}`);
   const startedAt = clock.now();
-  const degradations = trackDegradations(sim, allDegradations);
+  const degradations = trackDegradations(sim, () => forbiddenDegradations(sim, fixture.request));
   sim.listeners.add(degradations.observe);
   const ended = await runProcess(fixture, {
     kill,

@@ -14,6 +14,7 @@ import {
   withSoakAndLeftPods,
   withSurge,
   withKubeletDrains,
+  withEverythingOverruled,
 } from "./generate-settings";
 import { withOwner } from "./generate-owner";
 import { withOverrides } from "./generate-overrides";
@@ -54,7 +55,9 @@ export function generateScenario(seed: number): Scenario {
     withDescribedOperator(withSoakAndLeftPods(withRareCases(scenario, move))),
   );
   const nodes = [...sim.nodes.keys()];
-  return withReboots(withOwner(withKubeletDrains(withSurge(complete)), nodes), nodes);
+  const configured = withReboots(withOwner(withKubeletDrains(withSurge(complete)), nodes), nodes);
+  // It draws nothing, so that every seed keeps its other settings.
+  return seed % 40 === 28 ? withEverythingOverruled(configured) : configured;
 }
 
 function drawKill(random: Random, run: number): Kill {
