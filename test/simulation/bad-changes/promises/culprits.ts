@@ -54,6 +54,7 @@ function ofPods(
   const affects: Culprit["affects"] = ({ name }) =>
     store
       .peekAll("Pod", "kube-system")
+      .filter(({ status }) => status?.phase !== "Failed")
       .some((pod) => (scope === "cluster" || nodeNameOf(pod) === name) && selects(pod));
   return { affects, process: { kind: "pods", selects } };
 }
