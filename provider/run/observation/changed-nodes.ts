@@ -31,8 +31,12 @@ export function awaitingRepair(run: RunState): ReadonlySet<string> {
   const { regressions = [] } = run.unresolved.hop ?? {};
   if (regressions.length === 0 || !isRepairing(run)) return new Set();
   const pending = [...rebootedNames(run.planned.plan.changes), ...pendingNodeNames(run)];
+  const awaitsControlPlane =
+    run.planned.plan.hops[0]?.kind === "kubernetes" && !continuedHop(run)?.isControlPlaneVerified;
   const isAwaited = regressions.some(({ nodes }) =>
-    nodes.length === 0 ? pending.length > 0 : nodes.some((node) => pending.includes(node)),
+    nodes.length === 0
+      ? pending.length > 0 || awaitsControlPlane
+      : nodes.some((node) => pending.includes(node)),
   );
   return new Set(isAwaited ? regressions.map(({ subject }) => subject) : []);
 }
