@@ -21,7 +21,6 @@ import { canReturnTo } from "../../plan/way-back";
 import { cliCommand, placeholder } from "../../errors/commands";
 import { type KubernetesApi, unlessPortError } from "../../ports";
 import { revisionOf, templateOf } from "../../workloads/templates";
-import { kindOfCode } from "../failure/error-kinds";
 import {
   type Blame,
   type Round,
@@ -96,9 +95,11 @@ function listRounds({ hop, snapshot, diagnosis }: FailureFacts, blame: Blame): r
   const hasComponents = rounds.some(({ controlPlane }) => controlPlane.length > 0);
   if (hasComponents) return rounds;
   if (diagnosis.code !== "COMPONENT_NOT_READY") {
-    // No run undoes them for a workload or a health check, but they may always be a minor behind.
+    // No run undoes them for a workload or a health check, but they may always be a minor behind. A failed talosctl is no reason to.
     const patches =
-      kindOfCode(diagnosis.code) === "cluster" ? [] : (clusterWideChange(hop)?.controlPlane ?? []);
+      diagnosis.code === "KUBERNETES_NOT_UPGRADED"
+        ? []
+        : (clusterWideChange(hop)?.controlPlane ?? []);
     return [
       ...rounds,
       { ...emptyRound, controlPlane: reversible(scope, patches).map(withoutApiServer) },

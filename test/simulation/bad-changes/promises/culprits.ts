@@ -1,3 +1,4 @@
+import { fieldsOf } from "../../../../provider/model/fields";
 import { workloadObject } from "../../../../simulator/cluster/add-ons/stateful-operators";
 import { injectObjects } from "../../../../simulator/cluster/defects/workload-defects";
 import { requestReconcile } from "../../../../simulator/cluster/internals";
@@ -54,7 +55,7 @@ function ofPods(
   const affects: Culprit["affects"] = ({ name }) =>
     store
       .peekAll("Pod", "kube-system")
-      .filter(({ status }) => status?.phase !== "Failed")
+      .filter(({ status }) => fieldsOf(status)["phase"] !== "Failed")
       .some((pod) => (scope === "cluster" || nodeNameOf(pod) === name) && selects(pod));
   return { affects, process: { kind: "pods", selects } };
 }
