@@ -234,13 +234,19 @@ function describeReasonFirst(
   now: number,
 ): string | undefined {
   if (detail === undefined) return undefined;
-  // The row has the node's name already.
-  const reason = detail.reason?.replace(`${node}: `, "");
+  const reason = detail.reason && withoutOwnName(detail.reason, node);
   const context =
     phase === undefined
       ? [withElapsed(detail, now)]
       : [detail.name, withElapsed({ ...phase, name: phaseName(phase.name) }, now)];
   return reason ? [reason, ...context].join(" · ") : capitalize(context.join(" · "));
+}
+
+/** The row has the node's name already. The name of a check, such as `nodes-ready`, says less than what follows it. */
+function withoutOwnName(reason: string, node: string): string {
+  const text = reason.replace(/^[a-z]+(?:-[a-z]+)+: /, "").replaceAll(` on ${node} `, " ");
+  const subject = [`${node}: `, `${node} `].find((each) => text.startsWith(each)) ?? "";
+  return text.slice(subject.length);
 }
 
 function stateOf({ phase, detail }: Shown): string {

@@ -74,6 +74,18 @@ describe("trackActivity", () => {
       assert.equal(run.current().headline, `w-1: ${headline}`);
     });
 
+  for (const [reason, content] of [
+    ["nodes-ready: kubelet on w-1 is not healthy", "kubelet is not healthy"],
+    ["w-1 is booting", "is booting"],
+    ["w-10 is booting", "w-10 is booting"],
+  ] as const)
+    it(`starts the row with the content of "${reason}"`, () => {
+      const run = start();
+      run.begin("w-1", "settles");
+      run.reporter.emit(waiting("it to be ready", reason));
+      assert.equal(run.row("w-1")?.split(" · ")[0], content);
+    });
+
   it("names a wait that reports nothing, unless it is short, and only until it ends", () => {
     const { reporter, current, pass } = start();
     reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: "Back up etcd" });
