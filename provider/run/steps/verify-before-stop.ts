@@ -1,5 +1,5 @@
 import type { RunState } from "../run-state";
-import { UpgradeError } from "../../errors/upgrade-error";
+import type { UpgradeError } from "../../errors/upgrade-error";
 import { isRepairing } from "../begun-hop";
 import { ignoringGracefulStops } from "../stopping";
 import { toUpgradeError } from "../run-result";
