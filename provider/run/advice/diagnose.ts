@@ -1,7 +1,7 @@
 import { catalogue } from "../../errors/catalogue";
 import { redact } from "../../errors/redact";
 import { render } from "../../errors/render";
-import { UpgradeError, hasCode, withValues } from "../../errors/upgrade-error";
+import { type UpgradeError, hasCode, withValues } from "../../errors/upgrade-error";
 import { begunRollouts } from "../../model/changes/kubernetes-change";
 import { type Diagnosis, maxCauseLength } from "../../model/diagnosis";
 import { isFailing } from "../../model/regression";
