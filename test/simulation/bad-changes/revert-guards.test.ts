@@ -6,7 +6,7 @@ import { hourMs } from "./applications";
 import { openRow } from "./promises/open-row";
 import { requestedVersions } from "./promises/requests";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
-import { controlPlanesOf } from "../../unit/simulator/cluster/fixtures/recovery";
+import { controlPlanesOf } from "../../../simulator/cluster/nodes";
 import { programComponents } from "../../../simulator/cluster/node/component-programs";
 import { operations } from "../../../simulator/cluster/operations";
 import { patchAs } from "../cases/shipped-objects";
