@@ -5,10 +5,11 @@ import { areShipped, shippedWorkloads } from "../workloads/shipped-workloads";
 import { revisionOf, templateOf } from "../workloads/templates";
 import type { HeldManifests, ManifestPair, PreflightInput } from "./facts";
 import { isTriedAgain } from "../model/fallback";
+import { isRollback } from "../state/repair";
 
 /** Predicts whether a run skips the manifests that Talos serves now, because they have a pod template that has failed. */
 export function findHeldManifests(
-  { unresolved, request, damage }: PreflightInput,
+  { unresolved, request, damage, plan }: PreflightInput,
   pairs: readonly ManifestPair[],
 ): HeldManifests | undefined {
   const workloads = shippedWorkloads(pairs.map(({ manifest }) => manifest));
@@ -26,7 +27,7 @@ export function findHeldManifests(
       return { templates: suspects, restored, acceptedAs: failed.to };
   }
   const held = unresolved?.heldTemplates
-    ?.filter((each) => !isTriedAgain(each, request))
+    ?.filter((each) => plan.hops.some(isRollback) || !isTriedAgain(each, request))
     .find((each) => !isReleased(each, request) && areShipped(each.templates ?? [], workloads));
   return (
     held && { templates: held.templates ?? [], restored: [], acceptedAs: acceptingNames(held)[0] }

@@ -116,6 +116,9 @@ export function trackNodeHealth(sim: SimulatedCluster): NodeHealth {
     if (isUnhealthy(sim, node)) since.set(node.name, Number.NEGATIVE_INFINITY);
   return {
     observe(change) {
+      // A machine that replaces it under its name starts like any other that joins.
+      if (change.kind === "log" && change.entry.action === "left")
+        since.delete(change.entry.node ?? "");
       if (change.kind === "etcd") for (const node of sim.nodes.values()) refresh(node);
       const node = change.kind === "node" ? sim.nodes.get(change.node) : undefined;
       if (node !== undefined) refresh(node);

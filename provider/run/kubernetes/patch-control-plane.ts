@@ -11,7 +11,7 @@ import { findBroken } from "./broken-components";
 import { applyPatch, preparePatch } from "./patch-images";
 import { pullingKubeProxy } from "./pull-proxy";
 import { requirePatchKept } from "../other-writers";
-import { pullAll, type ImagePull } from "../node/pull-image";
+import { pullAll, type ImagePull } from "../images/pull-image";
 import { apiServerVersionsOf } from "../../model/snapshot";
 import { componentError } from "./component-error";
 

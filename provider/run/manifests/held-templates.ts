@@ -14,6 +14,7 @@ import { readObject, recordedRollouts } from "./record-rollouts";
 import { isRestorable, restoreIfPossible } from "./restore-add-ons";
 import { revisionOf, templateOf } from "../../workloads/templates";
 import { areShipped, type ShippedWorkload } from "../../workloads/shipped-workloads";
+import { isRollback } from "../../state/repair";
 
 /** The holds that this run has added, which its later hops must respect too. */
 const added = perRun((): Rejection[] => []);
@@ -33,7 +34,9 @@ export async function holdFailedTemplates(
 
   for (const rejection of [...added(run), ...(run.unresolved.heldTemplates ?? [])]) {
     if (isReleased(rejection, run.request)) continue;
-    if (!isTriedAgain(rejection, run.request) && areShipped(rejection.templates ?? [], workloads)) {
+    // The way back is no occasion for another try.
+    const isRetry = isTriedAgain(rejection, run.request) && !isRollback(run.hop);
+    if (!isRetry && areShipped(rejection.templates ?? [], workloads)) {
       warnOfHold(run, rejection);
       return true;
     }

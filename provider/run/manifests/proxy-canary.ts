@@ -42,7 +42,7 @@ import {
 import { differences } from "../../preflight/manifest-differences";
 import { expectsHealthPort, probeHealthPort } from "./proxy-health-port";
 import { pauseNote } from "./paused-rollout";
-import { requireNoPodDown } from "../kubernetes/pods-down";
+import { requireNoPodDown } from "./pods-down";
 import { requireChecksOfChange } from "../checks";
 
 /** For a crash loop to show, and to last. */

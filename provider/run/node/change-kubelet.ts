@@ -8,7 +8,7 @@ import { watchKubelet } from "../observation/watch-kubelet";
 import { requireRecovery } from "../workloads/workload-baseline";
 import { isRepairing } from "../begun-hop";
 import type { NodeTurn } from "./node-turn";
-import { requireImage } from "./pull-image";
+import { requireImage } from "../images/pull-image";
 import { awaitStaticPods } from "../kubernetes/await-components";
 import { requirePodNetwork } from "../manifests/data-path";
 import { requirePatchKept } from "../other-writers";

@@ -8,7 +8,7 @@ import { throwIfDeleted } from "../drain/cordon";
 import { recordAttempt, recordFallback } from "./fallback";
 import { bootIdWithRetry, followNode } from "../follow-node";
 import { installsWithReboot, needsInstaller, type NodeTurn } from "./node-turn";
-import { pullIntoMemory, requireImage } from "./pull-image";
+import { pullIntoMemory, requireImage } from "../images/pull-image";
 import { awaitSafe } from "./boot-image";
 import { isSafeNow } from "../etcd/quorum";
 import { storedName } from "../../model/images";

@@ -27,9 +27,12 @@ import { wasHealthy } from "../observation/working-templates";
 import { awaitOwnPods } from "../workloads/own-pods";
 import { mayBeSlow } from "../workloads/start-times";
 import { checkApiServer } from "../kubernetes/serving-api-servers";
+import { hasFailedOn } from "../kubernetes/failed-components";
+import { controlPlaneNames } from "../../model/node";
 
 /** What was seen to fail on the node itself, as the name of a signal. A request that fails counts for nothing. */
 export async function findFault(turn: NodeTurn): Promise<"node" | "workloads" | undefined> {
+  if (hasFailedOn(turn.run, turn.node.name, ["kubelet", ...controlPlaneNames])) return "node";
   for (const probe of [
     isUnready,
     lacksSystemParts,

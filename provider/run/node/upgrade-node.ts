@@ -14,7 +14,7 @@ import { beforeDown, throwIfStopped, isStop } from "../stopping";
 import { recordBaseline } from "../workloads/workload-baseline";
 import { asWaiting } from "../../verify/wait-for";
 import { bootImage } from "./boot-image";
-import { requireImage } from "./pull-image";
+import { requireImage } from "../images/pull-image";
 import { clearAfterUpgrade, recordFailedAttempt } from "./fallback";
 import { startNodeEvents } from "./node-events";
 import { pauseBefore, startPause } from "./pause-between-nodes";

@@ -4,7 +4,7 @@ import { isRebootOnly, type Plan, type UpgradeNode } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
 import { pendingNodes } from "../progress";
-import { type ImagePull, pullAll } from "../node/pull-image";
+import { type ImagePull, pullAll } from "../images/pull-image";
 import { listed } from "../../model/text";
 import { imageSources, schematicIn } from "../../model/images";
 import { UpgradeError } from "../../errors/upgrade-error";

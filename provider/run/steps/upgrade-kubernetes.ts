@@ -32,8 +32,8 @@ import type { Node } from "../../model/node";
 import { repairFailedKubelets } from "./upgrade-kubelets";
 import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
 import { recordedRollouts } from "../manifests/record-rollouts";
-import { pullAll } from "../node/pull-image";
-import { requireNoPodDown } from "../kubernetes/pods-down";
+import { pullAll } from "../images/pull-image";
+import { requireNoPodDown } from "../manifests/pods-down";
 
 // talosctl waits for kube-proxy and the network plugin, which are replaced one node at a time.
 const minTimeoutMs = 3_600_000;

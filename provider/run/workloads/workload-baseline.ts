@@ -4,7 +4,7 @@ import type { Amounts, WorkloadBaseline } from "../../model/fallback";
 import { type Fields, fieldsOf } from "../../model/fields";
 import type { Request } from "../../model/request";
 import { unlessPortError } from "../../ports";
-import { withRetry, waitFor } from "../../verify/wait-for";
+import { withRetry, waitFor, type Waiting } from "../../verify/wait-for";
 import { isRepairing } from "../begun-hop";
 import { pendingHop } from "../progress";
 import type { RunState } from "../run-state";
@@ -40,6 +40,7 @@ import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
 import { doubleTimeoutCommand } from "../../errors/commands";
 import { reportRecovery, reportUnrecovered } from "./recovery-regressions";
 import { isOnSchedule, recordStartTime } from "./start-times";
+import { unlessComponentFailed } from "../kubernetes/failed-components";
 
 const intervalMs = 5_000;
 // A container that dies soon after each start is ready until then.
@@ -232,8 +233,9 @@ async function awaitBaseline(
     waitedMs += moreMs;
     return moreMs;
   };
+  const what = "pods and resources to recover";
   const result = await waitFor(run.ports, {
-    what: "pods and resources to recover",
+    what,
     deadlineMs: recoveryMs,
     extension,
     intervalMs,
@@ -256,7 +258,8 @@ async function awaitBaseline(
         if (!advised.has(advice)) reporter.warn(advice);
         advised.add(advice);
       }
-      return { kind: "waiting", reason: found.map(describeLoss).join("; ") };
+      const waiting: Waiting = { kind: "waiting", reason: found.map(describeLoss).join("; ") };
+      return unlessComponentFailed(run, { what }, Promise.resolve(waiting));
     },
   });
   if (hasEnded) return "ended-early";

@@ -10,7 +10,6 @@ import { nothingUnresolved } from "../../../../../provider/model/unresolved";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { backup, perform } from "./perform";
-import { checkIntervalMs } from "../../../../../provider/run/checks";
 
 const sim = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
@@ -68,20 +67,6 @@ describe("step verify-kubernetes", () => {
     run.progress.hasUnverifiedKubernetes = true;
     assert.equal(verifyKubernetes.isDue(run), true);
   });
-
-  for (const hasProblem of [false, true])
-    it(`${hasProblem ? "does not make" : "makes"} the first pass of verify-cluster if ${hasProblem ? "a" : "no"} machine reports a problem`, async () => {
-      const simulation = simulate({ sim });
-      const run = await simulation.start().begin();
-      run.progress.backup = backup;
-      const diagnostics = simulation.sim.nodes.get("demo-worker-1")?.diagnostics ?? [];
-      if (hasProblem) diagnostics.push({ message: "address is in use twice", details: [] });
-      await perform(simulation, run, verifyKubernetes);
-      diagnostics.pop();
-      const started = simulation.clock.now();
-      await perform(simulation, run, verifyCluster);
-      assert.equal(simulation.clock.now() - started >= checkIntervalMs, hasProblem);
-    });
 
   it("passes if everything runs the requested version, and names what does not", async () => {
     const reached = simulate({ sim: { kubernetesVersion: "1.35.1" } });

@@ -5,7 +5,7 @@ import type { UpgradeNode } from "../../../../../provider/model/plan";
 import { pendingNodes } from "../../../../../provider/run/progress";
 import { PortError } from "../../../../../provider/ports";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import { pullImage, requireImage, notPulled } from "../../../../../provider/run/node/pull-image";
+import { pullImage, requireImage, notPulled } from "../../../../../provider/run/images/pull-image";
 import { mutations } from "../../../../simulation/assertions";
 import { namesImage } from "../../../../../provider/model/images";
 
