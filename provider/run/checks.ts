@@ -35,7 +35,7 @@ import { getOrCreate } from "../model/memoize";
 import type { Focus } from "../observe/settled-workers";
 import { isTalosLagging } from "./workloads/static-pods";
 import { oneAtATime } from "./shared-observations";
-import { isRebootOnly } from "../model/plan";
+import { hasClusterChanges, isRebootOnly } from "../model/plan";
 import { isPatch } from "../model/changes/parts";
 import { scopeOf } from "../model/changes/patch-traits";
 import { pendingDamage } from "./damage";
@@ -327,8 +327,9 @@ function timeoutTracker(run: RunState): (failure: FailedCheck, failingMs: number
 }
 
 /**
- * Waits until all of the user's health checks pass: twice in a row after a change or a failure. Each check's timeout counts
- * from its first failure, once storage and operators have recovered. `before` names the operation that is waiting, such as `before cp-1 went down`.
+ * Waits until all of the user's health checks pass: twice in a row after a failure, and at the end. Each check's timeout counts
+ * from its first failure, once storage and operators have recovered. `before` names the operation that is waiting,
+ * such as `before cp-1 went down`.
  *
  * @throws UpgradeError HEALTH_CHECK_CLOSED with the failures, RUN_STOPPED.
  */
@@ -365,8 +366,8 @@ export async function healthChecksPass(
   // When each check started failing, kept for two polls so that a flapping check still counts as failing.
   let last = new Map<HealthCheck, number>();
   let beforeLast = last;
-  // Between two nodes, the checks run again soon anyway.
-  let needsConfirmation = node === undefined && progress.begun.length > 0;
+  // Until the end of the run, the checks run again soon anyway.
+  let needsConfirmation = !hasClusterChanges(run.planned.plan) && !progress.hasUnverifiedKubernetes;
   const isOverdue = timeoutTracker(run);
   const failedError = (failed: readonly FailedCheck[]): UpgradeError =>
     new UpgradeError("HEALTH_CHECK_CLOSED", {

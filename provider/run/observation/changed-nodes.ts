@@ -111,6 +111,11 @@ export function runsChange(run: RunState, changed: ChangedNode): boolean {
   return isRunningOn(partsOf(run, changed), live);
 }
 
+export function nodesWithChange(run: RunState): ReadonlySet<string> {
+  const changed = run.progress.hop?.nodes.filter((each) => runsChange(run, each));
+  return new Set(changed?.map(({ node }) => node));
+}
+
 /** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
 export function unobservedNodes(run: RunState): readonly string[] {
   const { hop, nodes, upgraded } = run.progress;

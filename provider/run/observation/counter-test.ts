@@ -23,7 +23,7 @@ import { abortError } from "../stopping";
 import { unchangedNodes } from "./changed-nodes";
 import { isPulling, maxBackoffMs } from "./lasting-faults";
 import { type Placement, setTaints, steerPodsAway, whyProtected } from "./move-pods";
-import { isOnItsWay, type PodFault, usualStartMs } from "./pod-faults";
+import { isOnItsWay, isTestedByRevert, type PodFault, usualStartMs } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
 import { expectedStartMs, knownStartMs } from "../workloads/start-times";
 
@@ -61,7 +61,7 @@ export function compareSiblings(run: RunState, test: CounterTest): TestResult {
   );
   if (witness !== undefined) return works(run, witness);
   const protection = whyProtected(run.request, fault.pod);
-  if (protection !== undefined && targets.length > 0)
+  if (protection !== undefined && targets.length > 0 && !isTestedByRevert(run, fault))
     return { outcome: "untested", detail: protection };
   return { outcome: "needs-rollback", detail: "no unchanged node can start such a pod" };
 }

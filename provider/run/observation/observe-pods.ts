@@ -19,7 +19,7 @@ import {
 import { isRolledBack, perRun, type RunState } from "../run-state";
 import { recordFailingReplacement } from "../workloads/crashing-pods";
 import { recordFailureWithoutChange } from "../workloads/earlier-problems";
-import { awaitingRepair, runsChange, isClusterObserved } from "./changed-nodes";
+import { awaitingRepair, isClusterObserved, nodesWithChange } from "./changed-nodes";
 import {
   canMove,
   compareSiblings,
@@ -40,7 +40,7 @@ import {
   hasCrashed,
   hasRevertibleKubelet,
 } from "./pod-faults";
-import { unchangedMs, workingMs } from "./pod-history";
+import { historyOf, workingMs } from "./pod-history";
 import {
   byTemplate,
   isUsualStart,
@@ -59,7 +59,6 @@ import {
   describeRollout,
   isSameWorkload,
 } from "../../model/changes/kubernetes-change";
-import type { WorkloadRollout } from "../../model/unresolved";
 
 /** Pods that worked before the change must work on the changed nodes. */
 export const podSignal: Signal = { observe, retest };
@@ -118,15 +117,7 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
     return blameCluster(run, found, suspected);
 
   const worksElsewhere = countWorkingNodes(run, test, suspected) >= suspected.nodes.length;
-  if (isTestedByRevert(run, fault) && !notBefore.has(template)) {
-    if (worksElsewhere) {
-      // Its short deadline was meant for a fault of the kubelet.
-      notBefore.set(template, run.ports.clock.now() + remainingRecoveryMs(run, pod));
-      return undefined;
-    }
-    return leaveToRevert(run, found, test, suspected);
-  }
-  const isMoved = canMove(run, test) && !notBefore.has(template);
+  const isMoved = canMove(run, test) && !notBefore.has(template) && !isTestedByRevert(run, fault);
   if (isMoved) {
     // After a kill, the next run must know how long to watch this template.
     reportRegression(run, suspected);
@@ -149,9 +140,10 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   const regression = { ...suspected, evidence, mayBeTransient };
   if (isCleared(regression)) return clearNodes(run, found, { regression, pod, exposed, detail });
   const hasStayed = !isMoved || outcome === "needs-rollback";
-  if (hasStayed && !notBefore.has(template)) {
-    const isQuick = !worksElsewhere && isQuicklyReverted(run, fault);
-    notBefore.set(template, run.ports.clock.now() + (isQuick ? 0 : remainingRecoveryMs(run, pod)));
+  const isQuick = !worksElsewhere && isQuicklyReverted(run, fault);
+  if (hasStayed && !isQuick && !notBefore.has(template)) {
+    // A pod that cannot move gets all of `recoverySeconds`, because only a stop or a rollback can follow.
+    notBefore.set(template, historyOf(run, pod).since + run.request.timeouts.recoveryMs);
     return undefined;
   }
   reportRegression(run, regression);
@@ -167,8 +159,9 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   return { regression, pod, exposed, detail: reason };
 }
 
-/** A container that cannot run at all is evidence enough for a revert that takes seconds. */
+/** A lost readiness, or a container that cannot run at all, is evidence enough for a revert that takes seconds. */
 function isQuicklyReverted(run: RunState, { pod, symptom }: PodFault): boolean {
+  if (isTestedByRevert(run, { pod, symptom })) return true;
   if (symptom !== "crashing" || !hasRevertibleKubelet(run, pod)) return false;
   return isNodeBound(workloadOf(pod)) || lastRunMsOf(pod) < minSteadyMs;
 }
@@ -192,7 +185,7 @@ function clearNodes(
     begunRollouts(hop.kubernetes).length > 0 &&
     run.request.rollbackOnFailure &&
     isTestable(run, regression) &&
-    !isSurging(pod, found.pods);
+    !isSurging(found);
   // Otherwise every job would restart it, and stop at the same point.
   if (!testsAddOns) recordFailureWithoutChange(run, pod);
   return blameCluster(run, found, regression);
@@ -204,12 +197,12 @@ const crashLoopPatienceMs = 300_000;
 /** Undefined while the workload still has time to recover by itself. */
 function blameCluster(
   run: RunState,
-  { fault, notBefore, pods }: Examination,
+  found: Examination,
   suspected: Regression,
 ): PodFinding | undefined {
-  const { pod } = fault;
+  const { fault, notBefore } = found;
   const { recoveryMs } = run.request.timeouts;
-  const finding = clusterFinding(run, pod, suspected, pods);
+  const finding = clusterFinding(run, found, suspected);
   const isOwn = isSystemTemplate(suspected.subject);
   const patienceMs = hasCrashed(fault) ? Math.min(crashLoopPatienceMs, recoveryMs) : recoveryMs;
   const leftMs = patienceMs - openMsOf(run, suspected);
@@ -221,28 +214,18 @@ function blameCluster(
   return undefined;
 }
 
-function findRollout({ progress }: RunState, pod: PodFacts): WorkloadRollout | undefined {
-  return begunRollouts(progress.hop?.kubernetes).find((each) =>
-    isSameWorkload(each, workloadOf(pod)),
-  );
-}
-
 /** A surge's failing pod is removed when the run stops, so a rollback would have nothing to test. */
-function isSurging(pod: PodFacts, pods: readonly PodFacts[]): boolean {
+function isSurging({ fault: { pod }, pods }: Examination): boolean {
   return pods.some((each) => each.isDetached && templateKey(each) === templateKey(pod));
 }
 
-function clusterFinding(
-  run: RunState,
-  pod: PodFacts,
-  suspected: Regression,
-  pods: readonly PodFacts[],
-): PodFinding {
+function clusterFinding(run: RunState, found: Examination, suspected: Regression): PodFinding {
+  const { pod } = found.fault;
   const { kubernetes, afterKubernetes = "" } = run.progress.hop ?? {};
-  const evidence: Evidence = isSurging(pod, pods)
+  const evidence: Evidence = isSurging(found)
     ? untested
     : { ...untested, withoutChange: "needs-rollback" };
-  const rollout = findRollout(run, pod);
+  const rollout = begunRollouts(kubernetes).find((each) => isSameWorkload(each, workloadOf(pod)));
   const detail =
     rollout === undefined
       ? `all nodes use Kubernetes ${kubernetes?.to ?? afterKubernetes}`
@@ -260,26 +243,6 @@ function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding)
   recordUnhealthy(run, templateKey(pod));
   recordFailingReplacement(run, pod);
   run.ports.reporter.warn(`${workloadName(pod)}: ${detail}, so the change is not the cause`);
-}
-
-/** Undefined if the pod's siblings have failed under an old kubelet too. */
-function leaveToRevert(
-  run: RunState,
-  found: Examination,
-  test: CounterTest,
-  suspected: Regression,
-): PodFinding | undefined {
-  const { outcome, detail } = compareSiblings(run, { ...test, targets: [] });
-  const regression = { ...suspected, evidence: { ...suspected.evidence, withoutChange: outcome } };
-  const finding = { regression, pod: test.fault.pod, exposed: test.exposed, detail };
-  if (isCleared(regression)) return clearNodes(run, found, finding);
-  if (isConfirmed(regression)) return finding;
-  return { ...finding, detail: "only the previous kubelet can show whether it is the cause" };
-}
-
-/** A pod that cannot move gets all of `recoverySeconds`, because only a stop or a rollback can follow. */
-function remainingRecoveryMs(run: RunState, pod: PodFacts): number {
-  return run.request.timeouts.recoveryMs - unchangedMs(run, pod);
 }
 
 function countWorkingNodes(run: RunState, test: CounterTest, { nodes }: Regression): number {
@@ -374,9 +337,8 @@ export async function findKnownFaults(run: RunState): Promise<readonly PodFindin
   return findings;
 }
 
-function nodesWithChange(run: RunState): ReadonlySet<string> {
-  const changed = run.progress.hop?.nodes.filter((each) => runsChange(run, each));
-  return new Set(changed?.map(({ node }) => node));
+export async function listTemplate(run: RunState, template: string): Promise<readonly PodFacts[]> {
+  return (await listPods(run)).filter((pod) => isActive(pod) && templateKey(pod) === template);
 }
 
 function listPods({ ports }: RunState): Promise<readonly PodFacts[]> {
@@ -388,8 +350,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   if (regression.signal !== "pods") return undefined;
   const { subject, steadyMs = minSteadyMs } = regression;
   const hosts = nodesWithChange(run);
-  const isOfTemplate = (pod: PodFacts): boolean => isActive(pod) && templateKey(pod) === subject;
-  const pods = (await listPods(run)).filter(isOfTemplate);
+  const pods = await listTemplate(run, subject);
   // A rollback of Kubernetes concerns all nodes.
   const isEverywhere = run.progress.hop?.kind === "kubernetes" || regression.nodes.length === 0;
   const [witness] = pods
@@ -412,7 +373,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   if (suspect !== undefined && (await worksAgain(run, suspect, steadyMs)))
     return report({ withChange: "works" }, `pod ${pod.name} now works with the change`);
   if (witness === undefined && canMove(run, test)) result = await tryOnUnchangedNode(run, test);
-  if (result.outcome === "untested" && !(await listPods(run)).some(isOfTemplate))
+  if (result.outcome === "untested" && (await listTemplate(run, subject)).length === 0)
     result = { outcome: "recovers-late", detail: "its pod template was replaced during the test" };
   const followsRevert = result.outcome === "works" && suspect === undefined;
   const withoutChange = followsRevert ? recoveryAfterRevert(run, regression) : result.outcome;

@@ -9,7 +9,7 @@ import { perRun, type RunState } from "../run-state";
 import { newCachedReads } from "../workloads/cached-reads";
 import { hasExpired, unsteadinessOf } from "../workloads/earlier-problems";
 import { recordStartTime } from "../workloads/start-times";
-import { runsChange, unchangedNodes } from "./changed-nodes";
+import { nodesWithChange, unchangedNodes } from "./changed-nodes";
 import { minSteadyMs } from "./pod-symptoms";
 import {
   begunRollouts,
@@ -40,9 +40,7 @@ export async function trackTemplates(
   const { readyCounts, unhealthy, presumed, initial } = memory(run);
   const now = timeOfDay(run.ports.clock);
   // These are not observed while they are contained, or while a repair is about to replace their version.
-  const recorded = progress.begun.length === 0 ? progress.hop?.nodes : undefined;
-  const earlier = recorded?.filter((each) => runsChange(run, each)) ?? [];
-  const changed = new Set([...hosts, ...earlier.map(({ node }) => node)]);
+  const changed = new Set([...hosts, ...(progress.begun.length === 0 ? nodesWithChange(run) : [])]);
   if (isControlPlaneUnverified(run)) for (const { name } of run.snapshot.nodes) changed.add(name);
   const notWorking: string[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {

@@ -29,12 +29,8 @@ export interface HoldFacts {
  */
 export type Verdict = "held" | "retried" | "suspected" | "cleared";
 
-export function decideHold({
-  regressions,
-  remaining,
-  wasRetried,
-  isAlwaysHeld,
-}: HoldFacts): Verdict {
+export function decideHold(facts: HoldFacts): Verdict {
+  const { regressions, remaining, wasRetried, isAlwaysHeld } = facts;
   const holds = (each: ObservedRegression): boolean => {
     const isLate = each.evidence.withoutChange === "recovers-late";
     // Without a hold after the second rollback, jobs could install it and roll it back every hour.

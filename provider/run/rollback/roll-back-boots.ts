@@ -20,6 +20,8 @@ import { annotate, recordAttempt } from "../node/fallback";
 import type { NodeTurn } from "../node/node-turn";
 import { confirmSideBySide } from "../node/observe-failure";
 import { closeHooks, returnToService, successOutcome, verify } from "../node/return-to-service";
+import { nodesWithChange } from "../observation/changed-nodes";
+import { listTemplate } from "../observation/observe-pods";
 import { baselinePatch, releaseBaseline } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
 import type { RunState } from "../run-state";
@@ -49,8 +51,7 @@ import {
 } from "./rollback-test";
 import type { UndoneChange } from "./end-rollback";
 import { findFault } from "../node/observe-node";
-import { runsChange } from "../observation/changed-nodes";
-import { listTemplate, tryRestoredNodes } from "./try-restored-nodes";
+import { tryRestoredNodes } from "./try-restored-nodes";
 import { needsEviction } from "../../workloads/pod";
 import { findPart, hasPart } from "../../model/changes/parts";
 import { findEtcdObstacle } from "../etcd/minor-rollback";
@@ -234,13 +235,8 @@ export async function revertAndVerify(
   await revertInTurn(run, first, rollbacks);
   const { confirmed, unconfirmed } = await retestSignals(run, testedOn(run, namesOf(first)));
   if (confirmed !== undefined) rollbacks.failure = summarize(confirmed);
-  if (
-    confirmed !== undefined ||
-    (await confirmSideBySide(
-      run,
-      first.map(({ turn }) => turn),
-    ))
-  )
+  const restored = first.map(({ turn }) => turn);
+  if (confirmed !== undefined || (await confirmSideBySide(run, restored)))
     await revertInTurn(run, await applyRemedies(run, confirmed ?? rollbacks), rollbacks);
   const [ofNode] = unhealthy.values();
   const problem = ofNode ?? unconfirmed ?? (await verifyWorkloads(run, rollbacks));
@@ -273,12 +269,6 @@ async function verifyWorkloads(
   }
   if (problem !== undefined) for (const name of names) unhealthy.set(name, problem);
   return problem;
-}
-
-function nodesWithChange(run: RunState): readonly string[] {
-  return (run.progress.hop?.nodes ?? [])
-    .filter((each) => runsChange(run, each))
-    .map(({ node }) => node);
 }
 
 async function revertInTurn(
@@ -324,7 +314,7 @@ export async function closeRollbacks(
     );
   }
   const { hop } = run.progress;
-  const upgraded = nodesWithChange(run);
+  const upgraded = [...nodesWithChange(run)];
   const isOnlySystem = turns.every(({ parts }) => parts.length === 1 && hasPart(parts, "system"));
   return {
     regressions,

@@ -36,7 +36,6 @@ import {
   type Rollbacks,
   verifyNodes,
 } from "./roll-back-boots";
-import { hasKind } from "../failure/error-kinds";
 import {
   type KubernetesResult,
   type KubernetesRollback,
@@ -101,6 +100,9 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   const boots = opened.filter(({ patched }) => patched === undefined);
   const rollbacks = boots.length > 0 ? await resumeRollbacks(run, boots) : [];
   for (const regression of recordedRegressions(run)) concludeRegression(run, regression);
+  const unrecorded = regressionOfCode(cause.code, namesOf(rollbacks));
+  if (rollbacks.length > 0 && dueRegressions(run).length === 0 && originOf(unrecorded) !== "system")
+    concludeRegression(run, unrecorded);
   if (rollbacks.length > 0) throw await undoBoots(run, cause, rollbacks);
   const kubelets = isClusterRollbackOpen(run) ? [] : opened.map(({ node }) => node);
   const result = await undoKubernetes(
@@ -232,7 +234,7 @@ async function undoBoots(
     let regressions = concludedRegressions(run).filter(
       (each) => isConfirmed(each) || due.some((other) => isSameRegression(each, other)),
     );
-    const kubernetes = await undoEarlierHop(run, { ...cause, problem, regressions }, rollbacks);
+    const kubernetes = await undoEarlierHop(run, regressions, rollbacks);
     if (kubernetes !== undefined && kubernetes.problem === undefined) {
       rollbacks.unhealthy.clear();
       regressions = regressions.map((each) => ({
@@ -252,30 +254,21 @@ async function undoBoots(
   }
 }
 
-/** What the rollback of Talos has left. */
-interface Remainder extends Cause {
-  readonly problem: UpgradeError | undefined;
-  readonly regressions: readonly ObservedRegression[];
-}
-
 async function undoEarlierHop(
   run: RunState,
-  remainder: Remainder,
-  { all }: Rollbacks,
+  regressions: readonly ObservedRegression[],
+  { all, unhealthy, ...cause }: Rollbacks,
 ): Promise<KubernetesResult | undefined> {
-  const { problem, regressions } = remainder;
   // Workloads and health checks may fail after any reboot, including that of the rollback.
-  const ofSystem = regressions.filter(
-    (each) =>
-      originOf(each) === "system" &&
-      each.evidence.withChange !== "works" &&
-      !(each.signal === "node" && isConfirmed(each)),
+  const ofSystem = regressions.filter((each) => originOf(each) === "system");
+  const persists = ofSystem.some(({ evidence, signal }) =>
+    signal === "node" || signal === "pods"
+      ? evidence.withoutChange === "keeps-failing"
+      : unhealthy.size > 0,
   );
-  const persists =
-    problem !== undefined && !hasKind(problem, "health-check") && ofSystem.length > 0;
   if (!persists && !isClusterRollbackOpen(run)) return undefined;
   const remaining = asKubernetesRegressions(ofSystem, "CHECKS_FAILED", []);
-  const rollback = planKubernetesRollback(run, remainder, remaining);
+  const rollback = planKubernetesRollback(run, cause, remaining);
   const verify = async (): Promise<void> => {
     for (const { turn } of all) await awaitNodeReady(turn.run, turn.change, turn.bootId);
     await verifyNodes(run, namesOf(all));

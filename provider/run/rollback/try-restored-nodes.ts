@@ -1,11 +1,11 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { withRetry } from "../../verify/wait-for";
-import { isActive, isServing, type PodFacts } from "../../workloads/pod";
-import { isStateful, templateKey, workloadName, workloadOf } from "../../workloads/workload";
+import { isServing, type PodFacts } from "../../workloads/pod";
+import { isStateful, workloadName, workloadOf } from "../../workloads/workload";
 import { checksFailedError } from "../checks";
 import { isConfirmed, type ObservedRegression } from "../failure/judge";
 import { canMove, type TestResult, tryOnRestoredNode } from "../observation/counter-test";
 import { readPlacement } from "../observation/move-pods";
+import { listTemplate } from "../observation/observe-pods";
 import { minSteadyMs } from "../observation/pod-symptoms";
 import type { RunState } from "../run-state";
 
@@ -42,15 +42,6 @@ export async function tryRestoredNodes(
     if (result?.outcome !== "works") untested.push(workloadName(pod));
   }
   return { untested };
-}
-
-export async function listTemplate(
-  { ports }: RunState,
-  template: string,
-): Promise<readonly PodFacts[]> {
-  const request = () => ports.kubernetes.listPods({});
-  const pods = await withRetry(ports, { what: "the pods to be listed", request });
-  return pods.filter((pod) => isActive(pod) && templateKey(pod) === template);
 }
 
 function canLoseOne(pod: PodFacts, pods: readonly PodFacts[]): boolean {

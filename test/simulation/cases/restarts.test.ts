@@ -123,12 +123,16 @@ describe("a workload that would not start again", () => {
       else assert.deepEqual(await stack.job(request), done);
     });
 
-  it("is not suspected because the registry is down", async () => {
+  it("stays on its node for as long as the registry rejects the pulls of all others", async () => {
     const { sim, job } = stackWith("StatefulSet", 1);
     const home = nodeNameOf(sim.kubernetes.get("Pod", "apps", "db-0") ?? assert.fail());
-    for (const node of nodes) if (node !== home) armFault(sim, { kind: "pull-fails", node });
+    const repairs = nodes
+      .filter((node) => node !== home)
+      .map((node) => armFault(sim, { kind: "pull-fails", node }));
+    assert.equal((await job({ ...request, nodes: [home] })).code, "POD_CANNOT_RESTART");
+    assert.ok(sim.log.every(({ action }) => action !== "evict"));
+    repairs[0]?.();
     assert.deepEqual(await job({ ...request, nodes: [home] }), done);
-    assert.ok(sim.fired.has("pull-fails"));
   });
 
   for (const [title, repair] of [

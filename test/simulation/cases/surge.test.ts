@@ -357,3 +357,33 @@ describe("without drain.surge", () => {
     assert.doesNotMatch(lines.join("\n"), /drain\.surge/);
   });
 });
+
+describe("a replacement for which the scheduler finds no room", () => {
+  async function upgradeWithoutRoom(web: Web) {
+    const cluster = clusterWith(web);
+    const { sim, store } = cluster;
+    let hasSurged = false;
+    store.onChange(() => {
+      if (hasSurged || detachedPods(sim).length === 0) return;
+      hasSurged = true;
+      const node = store.get("Node", undefined, "demo-worker-2") ?? assert.fail();
+      store.write({ ...node, spec: { unschedulable: true } });
+    });
+    const { code } = await cluster.job({ ...surge, nodes: ["demo-worker-1"] });
+    assert.ok(hasSurged);
+    assert.deepEqual(detachedPods(sim), []);
+    return { ...cluster, code };
+  }
+
+  it("is given up, and the pod is evicted as usual", async () => {
+    const { code, lines } = await upgradeWithoutRoom({});
+    assert.equal(code, "done");
+    assert.match(lines.join("\n"), /room.*Deployment default\/web/);
+  });
+
+  it("does not get the pod past its PDB", async () => {
+    const { code, seen } = await upgradeWithoutRoom({ pdb: { minAvailable: 1 } });
+    assert.match(code ?? "", /^DRAIN_/);
+    assert.equal(seen.fewestReady, 1);
+  });
+});
