@@ -32,13 +32,14 @@ import {
 import { awaitLastingFaults, type LastingFaults } from "./lasting-faults";
 import { moveFailingPods, readPlacement, setTaints, steerPodsAway } from "./move-pods";
 import {
-  isExempt,
-  isOnItsWay,
-  type PodFault,
-  type TemplateFaults,
-  isTestedByRevert,
+  failsAtEveryStart,
   hasCrashed,
   hasRevertibleKubelet,
+  isExempt,
+  isOnItsWay,
+  isTestedByRevert,
+  type PodFault,
+  type TemplateFaults,
 } from "./pod-faults";
 import { historyOf, workingMs } from "./pod-history";
 import {
@@ -135,8 +136,7 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   // A second recovery is no coincidence.
   const withoutChange = hasRecovered && !isFirstRescue ? "works" : outcome;
   const evidence: Evidence = { withChange, withoutChange, worksElsewhere };
-  // The pod may have been running for weeks, so it was not compared with a pod of its age.
-  const mayBeTransient = faults.length === 1 && run.progress.hop?.kind === "kubernetes";
+  const mayBeTransient = faults.length === 1 && !failsAtEveryStart(fault);
   const regression = { ...suspected, evidence, mayBeTransient };
   if (isCleared(regression)) return clearNodes(run, found, { regression, pod, exposed, detail });
   const hasStayed = !isMoved || outcome === "needs-rollback";

@@ -201,6 +201,13 @@ export function hasCrashed({ symptom }: PodFault): boolean {
   return symptom === "crashing" || symptom === "backing-off";
 }
 
+/** Only then is a new pod comparable. A restart also cures one that hangs, or that has worked for a while. */
+export function failsAtEveryStart({ pod, symptom }: PodFault): boolean {
+  if (!hasCrashed({ pod, symptom })) return symptom === "not-started";
+  const isBrief = (pod.readyChangedAt ?? 0) - (pod.createdAt ?? 0) < usualStartMs;
+  return isBrief || lastRunMsOf(pod) >= minSteadyMs || pod.probeFailureMs === undefined;
+}
+
 /** Whether the pod has not failed yet, and may only be slow. */
 export function isOnItsWay({ symptom }: PodFault): boolean {
   return symptom === "not-started" || symptom === "starting";
