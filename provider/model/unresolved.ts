@@ -63,6 +63,13 @@ export interface BegunHop {
   readonly soak?: { readonly node: string; readonly since?: number | undefined } | undefined;
 }
 
+export function ifSameHop(
+  recorded: BegunHop | undefined,
+  hop: Pick<Hop, "kind" | "to"> | undefined,
+): BegunHop | undefined {
+  return recorded?.kind === hop?.kind && recorded?.to === hop?.to ? recorded : undefined;
+}
+
 /** A change to a newer version, on one node or on several. */
 export interface BegunUpgrade {
   readonly kind: "talos" | "kubernetes";

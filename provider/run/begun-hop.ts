@@ -3,21 +3,13 @@ import type { Diagnosis } from "../model/diagnosis";
 import { targetOf } from "../model/target-versions";
 import { schematicIn } from "../model/images";
 import { type Hop, isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../model/plan";
-import {
-  type BegunHop,
-  type ChangedNode,
-  type RollbackRecord,
-  changedNodes,
-  type KubernetesChange,
-  type WorkloadRollout,
-} from "../model/unresolved";
+import { type BegunHop, type ChangedNode, changedNodes, ifSameHop, type KubernetesChange, type RollbackRecord, type WorkloadRollout } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import { pendingHop } from "./progress";
 import { type RunState, perRun } from "./run-state";
 import {
   checkId,
   findRepair,
-  ifSameHop,
   isFailureOfHop,
   isRollback,
   mayTolerate,
@@ -29,7 +21,6 @@ import type { HealthCheck } from "../model/request";
 import { nameOfCheck, runHealthChecks } from "../health-checks/run-health-checks";
 import type { UpgradeError } from "../errors/upgrade-error";
 import { isStop } from "./stopping";
-import { failedNodes } from "./failure/regressions";
 import { configurationLocation } from "../backup/previous-configurations";
 import { describeFields, type Node } from "../model/node";
 import { shortDigest, stagedDigests } from "../model/configuration-rollout";
@@ -379,12 +370,11 @@ export async function toleratedChecks(run: RunState): Promise<readonly HealthChe
 export async function recordFailure(
   run: RunState,
   error: UpgradeError,
-  diagnosis: Diagnosis,
+  { diagnosis, nodes }: { readonly diagnosis: Diagnosis; readonly nodes: readonly string[] },
 ): Promise<void> {
   // Without a backup or an earlier run, there is no record.
   if (isStop(error) || (run.progress.backup ?? run.unresolved.startedAt) === undefined) return;
   const failing = await failingChecks(run, run.request.healthChecks);
-  const nodes = failedNodes(run);
   // A node that a killed run left unverified fails on that run's version, whatever is requested now.
   const isUnverified = run.before.nodes.some(
     ({ name, attempt }) => attempt && nodes.includes(name),

@@ -3,7 +3,7 @@ import { storableImage } from "../errors/redact";
 import type { TargetVersions } from "../model/gate";
 import type { Hop } from "../model/plan";
 import { targetOf } from "../model/target-versions";
-import type { BegunHop, CheckRef, Unresolved } from "../model/unresolved";
+import { type BegunHop, type CheckRef, ifSameHop, type Unresolved } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
 import { isKubeProxy } from "../model/changes/kubernetes-change";
 import type { Node } from "../model/node";
@@ -133,13 +133,6 @@ export function isRollback(hop: Hop | undefined): boolean {
   // A Kubernetes hop starts from the lowest version, which is the target if only some components go back.
   if (hop?.kind === "kubernetes" && hop.from === hop.to) return hop.hazards.includes("downgrade");
   return hop?.changes.some(({ from, to }) => isOlder(to, from)) === true;
-}
-
-export function ifSameHop(
-  recorded: BegunHop | undefined,
-  hop: Pick<Hop, "kind" | "to"> | undefined,
-): BegunHop | undefined {
-  return recorded?.kind === hop?.kind && recorded?.to === hop?.to ? recorded : undefined;
 }
 
 /** The version of the hop's component that an unfinished run installed last. */

@@ -44,7 +44,7 @@ export async function recordDiagnosis(
   // The error prints how to undo these rollouts, and the next run must then not apply them again.
   if (suspectsEarlierHop(factsOfFailure(run, error, { diagnosis, isObserved: true })))
     recordSuspectRollouts(run, begunRollouts(run.progress.hop?.kubernetes));
-  await recordFailure(run, error, diagnosis);
+  await recordFailure(run, error, { diagnosis, nodes: failedNodes(run) });
 }
 
 /** Lets the error of a rollback start with the version that has failed. */

@@ -1,4 +1,4 @@
-import type { ChangedNode, Verified } from "../../model/unresolved";
+import { type ChangedNode, ifSameHop, type Verified } from "../../model/unresolved";
 import { continuedHop, isRepairing } from "../begun-hop";
 import { pendingNodeNames } from "../progress";
 import { type RunState, isReverting, isRolledBack } from "../run-state";
@@ -7,7 +7,6 @@ import { isOlder } from "../../model/version";
 import { type NodeChange, recordedParts } from "../../model/changes/parts";
 import { describeParts, isRunningOn } from "../../model/changes/part-traits";
 import { rebootedNames } from "../../model/plan";
-import { ifSameHop } from "../../state/repair";
 import { clusterWideChange } from "../../model/changes/kubernetes-change";
 
 /** A node that runs the change of the current hop, and has passed its verification. */

@@ -3,8 +3,10 @@ import { willFinish } from "../../add-ons/match";
 import { isLossAccepted } from "../../disruption/startup/exemptions";
 import { isSelected } from "../../model/kubernetes-objects";
 import { getOrCreate } from "../../model/memoize";
+import { hasClusterChanges } from "../../model/plan";
 import { groupBy, nameOf } from "../../model/text";
 import { timeOfDay } from "../../ports";
+import { isRollback } from "../../state/repair";
 import { describeUnreadyPod, isStalled } from "../../workloads/failing-pods";
 import { isActive, lastRunMsOf, type PodFacts, restartCount } from "../../workloads/pod";
 import {
@@ -81,12 +83,14 @@ export async function observePods(
   trackPods(run, pods);
   await trackTemplates(run, pods, hosts);
   const postponed = awaitingRepair(run);
+  const hasGoneBack = run.hop?.kind === "kubernetes" && isRollback(run.hop) && !hasClusterChanges(run.planned.plan);
   const faults: PodFault[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
     if (!wasHealthy(run, siblings[0]) || postponed.has(template)) continue;
-    // What has failed everywhere must recover wherever it runs now.
+    // What has failed everywhere, or was the reason for a downgrade, must recover wherever it runs now.
     const known = findRegression(run, { signal: "pods", subject: template });
-    const nodes = known?.nodes.length === 0 ? new Set(siblings.map(({ node }) => node)) : observed;
+    const isEverywhere = known !== undefined && (known.nodes.length === 0 || hasGoneBack);
+    const nodes = isEverywhere ? new Set(siblings.map(({ node }) => node)) : observed;
     faults.push(...findFaults(run, siblings, nodes));
   }
   // In a large cluster, some pod is always starting. The wait for the workloads finds one that never does.

@@ -41,7 +41,8 @@ export async function trackTemplates(
   const now = timeOfDay(run.ports.clock);
   // These are not observed while they are contained, or while a repair is about to replace their version.
   const changed = new Set([...hosts, ...(progress.begun.length === 0 ? nodesWithChange(run) : [])]);
-  if (isControlPlaneUnverified(run)) for (const { name } of run.snapshot.nodes) changed.add(name);
+  // A fault of the control plane or an add-on may have shown only after the last run had stopped.
+  if (progress.hop?.kind === "kubernetes" && clusterWideChange(progress.hop) !== undefined) for (const { name } of run.snapshot.nodes) changed.add(name);
   const notWorking: string[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
     if (!hasChangedKubernetes(run)) initial.add(template);
@@ -62,14 +63,6 @@ export async function trackTemplates(
     if (!wasHealthy(run, siblings[0])) notWorking.push(template);
   }
   progress.failingTemplates = notWorking;
-}
-
-function isControlPlaneUnverified({ progress: { hop } }: RunState): boolean {
-  return (
-    hop?.kind === "kubernetes" &&
-    !hop.isControlPlaneVerified &&
-    clusterWideChange(hop) !== undefined
-  );
 }
 
 /** Whether the user has deployed the pod's template during the upgrade. It then says nothing about Kubernetes. */

@@ -142,6 +142,16 @@ describe("a CoreDNS that crashes", () => {
 });
 
 describe("a rollback that does not help", () => {
+  it("is no success if it was requested, and the pods keep crashing", async () => {
+    const stack = await kubeletStack({ workers: 0 });
+    programContainers(stack.sim, {
+      selects: ({ metadata }) => metadata.labels?.["app"] === "shop",
+      exitsIn: () => stack.applied("kube-apiserver", patch).length > 0 && 60,
+    });
+    for (const kubernetesVersion of [patch, old])
+      await assertEnds(stack, { rollbackOnFailure: false, kubernetesVersion }, "CHANGED_NODE_UNHEALTHY");
+  });
+
   it("is not repeated, and holds nothing", async () => {
     const stack = await kubeletStack({ controlPlanes: 1, workers: 0 });
     for (const [job, expected] of ["ROLLBACK_DID_NOT_HELP", "CHANGED_NODE_UNHEALTHY"].entries()) {

@@ -125,6 +125,7 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     rollsBack,
     endsWithin(10),
   ],
+  "a crash loop that begins after a window has closed fails the next job": [drawRow(7023)],
   "a sibling's uptime does not vouch for a pod that crashes every minute under a new kubelet": [
     { culprit: "kubelet", symptom: "crashes a workload", seconds: 60, settings: "template" },
     rollsBack,
