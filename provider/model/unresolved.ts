@@ -326,7 +326,7 @@ export interface Unresolved {
   /** The versions that unfinished runs have begun to install. */
   readonly begun: TargetVersions;
   /** Undefined in the records of earlier releases. */
-  readonly hop?: BegunHop | undefined;
+  readonly hopAtStart?: BegunHop | undefined;
   /** The rejections that hold back pod templates of Talos' manifests. */
   readonly heldTemplates?: readonly Rejection[] | undefined;
   /** Talos serves another manifest now for a rollout on which it failed. */

@@ -9,7 +9,7 @@ export async function withCorrectedManifests(
   unresolved: Unresolved,
   talos: Pick<TalosInspection, "manifests"> | undefined,
 ): Promise<Unresolved> {
-  const { rollouts = [] } = unresolved.hop?.kubernetes ?? {};
+  const { rollouts = [] } = unresolved.hopAtStart?.kubernetes ?? {};
   const suspects = rollouts.filter((each) => each.isSuspect && !isKubeProxy(each));
   if (suspects.length === 0 || talos === undefined) return unresolved;
   const manifests = await unlessPortError(talos.manifests());

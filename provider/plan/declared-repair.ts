@@ -62,7 +62,7 @@ export function withTalosRepairFirst(
  */
 export function withRepairAdvice(advice: Message, upgrade: CurrentUpgrade & Cluster): Message {
   const { plan, request, snapshot, unresolved } = upgrade;
-  if (ifSameHop(unresolved?.hop, plan.hops[0]) !== undefined) return advice;
+  if (ifSameHop(unresolved?.hopAtStart, plan.hops[0]) !== undefined) return advice;
   const lines = advice === "" ? [] : [advice];
   for (const component of components) {
     const hop = plan.hops.find(({ kind }) => kind === component);

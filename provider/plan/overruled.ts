@@ -11,7 +11,7 @@ import type { Version } from "../model/version";
 export interface CurrentUpgrade {
   readonly request: Request;
   readonly plan: Pick<Plan, "hops" | "waiting">;
-  readonly unresolved?: Pick<Unresolved, "hop"> | undefined;
+  readonly unresolved?: Pick<Unresolved, "hopAtStart"> | undefined;
 }
 
 /**
@@ -23,7 +23,7 @@ function versionsOfUpgrade({ request, plan, unresolved }: CurrentUpgrade): reado
   const requested = [request.talosVersion, ...overridden, request.kubernetesVersion].filter(
     (version) => version !== undefined,
   );
-  const last = unresolved?.hop;
+  const last = unresolved?.hopAtStart;
   const begun = last === undefined ? [] : [last, ...(last.upgrades ?? [])];
   const hops = [...begun, ...plan.hops, ...(plan.waiting ?? [])];
   const installed = requested.filter((version) =>

@@ -13,7 +13,7 @@ export function findHeldManifests(
   pairs: readonly ManifestPair[],
 ): HeldManifests | undefined {
   const workloads = shippedWorkloads(pairs.map(({ manifest }) => manifest));
-  const failed = unresolved?.hop?.kubernetes;
+  const failed = unresolved?.hopAtStart?.kubernetes;
   const suspects = failed?.rollouts.filter((each) => each.isSuspect && !isKubeProxy(each)) ?? [];
   if (
     failed !== undefined &&

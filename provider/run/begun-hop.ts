@@ -3,7 +3,15 @@ import type { Diagnosis } from "../model/diagnosis";
 import { targetOf } from "../model/target-versions";
 import { schematicIn } from "../model/images";
 import { type Hop, isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../model/plan";
-import { type BegunHop, type ChangedNode, changedNodes, ifSameHop, type KubernetesChange, type RollbackRecord, type WorkloadRollout } from "../model/unresolved";
+import {
+  type BegunHop,
+  type ChangedNode,
+  changedNodes,
+  ifSameHop,
+  type KubernetesChange,
+  type RollbackRecord,
+  type WorkloadRollout,
+} from "../model/unresolved";
 import { isOlder } from "../model/version";
 import { pendingHop } from "./progress";
 import { type RunState, perRun } from "./run-state";
@@ -42,9 +50,9 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   const { progress, planned } = run;
   const kind = "node" in change && !isPatch(change) ? "talos" : "kubernetes";
   const hop: Pick<Hop, "kind" | "to"> = isRebootOnly(change)
-    ? { kind: "reboot", to: run.hop?.to ?? change.to }
+    ? { kind: "reboot", to: run.plannedHop?.to ?? change.to }
     : { kind, to: change.to };
-  const same = ifSameHop(progress.hop, hop);
+  const same = ifSameHop(progress.recordedHop, hop);
   // The run has got past the earlier failure.
   const others = same?.nodes
     .filter(({ node }) => !isOfOneNode(change) || node !== change.node)
@@ -58,25 +66,25 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   progress.confirmed = undefined;
   updateHop(run, {
     ...hop,
-    ...wayBackFields(progress.hop, {
+    ...wayBackFields(progress.recordedHop, {
       from: (same ?? change).from,
       change: { kind, from: change.from, to: change.to },
       request: run.request,
     }),
     isUpgrade: same?.isUpgrade === true || isOlder(change.from, change.to),
-    goal: { ...progress.hop?.goal, ...(goal && { [kind]: goal }) },
+    goal: { ...progress.recordedHop?.goal, ...(goal && { [kind]: goal }) },
     isRepair: repair !== undefined,
     replaces: repair?.replaces ?? same?.replaces,
     precedes: repair?.precedes,
     ...repairFields(planned.plan.hops),
-    ...(kind === "talos" && followedKubernetes(progress.hop, same)),
+    ...(kind === "talos" && followedKubernetes(progress.recordedHop, same)),
     tolerated,
     // Any other hop has got past the failure.
-    failure: leadsToRepair ? progress.hop?.failure && { checks: tolerated } : undefined,
+    failure: leadsToRepair ? progress.recordedHop?.failure && { checks: tolerated } : undefined,
     kubernetes: kubernetesAfter(run, change),
     nodes: [...(others ?? []), ...(isOfOneNode(change) ? [changedNode(run, change)] : [])],
     regressions: remainingRegressions(
-      progress.hop,
+      progress.recordedHop,
       (node) => others?.some((each) => each.node === node) === true,
     ),
     failingTemplates: progress.failingTemplates,
@@ -107,7 +115,7 @@ function kubernetesAfter(
   run: RunState,
   change: UpgradeKubernetes | UpgradeNode,
 ): KubernetesChange | undefined {
-  const { hop: last } = run.progress;
+  const { recordedHop: last } = run.progress;
   const earlier = last?.kubernetes;
   if ("node" in change && !isPatch(change)) {
     // After a second Talos hop, the nodes may no longer support the previous Kubernetes.
@@ -152,7 +160,9 @@ function patchedNode({ snapshot, progress }: RunState, change: NodePatch): Chang
   const { node, kind, part } = change;
   const { systemUuid, nodeId } = snapshot.nodes.find(({ name }) => name === node) ?? {};
   // After an interrupted patch, or the first pass of a minor, only the record still has the previous tags.
-  const earlier = changedNodes(ifSameHop(progress.hop, { kind: "kubernetes", to: part.to })).find(
+  const earlier = changedNodes(
+    ifSameHop(progress.recordedHop, { kind: "kubernetes", to: part.to }),
+  ).find(
     (each) => each.node === node && each.from === part.from && each.patched?.kind === part.kind,
   );
   const previousTags = { ...part.previousTags, ...earlier?.patched?.previousTags };
@@ -227,7 +237,7 @@ export function recordActivation(run: RunState, { name, staged, bootId }: Node):
 
 /** Records the soak period that the next node must wait for, or that there is none. */
 export function recordSoak(run: RunState, soak: BegunHop["soak"]): void {
-  if (run.progress.hop !== undefined) updateHop(run, { ...run.progress.hop, soak });
+  if (run.progress.recordedHop !== undefined) updateHop(run, { ...run.progress.recordedHop, soak });
 }
 
 /** A short run would otherwise spend its time on the control plane again, and never reach a kubelet. */
@@ -238,29 +248,29 @@ export function recordVerifiedControlPlane(run: RunState): void {
 
 /** After a rollback, another try must apply the manifests again. */
 export function recordUnverifiedControlPlane(run: RunState): void {
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   if (hop !== undefined) updateHop(run, { ...hop, isControlPlaneVerified: undefined });
 }
 
 export function updateKubernetesChange(run: RunState, facts: Partial<KubernetesChange>): void {
-  const { kubernetes } = run.progress.hop ?? {};
+  const { kubernetes } = run.progress.recordedHop ?? {};
   if (kubernetes !== undefined) recordHopFacts(run, { kubernetes: { ...kubernetes, ...facts } });
 }
 
 /** A failure of the system is always rolled back, and is therefore not recorded. */
 export function recordFutileTests(run: RunState, tested: readonly Origin[]): void {
-  const all = new Set([...(run.progress.hop?.futileTests ?? []), ...tested]);
+  const all = new Set([...(run.progress.recordedHop?.futileTests ?? []), ...tested]);
   all.delete("system");
   if (all.size > 0) recordHopFacts(run, { futileTests: [...all] });
 }
 
 export function recordHopFacts(run: RunState, facts: Partial<BegunHop>): void {
-  const { hop, backup } = run.progress;
+  const { recordedHop: hop, backup } = run.progress;
   if (hop === undefined) return;
   const next = { ...hop, ...facts };
   if (isDeepStrictEqual(next, hop)) return;
   // Until this run has its backup, the Lease keeps the earlier run's record.
-  if (backup === undefined) run.progress.hop = next;
+  if (backup === undefined) run.progress.recordedHop = next;
   else updateHop(run, next);
 }
 
@@ -268,7 +278,7 @@ export function updateControlPlane(
   run: RunState,
   update: (each: ChangedNode) => ChangedNode,
 ): void {
-  const { controlPlane = [] } = run.progress.hop?.kubernetes ?? {};
+  const { controlPlane = [] } = run.progress.recordedHop?.kubernetes ?? {};
   updateKubernetesChange(run, { controlPlane: controlPlane.map(update) });
 }
 
@@ -281,10 +291,11 @@ export function recordCheckedControlPlane(run: RunState): void {
 }
 
 export function recordSuspectRollouts(run: RunState, suspects: readonly WorkloadRollout[]): void {
-  const rollouts = run.progress.hop?.kubernetes?.rollouts.map(({ isSuspect: _was, ...each }) =>
-    suspects.some((suspect) => isSameWorkload(suspect, each))
-      ? { ...each, isSuspect: true as const }
-      : each,
+  const rollouts = run.progress.recordedHop?.kubernetes?.rollouts.map(
+    ({ isSuspect: _was, ...each }) =>
+      suspects.some((suspect) => isSameWorkload(suspect, each))
+        ? { ...each, isSuspect: true as const }
+        : each,
   );
   updateKubernetesChange(run, { rollouts: rollouts ?? [] });
 }
@@ -306,11 +317,12 @@ export function recordRollback(
 /** Records that the node's rollback says nothing against the change, so that no hold follows from it. */
 export function recordClearedChange(run: RunState, name: string): void {
   updateChangedNode(run, name, { hasFailed: undefined, isSuspect: undefined, verified: undefined });
-  if (run.progress.hop !== undefined) updateHop(run, { ...run.progress.hop, wasCleared: true });
+  if (run.progress.recordedHop !== undefined)
+    updateHop(run, { ...run.progress.recordedHop, wasCleared: true });
 }
 
 export function updateChangedNode(run: RunState, name: string, facts: Partial<ChangedNode>): void {
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   if (hop === undefined) return;
   const nodes = hop.nodes.map((each) => (each.node === name ? { ...each, ...facts } : each));
   updateHop(run, { ...hop, nodes });
@@ -318,25 +330,25 @@ export function updateChangedNode(run: RunState, name: string, facts: Partial<Ch
 
 /** Removes nodes from the hop, once nothing of its change is left on them. */
 export function forgetChangedNodes(run: RunState, names: readonly string[]): void {
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   if (hop === undefined) return;
   const nodes = hop.nodes.filter(({ node }) => !names.includes(node));
   updateHop(run, { ...hop, nodes, soak: undefined });
 }
 
 function updateHop(run: RunState, hop: BegunHop): void {
-  run.progress.hop = hop;
+  run.progress.recordedHop = hop;
   run.record.note({ kind: "hop-changed", hop });
 }
 
 /** The recorded hop, if the next hop of the plan continues it. */
 export function continuedHop({ progress, planned }: Run): BegunHop | undefined {
-  return ifSameHop(progress.hop, pendingHop(planned.plan));
+  return ifSameHop(progress.recordedHop, pendingHop(planned.plan));
 }
 
 /** The recorded hop, if it is a repair that the next hop continues. */
 export function begunRepair(run: Run): BegunHop | undefined {
-  return continuedHop(run)?.isRepair === true ? run.progress.hop : undefined;
+  return continuedHop(run)?.isRepair === true ? run.progress.recordedHop : undefined;
 }
 
 /** Whether the next hop is a repair, which does not wait for what is broken already. */
@@ -345,7 +357,7 @@ export function isRepairing(run: Run): boolean {
 }
 
 function repairFacts({ planned, progress, unresolved }: Run): RepairFacts {
-  return { hops: planned.plan.hops, last: progress.hop, unresolved };
+  return { hops: planned.plan.hops, last: progress.recordedHop, unresolved };
 }
 
 /** The checks that a repair does not require: those that it may tolerate, for as long as they keep failing. */
@@ -379,7 +391,7 @@ export async function recordFailure(
   const isUnverified = run.before.nodes.some(
     ({ name, attempt }) => attempt && nodes.includes(name),
   );
-  const ofNode = isUnverified ? (run.progress.hop?.failure ?? { checks: [] }) : undefined;
+  const ofNode = isUnverified ? (run.progress.recordedHop?.failure ?? { checks: [] }) : undefined;
   run.record.note({
     kind: "failed",
     code: error.code,

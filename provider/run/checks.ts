@@ -357,7 +357,7 @@ export async function healthChecksPass(
   const { ports, request, progress } = run;
   const tolerated = await toleratedChecks(run);
   // Between two nodes a new version gives even these their time: they may also guard data that is being rebuilt.
-  const waitsForAll = node !== undefined && hasChangedNode(run) && !isRollback(run.hop);
+  const waitsForAll = node !== undefined && hasChangedNode(run) && !isRollback(run.plannedHop);
   let checks = request.healthChecks
     .filter(({ skipAfterHooks }) => !(skipAfterHooks && progress.areHooksOpen))
     .filter((check) => !excused.has(check))

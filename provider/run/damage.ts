@@ -13,7 +13,7 @@ export function pendingDamage(
   now: ClusterSnapshot = run.snapshot,
 ): Damage | undefined {
   const { planned, progress, unresolved, before } = run;
-  const repair = findRepair({ hops: planned.plan.hops, last: progress.hop, unresolved });
+  const repair = findRepair({ hops: planned.plan.hops, last: progress.recordedHop, unresolved });
   if (repair === undefined) return undefined;
   // A node stays in the plan until it has been verified.
   const isPending = (change: Hop["changes"][number]): boolean =>

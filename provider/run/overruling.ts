@@ -17,7 +17,7 @@ interface Memory {
 const memory = perRun((): Memory => ({ warned: new Set() }));
 
 function upgradeOf({ request, planned, progress }: RunState): CurrentUpgrade {
-  return { request, plan: planned.plan, unresolved: { hop: progress.hop } };
+  return { request, plan: planned.plan, unresolved: { hopAtStart: progress.recordedHop } };
 }
 
 /** The findings, checks and signals that `allow` overrules in this run. */
@@ -31,7 +31,7 @@ export function isOverruled(run: RunState, name: string): boolean {
 }
 
 export function overruleCommand(run: RunState, names: readonly string[]): Message {
-  return commandToOverrule(names, upgradeOf(run), run.progress.hop?.kind);
+  return commandToOverrule(names, upgradeOf(run), run.progress.recordedHop?.kind);
 }
 
 /** Warnings also go into the report. */

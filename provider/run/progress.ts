@@ -13,7 +13,7 @@ import type { NodePatch } from "../model/changes/parts";
 import { kubeletPatches } from "../model/changes/node-patches";
 import { inGroups } from "../plan/requested";
 
-type RunOfHop = Pick<RunState, "planned" | "hop">;
+type RunOfHop = Pick<RunState, "planned" | "plannedHop">;
 
 /** The next hop. Later hops are planned again once it is done. */
 export function pendingHop(plan: Plan): Hop | undefined {
@@ -55,7 +55,7 @@ export function pendingNodeNames(run: RunState): ReadonlySet<string> {
 }
 
 /** Empty once the plan starts with a different hop, which means that the current one is done. */
-function changesNow({ planned, hop }: RunOfHop): Hop["changes"] {
+function changesNow({ planned, plannedHop: hop }: RunOfHop): Hop["changes"] {
   const next = pendingHop(planned.plan);
   if (next === undefined || (hop !== undefined && !isSame(hop, next))) return [];
   return next.changes;
@@ -117,7 +117,7 @@ export function containedFirst(
 
 /** Such a node goes before the others, whose drains would move rescued pods back to it. */
 export function leavesFailedVersion(
-  { unresolved: { hop } }: RunState,
+  { unresolved: { hopAtStart: hop } }: RunState,
   { from }: UpgradeNode,
 ): boolean {
   if (hop === undefined) return false;

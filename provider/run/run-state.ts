@@ -128,7 +128,7 @@ interface UpgradedNode {
 interface Progress {
   backup: BackupState | undefined;
   /** The last hop in which this run, or an unfinished earlier one, changed the cluster. */
-  hop: BegunHop | undefined;
+  recordedHop: BegunHop | undefined;
   talosctl: TalosctlState | undefined;
   /** Sentences about changes that leave no trace in a snapshot. */
   readonly notes: string[];
@@ -190,7 +190,7 @@ export interface RunState extends UpgradeRun {
   snapshot: ClusterSnapshot;
   planned: Planned;
   /** The current hop, as it was planned at its start; undefined before the first. */
-  hop: Hop | undefined;
+  plannedHop: Hop | undefined;
   readonly progress: Progress;
   /** A turn that reverts has its own copy of the run, so that no other work sees its direction. */
   readonly direction: Direction;
@@ -204,7 +204,7 @@ export function isReverting({ direction }: Pick<RunState, "direction">): boolean
 export function newProgress(): Progress {
   return {
     backup: undefined,
-    hop: undefined,
+    recordedHop: undefined,
     talosctl: undefined,
     notes: [],
     begun: [],
@@ -285,6 +285,6 @@ export function requireControlPlaneNode(run: RunState): Node {
 
 /** Whether this run has undone the node's change. */
 export function isRolledBack({ progress }: RunState, node: string): boolean {
-  if (progress.hop?.kind === "kubernetes") return progress.patched.get(node) === "revert";
+  if (progress.recordedHop?.kind === "kubernetes") return progress.patched.get(node) === "revert";
   return progress.upgraded.get(node)?.isRolledBack === true;
 }

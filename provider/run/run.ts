@@ -13,7 +13,7 @@ import { isRepairing, recordSuspectRollouts, continuedHop } from "./begun-hop";
 import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./other-writers";
 import { replan } from "./replan";
 import { pendingHop, requireAllowed, requireProgress } from "./progress";
-import { maintainSilence } from "./silence";
+import { maintainSilence } from "./notify/silence";
 import { throwIfStopped } from "./stopping";
 import { sharedObservations } from "./shared-observations";
 import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-state";
@@ -24,7 +24,7 @@ import { isContained } from "../model/containment";
 import { containmentAdvice } from "./node/containment";
 import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
 import { finishNotifications, notifyFailure } from "./notify/run-messages";
-import { endEarlierObservation } from "./observation/observe-changes";
+import { endEarlierObservation } from "./observation/detect-regressions";
 import { describeCondition } from "../report/cluster-condition";
 import { restoreEdits } from "./kubernetes/keep-edits";
 import { strandedPods } from "./drain/stranded-pods";
@@ -35,7 +35,7 @@ import {
   observeAfterFailure,
   rememberRollouts,
   changedEarlier,
-} from "./changed-so-far";
+} from "./advice/changed-so-far";
 import { begunRollouts } from "../model/changes/kubernetes-change";
 import { isRollback } from "../state/repair";
 import { hasKind } from "./failure/error-kinds";
@@ -48,7 +48,7 @@ import {
   withAcceptingEntries,
 } from "./advice/accepting-entries";
 import { completeManualUndo } from "./manifests/restore-add-ons";
-import { resumeKubeletWatches } from "./observation/watch-kubelet";
+import { resumeKubeletWatches } from "./node/watch-kubelet";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -100,8 +100,8 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
 
 async function begin(upgrade: UpgradeRun): Promise<RunState> {
   const { kubernetes } = upgrade.ports;
-  const { areHooksPending, hop } = upgrade.unresolved;
-  const progress = { ...newProgress(), areHooksOpen: areHooksPending, hop };
+  const { areHooksPending, hopAtStart: hop } = upgrade.unresolved;
+  const progress = { ...newProgress(), areHooksOpen: areHooksPending, recordedHop: hop };
   const observe = sharedObservations(watchOtherWriters(upgrade, progress));
   const before = await observe();
   const planned = await upgrade.plan(before);
@@ -120,7 +120,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     before,
     snapshot: before,
     planned,
-    hop: undefined,
+    plannedHop: undefined,
     progress,
     direction: { kind: "apply" },
     watch: kubernetes.watch?.(),
@@ -148,7 +148,7 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   throwIfStopped(run, `before the ${hop.kind === "reboot" ? name : `hop to ${name}`}`);
   if (completed === 0) await endEarlierObservation(run);
   if (completed === 0 && hop.kind !== "kubernetes") await requireEarlierDataPath(run);
-  run.hop = hop;
+  run.plannedHop = hop;
   run.progress.patched.clear();
   reportHop(run, hop, completed);
   const isRepair = isRepairing(run);
@@ -165,13 +165,13 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
  * error in any other case.
  */
 async function continueWayBack(run: RunState, error: unknown): Promise<void> {
-  const { hop, progress } = run;
+  const { plannedHop: hop, progress } = run;
   const isOfTalos = hop?.kind === "talos" && isRollback(hop) && hasKind(error, "workloads");
   if (!isOfTalos || progress.nodes.inFlight.size > 0) throw error;
   await replan(run);
   const next = pendingHop(run.planned.plan);
   if (next?.kind !== "kubernetes" || !isRollback(next)) throw error;
-  recordSuspectRollouts(run, begunRollouts(progress.hop?.kubernetes));
+  recordSuspectRollouts(run, begunRollouts(progress.recordedHop?.kubernetes));
   run.ports.reporter.warn(
     "Workloads still fail on the previous Talos. Continuing with the rollback of Kubernetes.",
   );
@@ -191,7 +191,7 @@ async function runStep(run: RunState, step: Step): Promise<void> {
   const { reporter } = run.ports;
   if (step.isDue(run)) {
     const { rebootTitle = step.title } = step;
-    const title = run.hop?.kind === "reboot" ? rebootTitle : step.title;
+    const title = run.plannedHop?.kind === "reboot" ? rebootTitle : step.title;
     reporter.info(`${title}.`, "progress");
     reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: title });
   }
@@ -288,6 +288,6 @@ function factsOf(run: RunState, started: number): RunFacts {
     overruled: overruledIn(run),
     fallbacks: [...progress.fallbacks.values()],
     cleared: [...progress.cleared],
-    hop: progress.hop,
+    hop: progress.recordedHop,
   };
 }

@@ -67,7 +67,7 @@ export function startRecording(
   snapshot: ClusterSnapshot,
   start: Pick<LeaseRecord, "run" | "startedAt" | "patches">,
 ): Recording {
-  const { areHooksPending, begun, hop, workWaits } = state.unresolved;
+  const { areHooksPending, begun, hopAtStart: hop, workWaits } = state.unresolved;
   const own: LeaseRecord = {
     ...start,
     clusterUid: snapshot.clusterUid,

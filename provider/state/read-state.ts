@@ -133,10 +133,15 @@ export function deriveState(
   return {
     ...earlier,
     unresolved: heldTemplates.length > 0 ? { ...unresolved, heldTemplates } : unresolved,
-    lastHop: unresolved.hop,
-    rollbacks: openRollbacks(unresolved.hop),
+    lastHop: unresolved.hopAtStart,
+    rollbacks: openRollbacks(unresolved.hopAtStart),
     fallbacks,
-    rejected: findRejections(snapshot, { recorded, fallbacks, annotated, hop: unresolved.hop }),
+    rejected: findRejections(snapshot, {
+      recorded,
+      fallbacks,
+      annotated,
+      hop: unresolved.hopAtStart,
+    }),
     installations: pendingInstallations(snapshot, annotated),
     patches: earlier.unfinished.flatMap(({ patches = [] }) => patches),
   };

@@ -13,7 +13,7 @@ export interface RepairFacts {
   readonly hops: readonly Hop[];
   /** The last hop that changed the cluster, in this run or an unfinished earlier one. */
   readonly last: BegunHop | undefined;
-  readonly unresolved: Pick<Unresolved, "hop" | "begun" | "hasCorrectedManifest">;
+  readonly unresolved: Pick<Unresolved, "hopAtStart" | "begun" | "hasCorrectedManifest">;
 }
 
 /** A hop that may fix what is broken, and so does not wait for it. */
@@ -92,7 +92,7 @@ export function findCorrectedNodes(
 
 /** An add-on fails in a Kubernetes hop, but its fix is another manifest, or for CoreDNS and Flannel another Talos. */
 function replacesAddOn({ hops, unresolved }: RepairFacts): boolean {
-  const { hop, hasCorrectedManifest } = unresolved;
+  const { hopAtStart: hop, hasCorrectedManifest } = unresolved;
   if (hop?.kind !== "kubernetes" || hop.failure === undefined) return false;
   if (ifSameHop(hop, hops[0]) === undefined) return false;
   if (hasCorrectedManifest) return true;
@@ -137,7 +137,7 @@ export function isRollback(hop: Hop | undefined): boolean {
 
 /** The version of the hop's component that an unfinished run installed last. */
 function suspectVersion(
-  { unresolved: { hop, begun } }: RepairFacts,
+  { unresolved: { hopAtStart: hop, begun } }: RepairFacts,
   { kind, changes }: Hop,
 ): Version | undefined {
   if (hop === undefined || kind === "reboot") return undefined;

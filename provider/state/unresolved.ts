@@ -31,7 +31,7 @@ export function readUnresolved(
     failedChecks: last?.failedChecks,
     hasBegun: hop !== undefined || hasVersions(begun) || records.some(wasUpgrading),
     begun,
-    hop,
+    hopAtStart: hop,
     backupPoint: last?.backupPoint,
     workWaits: last?.workWaits,
     areHooksPending: records.some(({ areHooksOpen }) => areHooksOpen),

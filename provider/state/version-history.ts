@@ -88,7 +88,11 @@ export function historyAfterRun(
 ): VersionHistory {
   let history = withUnrecorded(stored, { ...observation, snapshot: before }, started);
   const { unresolved, now } = observation;
-  const after = { ...observation, storedNodes: before.nodes, unresolved: { ...unresolved, hop } };
+  const after = {
+    ...observation,
+    storedNodes: before.nodes,
+    unresolved: { ...unresolved, hopAtStart: hop },
+  };
   const { result, code = "" } = lastRun;
   history = result === "stopped" ? withStop(history, code, now) : { ...history, lastRun };
   history = { ...history, restartsAfter: now };
@@ -151,7 +155,7 @@ function withFailure(history: VersionHistory, seen: Observation, started: string
 
 /** Whether the version's hop was complete before a hop of the other component failed, and has not been undone. */
 function hasFinishedEarlier({ component, version }: ComponentVersion, seen: Observation): boolean {
-  const { hop } = seen.unresolved;
+  const { hopAtStart: hop } = seen.unresolved;
   if (hop === undefined || hop.kind === component) return false;
   return runningVersions(seen.snapshot, component).every((each) => !isOlder(each, version));
 }
@@ -170,7 +174,7 @@ function isFinal({ intermediate = [] }: VersionHistory): (version: ComponentVers
 /** The versions that were begun or have run, but that no `pulumi up` has verified on all nodes. */
 function listUnverified(history: VersionHistory, seen: Observation): ComponentVersion[] {
   const { snapshot, storedNodes = [], unresolved } = seen;
-  const { begun, hop } = unresolved;
+  const { begun, hopAtStart: hop } = unresolved;
   return components.flatMap((component) => {
     const verified = history[component].at(-1)?.version;
     const newer = [...runningVersions(snapshot, component)]
@@ -186,7 +190,7 @@ function listUnverified(history: VersionHistory, seen: Observation): ComponentVe
 function withIntermediates(history: VersionHistory, seen: Observation): VersionHistory {
   const { hops, unresolved, request } = seen;
   const taken = listUnverified(history, seen).filter(({ component, version }) => {
-    const goal = unresolved.hop?.goal[component];
+    const goal = unresolved.hopAtStart?.goal[component];
     return goal !== undefined && isOlder(version, goal) && minorOf(version) !== minorOf(goal);
   });
   const planned = hops.flatMap(({ kind, from, to }) =>

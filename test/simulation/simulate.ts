@@ -79,7 +79,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     before,
     snapshot: before,
     planned,
-    hop: undefined,
+    plannedHop: undefined,
     progress: newProgress(),
     direction: { kind: "apply" },
   };

@@ -28,7 +28,7 @@ export async function readLastFailure(
   { request, snapshot, planned, unresolved }: LaterJob,
   kubernetes: Pick<KubernetesApi, "objects">,
 ): Promise<Finding | undefined> {
-  const { hop, failure, failedChecks } = unresolved;
+  const { hopAtStart: hop, failure, failedChecks } = unresolved;
   const diagnosis = storedDiagnosis(unresolved, planned);
   const plan = planned?.plan ?? { hops: [] };
   const facts = { request, snapshot, plan, hop, diagnosis };
@@ -48,7 +48,7 @@ export async function readLastFailure(
 
 /** A killed run and earlier releases have stored none. A node that they have changed may still be unhealthy. */
 function storedDiagnosis(
-  { diagnosis, failure = "", hop }: Unresolved,
+  { diagnosis, failure = "", hopAtStart: hop }: Unresolved,
   planned: Planned | undefined,
 ): Diagnosis {
   const stored = diagnosis ?? { code: failure, cause: regressionLines(hop).join(" ") };
@@ -62,7 +62,7 @@ function remedyFor(
   { hops }: Pick<Plan, "hops">,
   next: Message | undefined,
 ): Message {
-  const facts = { hops, last: unresolved.hop, unresolved };
+  const facts = { hops, last: unresolved.hopAtStart, unresolved };
   const retried = versionsToRetry(facts, unresolved.failedChecks?.length ?? 0);
   if (retried !== undefined)
     return next ? msg`${retryAdvice(retried)} ${next}` : retryAdvice(retried);

@@ -11,7 +11,7 @@ import { templateKey } from "../../workloads/workload";
  * a maintenance window would otherwise report success during that outage.
  */
 export async function findLastingRegression(
-  { hop }: Unresolved,
+  { hopAtStart: hop }: Unresolved,
   { kubernetes }: Pick<OpenCluster, "kubernetes">,
 ): Promise<UpgradeError | undefined> {
   const failing =

@@ -40,9 +40,9 @@ export async function planUpgrade(
     rejected: state.rejected,
     installations: state.installations,
     rollouts: state.rollouts,
-    suspects: suspectNodes(state.unresolved.hop),
+    suspects: suspectNodes(state.unresolved.hopAtStart),
     corrected: findCorrectedNodes(state.lastHop, snapshot.nodes),
-    changed: state.unresolved.hop?.nodes,
+    changed: state.unresolved.hopAtStart?.nodes,
     wayBack: findWayBack(state.lastHop, request),
     areHooksPending: state.unresolved.areHooksPending,
   });

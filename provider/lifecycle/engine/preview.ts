@@ -113,7 +113,7 @@ async function previewOn(
   const { matrix, questions } = choice;
   const planned = await planUpgrade({ snapshot, request, state, matrix }, files);
   const { plan } = planned;
-  const { hop } = unresolved;
+  const { hopAtStart: hop } = unresolved;
   const repair = findRepair({ hops: plan.hops, last: hop, unresolved });
   const lastFailure = await readLastFailure(
     { request, snapshot, planned, unresolved },

@@ -58,7 +58,7 @@ export function skippedManifests({ heldManifests, request }: Facts): readonly Fi
 export function possibleReverts({ plan, damage, unresolved }: Facts): readonly Finding[] {
   const isTalosFirst = plan.hops[0]?.kind === "talos" && kubernetesMoves(plan).length > 0;
   if (damage === undefined || !isTalosFirst) return [];
-  return begunRollouts(unresolved?.hop?.kubernetes)
+  return begunRollouts(unresolved?.hopAtStart?.kubernetes)
     .filter((each) => each.isOfTalos && each.before !== undefined && !isKubeProxy(each))
     .map((rollout) => ({
       code: "manifest-changes-workload",
@@ -70,7 +70,7 @@ export function possibleReverts({ plan, damage, unresolved }: Facts): readonly F
 
 /** A repair does not leave a suspected kube-proxy running while it changes the control plane. */
 export function kubeProxyRevert({ plan, damage, unresolved }: Facts): readonly Finding[] {
-  const failed = unresolved?.hop?.kubernetes;
+  const failed = unresolved?.hopAtStart?.kubernetes;
   const [move] = kubernetesMoves(plan);
   if (damage === undefined || move === undefined || [failed?.from, failed?.to].includes(move.to))
     return [];

@@ -43,13 +43,13 @@ export async function recordDiagnosis(
 ): Promise<void> {
   // The error prints how to undo these rollouts, and the next run must then not apply them again.
   if (suspectsEarlierHop(factsOfFailure(run, error, { diagnosis, isObserved: true })))
-    recordSuspectRollouts(run, begunRollouts(run.progress.hop?.kubernetes));
+    recordSuspectRollouts(run, begunRollouts(run.progress.recordedHop?.kubernetes));
   await recordFailure(run, error, { diagnosis, nodes: failedNodes(run) });
 }
 
 /** Lets the error of a rollback start with the version that has failed. */
 export function withFailedVersion({ progress }: RunState, error: UpgradeError): UpgradeError {
-  const { hop, restoredVersions } = progress;
+  const { recordedHop: hop, restoredVersions } = progress;
   if (!hasCode(error, "ROLLED_BACK") || !hop?.isUpgrade) return error;
   // A Talos hop undoes Kubernetes only after its own rollback has not helped.
   const isOfKubernetes = hop.kind === "kubernetes" || restoredVersions.size > 0;
@@ -67,7 +67,7 @@ function describeCause({ code, explanation }: UpgradeError): string {
 
 /** Whether the failure has outlasted a counter-test, an automatic rollback or a requested one. */
 function hasPersisted(run: RunState, error: UpgradeError): boolean {
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   const regressions = concludedRegressions(run).filter(isFailing);
   // Any node that still has the change can fail a health check.
   const isOfCheck = regressions.some(({ signal }) => signal === "health-check");
@@ -95,7 +95,7 @@ export function factsOfFailure(
     snapshot,
     before,
     plan: planned.plan,
-    hop: progress.hop && withFailure(progress.hop, run, error),
+    hop: progress.recordedHop && withFailure(progress.recordedHop, run, error),
     diagnosis,
     failedNow: failedNodes(run),
     isUnreachable: !isObserved || isOnlyApiServerFailing(run),

@@ -9,9 +9,10 @@ const startMs = 120_000;
 
 /** Whether pods that a Talos hop was the first to start under new kubelets also fail on nodes with the old Talos. */
 export async function failsOnUnchangedNodes(run: RunState): Promise<boolean> {
-  const { hop, workloadBaselines } = run.progress;
+  const { recordedHop: hop, workloadBaselines } = run.progress;
   // A Talos hop is recorded only after its first drain.
-  const isFirstDrain = hop?.kind === "kubernetes" && hop.isUpgrade && run.hop?.kind === "talos";
+  const isFirstDrain =
+    hop?.kind === "kubernetes" && hop.isUpgrade && run.plannedHop?.kind === "talos";
   const version = isFirstDrain ? hop.to : hop?.afterKubernetes;
   if (hop === undefined || version === undefined) return false;
 

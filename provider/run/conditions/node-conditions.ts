@@ -141,7 +141,7 @@ function applies(entry: NodeCondition, { direction }: RunState): boolean {
 }
 
 /** A new kubelet needs no reboot, and without a drain it stops no pod. */
-function isNeeded(entry: NodeCondition, { hop }: RunState, moment: Moment): boolean {
+function isNeeded(entry: NodeCondition, { plannedHop: hop }: RunState, moment: Moment): boolean {
   const { gate, etcd, stagedConfiguration, healthChecks, otherNodes } = nodeConditions;
   if (moment === "in-place") return entry === healthChecks || entry === otherNodes;
   const ofReboot: NodeCondition[] = [gate, etcd, stagedConfiguration];

@@ -23,7 +23,7 @@ export function pressureHasEnded(run: RunState): Condition | undefined {
     intervalMs: 5_000,
     probe: async ({ blockedMs }) => {
       const nodes = await run.ports.kubernetes.nodes(undefined, "watch");
-      const changed = new Set(run.progress.hop?.nodes.map(({ node }) => node));
+      const changed = new Set(run.progress.recordedHop?.nodes.map(({ node }) => node));
       const pressed = nodes.filter(
         ({ name, pressure }) =>
           pressure !== undefined && !changed.has(name) && !tolerated(run).has(name),

@@ -33,7 +33,7 @@ function idOf({ signal, subject }: RegressionKey): string {
 
 /** The regressions of this run and of earlier ones that are not cleared. */
 export function recordedRegressions({ progress }: RunState): readonly Regression[] {
-  return progress.hop?.regressions ?? [];
+  return progress.recordedHop?.regressions ?? [];
 }
 
 export function findRegression(run: RunState, key: RegressionKey): Regression | undefined {
@@ -96,13 +96,13 @@ export function concludeRegression(run: RunState, regression: ObservedRegression
 
 /** A rollback cannot test what comes and goes by itself, and one that has not helped is not repeated. */
 export function isTestable({ progress }: RunState, key: RegressionKey): boolean {
-  if (progress.hop?.futileTests?.includes(originOf(key))) return false;
+  if (progress.recordedHop?.futileTests?.includes(originOf(key))) return false;
   return !progress.unsteadyTemplates?.has(key.subject);
 }
 
 /** What it shows that something works after a revert. Unless the system itself has failed, once may be a coincidence. */
 export function recoveryAfterRevert(
-  { progress: { hop } }: RunState,
+  { progress: { recordedHop: hop } }: RunState,
   regression: ObservedRegression,
 ): "works" | "recovers-late" {
   const isRepeated = hop?.kind === "kubernetes" ? hop.kubernetes?.wasRetried : hop?.wasCleared;

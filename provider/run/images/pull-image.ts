@@ -8,7 +8,7 @@ import { throwIfStopped } from "../stopping";
 import { withRetry } from "../../verify/wait-for";
 import { readNode, isDeleted } from "../drain/cordon";
 import { namesImage } from "../../model/images";
-import { runPool, pullsAtOnce } from "../pool";
+import { runPool, pullsAtOnce } from "./pool";
 
 /** An image, and the node that pulls it. */
 export interface ImagePull extends Pick<UpgradeNode, "node" | "address" | "image"> {

@@ -58,7 +58,7 @@ export async function findFailedComponent(run: RunState): Promise<string | undef
   if (run.progress.begun.length === 0 || now - state.probedAt < probeIntervalMs) return undefined;
   // A rollback and a repair begin with components that have failed.
   if (
-    openRollbacks(run.progress.hop).length > 0 ||
+    openRollbacks(run.progress.recordedHop).length > 0 ||
     concludedRegressions(run).length > 0 ||
     isRepairing(run)
   )

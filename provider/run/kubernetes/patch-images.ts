@@ -86,7 +86,7 @@ export function updatePatch(
   node: string,
   facts: Partial<RecordedPatch> & Pick<RecordedPatch, "kind">,
 ): void {
-  const known = changedNodes(run.progress.hop).find(
+  const known = changedNodes(run.progress.recordedHop).find(
     (each) => each.node === node && each.patched?.kind === facts.kind,
   );
   if (known?.patched === undefined) return;
@@ -145,8 +145,8 @@ export function whyPatchStays(
   { request, progress, snapshot }: RunState,
   { node, from }: Pick<ChangedNode, "node" | "from">,
 ): string | undefined {
-  const { to = from } = progress.hop?.kubernetes ?? progress.hop ?? {};
-  if (progress.hop?.replaces === from) return "its previous version had failed too";
+  const { to = from } = progress.recordedHop?.kubernetes ?? progress.recordedHop ?? {};
+  if (progress.recordedHop?.replaces === from) return "its previous version had failed too";
   if (snapshot.nodes.some(({ name, lock }) => name === node && lock !== undefined))
     return "it is locked";
   return whyPatchIsIrreversible({ from, to }, request);

@@ -1,7 +1,7 @@
 import { imageAt } from "../../model/changes/kubernetes-images";
 import type { Version } from "../../model/version";
 import { requireControlPlaneNode, type RunState } from "../run-state";
-import { pullsAtOnce, runPool } from "../pool";
+import { pullsAtOnce, runPool } from "../images/pool";
 
 /**
  * Lets the nodes pull the new kube-proxy while `work` runs. Its rollout stops a node's old pod first, so the node would

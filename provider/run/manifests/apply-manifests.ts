@@ -106,7 +106,7 @@ export async function applyManifests(
       if (!isHeld) await restartForNewSettings(run);
     },
   });
-  const rollouts = begunRollouts(run.progress.hop?.kubernetes);
+  const rollouts = begunRollouts(run.progress.recordedHop?.kubernetes);
   updateKubernetesChange(run, { rollouts });
   await requireRollouts(run, rollouts);
 }
@@ -245,7 +245,7 @@ async function watchRollouts(
   const earlier = new Set(recordedRollouts(run).map(({ after }) => after?.digest));
   const observe = async (): Promise<readonly RolloutFailure[]> => {
     await noteRollouts(run);
-    const begun = begunRollouts(run.progress.hop?.kubernetes);
+    const begun = begunRollouts(run.progress.recordedHop?.kubernetes);
     return observeRollouts(
       run,
       begun.filter(({ after }) => !earlier.has(after?.digest)),

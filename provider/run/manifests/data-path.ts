@@ -55,7 +55,7 @@ export async function findSyncFailure(
 ): Promise<string | undefined> {
   if (await hasLostHealthPort(run, newestPods(pods)))
     return "its pods are ready, but do not open their health port";
-  const { unsynced = [] } = run.progress.hop?.kubernetes?.dataPath ?? {};
+  const { unsynced = [] } = run.progress.recordedHop?.kubernetes?.dataPath ?? {};
   const families = await readUnsyncedFamilies(run, newestPods(pods));
   const family = families.find((each) => !unsynced.includes(each));
   return family && `its pods are ready, but cannot sync the ${family} rules of Services`;
@@ -71,7 +71,8 @@ export async function findNetworkFailure(
 }
 
 async function findFailedProbes(run: RunState, node?: string): Promise<readonly Probe[]> {
-  const { workloads = [], isolatedNodes = [] } = run.progress.hop?.kubernetes?.dataPath ?? {};
+  const { workloads = [], isolatedNodes = [] } =
+    run.progress.recordedHop?.kubernetes?.dataPath ?? {};
   if (workloads.length === 0 || isLossAllowed(run, "pod-network")) return [];
   // A rollout replaces the pods and their template, so they are recognized by their workload.
   const probes = await probeAcrossNodes(
@@ -120,7 +121,7 @@ export async function awaitPodNetwork(
 
 /** In a Kubernetes hop, requires the pod network of all nodes, or of one with a new kubelet. Throws UpgradeError CHECKS_FAILED. */
 export async function requirePodNetwork(run: RunState, node?: string): Promise<void> {
-  if (run.progress.hop?.kind !== "kubernetes" || isRepairing(run)) return;
+  if (run.progress.recordedHop?.kind !== "kubernetes" || isRepairing(run)) return;
   const error = await awaitPodNetwork(run, node);
   if (error === undefined) return;
   // What an earlier run has changed may have worked for days.
@@ -139,7 +140,7 @@ export async function requirePodNetwork(run: RunState, node?: string): Promise<v
 
 /** One of the nodes whose pods cannot be reached, if all of them have a new kubelet. */
 async function findIsolatedKubelet(run: RunState): Promise<string | undefined> {
-  const changed = new Set(run.progress.hop?.nodes.map(({ node }) => node));
+  const changed = new Set(run.progress.recordedHop?.nodes.map(({ node }) => node));
   const failed = (await unlessPortError(findFailedProbes(run))) ?? [];
   return failed.every(({ pod }) => changed.has(pod.node)) ? failed[0]?.pod.node : undefined;
 }

@@ -35,7 +35,7 @@ export async function holdFailedTemplates(
   for (const rejection of [...added(run), ...(run.unresolved.heldTemplates ?? [])]) {
     if (isReleased(rejection, run.request)) continue;
     // The way back is no occasion for another try.
-    const isRetry = isTriedAgain(rejection, run.request) && !isRollback(run.hop);
+    const isRetry = isTriedAgain(rejection, run.request) && !isRollback(run.plannedHop);
     if (!isRetry && areShipped(rejection.templates ?? [], workloads)) {
       warnOfHold(run, rejection);
       return true;
@@ -46,7 +46,7 @@ export async function holdFailedTemplates(
 }
 
 async function holdSuspects(run: RunState, suspects: readonly WorkloadRollout[]): Promise<void> {
-  const failed = run.unresolved.hop?.kubernetes;
+  const failed = run.unresolved.hopAtStart?.kubernetes;
   const restorable = isRepairing(run) ? suspects.filter(isRestorable) : [];
   if (failed === undefined) return;
   if (restorable.length === 0 && (await findUndone(run, suspects)) === undefined) return;

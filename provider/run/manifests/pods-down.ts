@@ -1,5 +1,5 @@
 import type { RunState } from "../run-state";
-import { requirePodsHealthy } from "../observation/observe-changes";
+import { requirePodsHealthy } from "../observation/detect-regressions";
 import { type PodFacts, lastRunMsOf } from "../../workloads/pod";
 import { usualStartMs } from "../observation/pod-faults";
 import { workingMs } from "../observation/pod-history";

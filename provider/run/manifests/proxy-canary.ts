@@ -228,7 +228,7 @@ async function whyUnproven(
 
 /** A pod of someone else's template says nothing about the new version. */
 function findOverwrite({ progress }: RunState, daemonSet: Fields): UpgradeError | undefined {
-  const { from = "", to = "" } = progress.hop?.kubernetes ?? {};
+  const { from = "", to = "" } = progress.recordedHop?.kubernetes ?? {};
   if (hasImageVersion(revisionOf(templateOf(daemonSet)), to)) return undefined;
   const outcome = "someone else has changed the DaemonSet kube-proxy during its trial";
   const remedy = "Suspend the tool that manages it, or give it the new version there.";

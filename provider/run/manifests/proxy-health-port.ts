@@ -38,7 +38,7 @@ export function movesHealthPort(settings: string): boolean {
 }
 
 export function expectsHealthPort({ progress }: RunState): boolean {
-  return progress.hop?.kubernetes?.dataPath?.hasHealthPort === true;
+  return progress.recordedHop?.kubernetes?.dataPath?.hasHealthPort === true;
 }
 
 /** Whether none of these pods has opened the port in time, unlike their predecessors. Throws no PortError. */

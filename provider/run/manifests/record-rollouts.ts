@@ -25,7 +25,7 @@ export function findSavedAddOn(run: RunState, digest: string): SavedAddOn | unde
 }
 
 export function recordedRollouts({ progress }: RunState): readonly WorkloadRollout[] {
-  return progress.hop?.kubernetes?.rollouts ?? [];
+  return progress.recordedHop?.kubernetes?.rollouts ?? [];
 }
 
 /** The workloads in the manifests that Talos serves now. Throws UpgradeError CLUSTER_CALL_FAILED. */

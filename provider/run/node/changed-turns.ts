@@ -31,7 +31,7 @@ export function noteOutcome(turn: NodeTurn, outcome: TurnOutcome): void {
 /** A kubelet's turn says nothing about a Talos hop, and the other way round. */
 function endedTurn(run: RunState, node: string): EndedTurn | undefined {
   const ended = endedTurns(run).get(node);
-  const isOfKubernetes = run.progress.hop?.kind === "kubernetes";
+  const isOfKubernetes = run.progress.recordedHop?.kind === "kubernetes";
   return ended !== undefined && isPatch(ended.turn.change) === isOfKubernetes ? ended : undefined;
 }
 

@@ -10,7 +10,7 @@ import { confirmRecovery, probeRecovery, recordBaseline } from "../workloads/wor
 import { isStop } from "../stopping";
 import { saveEvidence } from "./evidence";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { requireNoLoss, requirePodsHealthy } from "../observation/observe-changes";
+import { requireNoLoss, requirePodsHealthy } from "../observation/detect-regressions";
 import { hasKind } from "../failure/error-kinds";
 import { recordedRegressions } from "../failure/regressions";
 

@@ -10,7 +10,7 @@ import { recordedParts } from "../../model/changes/parts";
 export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | undefined {
   const { snapshot, progress, request } = run;
   const live = snapshot.nodes.find(({ name }) => name === changed.node);
-  if (live === undefined || changed.before === undefined || progress.hop === undefined)
+  if (live === undefined || changed.before === undefined || progress.recordedHop === undefined)
     return undefined;
   if (!runsChange(run, changed)) return undefined;
   const change: UpgradeNode = {
@@ -18,7 +18,7 @@ export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | und
     node: live.name,
     address: live.address,
     from: changed.from,
-    to: progress.hop.to,
+    to: progress.recordedHop.to,
     image: changed.image,
     legacy: false,
     noRollback: whyNotReversible(run, changed, live.bootId),
@@ -27,7 +27,7 @@ export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | und
     ? { id: changed.schematic, factory: undefined }
     : live.schematic;
   const earlier = { ...live, bootId: changed.before.bootId, schematic, staged: undefined };
-  const parts = recordedParts(changed, progress.hop.to);
+  const parts = recordedParts(changed, progress.recordedHop.to);
   const turn = newTurn(run, earlier, { change, parts, deadlineMs: request.timeouts.nodeMs });
   turn.hasBooted = true;
   if (turn.wasContained) turn.cordon = { wasCordoned: snapshot.nodes.length > 1 };

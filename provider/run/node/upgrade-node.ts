@@ -7,7 +7,7 @@ import { requireNoCoveredPod } from "../drain/drain-guards";
 import { awaitOtherReplicas, namesOf, unavailableWorkloads } from "../drain/last-replicas";
 import { watchPauses } from "../drain/watch-pauses";
 import { factsOfNode, runHooks } from "../hooks";
-import { renewBackup, renewBackupBeforeDrain } from "../backup";
+import { renewBackup, renewBackupBeforeDrain } from "../etcd/backup";
 import { awaitNodeConditions, observeHookEffects } from "../conditions/node-conditions";
 import { type RunState, perRun } from "../run-state";
 import { beforeDown, throwIfStopped, isStop } from "../stopping";
@@ -40,7 +40,7 @@ import {
   requireChangedNodesHealthy,
   requireNoLoss,
   startObservation,
-} from "../observation/observe-changes";
+} from "../observation/detect-regressions";
 import { awaitMovedPods, testMovedPods, requireEvictedWorkloads } from "../observation/moved-pods";
 import { explainFailure, requireNotReverted } from "./reverted";
 import { completeNodeBaseline, recordNodeBaseline } from "../observation/node-losses";
@@ -49,7 +49,7 @@ import { awaitTestablePods, watchPodsDuringTurn } from "../observation/watch-pod
 import { isOfBoot } from "../failure/error-kinds";
 import { concludeRegression, judgedNodes } from "../failure/regressions";
 import { keepPreviousConfiguration, noteOutcome, prepareClearance } from "./changed-turns";
-import { observeFailedTurn } from "./observe-failure";
+import { blameFailedTurn } from "./blame-nodes";
 import { maxPassAgeMs } from "../../verify/await-conditions";
 import { leavePodsWithoutKubelet, leavingStrandedPods } from "../drain/stranded-pods";
 import { listed, nameOf } from "../../model/text";
@@ -330,7 +330,7 @@ async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Pro
 async function undo(turn: NodeTurn, error: unknown): Promise<void> {
   const { run, node } = turn;
   await recordFailedAttempt(turn, error);
-  const regression = await observeFailedTurn(turn, error);
+  const regression = await blameFailedTurn(turn, error);
   if (regression !== undefined) concludeRegression(run, regression);
   const isChanged = turn.hasBooted || isOfBoot(error);
   const isContained = judgedNodes(run, "contained").includes(node.name);

@@ -43,7 +43,7 @@ export function announceEnd(run: RunState, id: string): void {
 
 function wasReported({ unresolved, progress }: RunState, regression: Regression): boolean {
   if (progress.begun.length > 0) return false;
-  const earlier = unresolved.hop?.regressions?.filter(isFailing) ?? [];
+  const earlier = unresolved.hopAtStart?.regressions?.filter(isFailing) ?? [];
   const isKnown = earlier.some((each) => isSameRegression(each, regression));
   return isKnown || unresolved.failure !== undefined;
 }

@@ -27,7 +27,7 @@ export function observedNodes(run: RunState, stage: HopStage): readonly Observed
  * on each other, like the members of a quorum.
  */
 export function awaitingRepair(run: RunState): ReadonlySet<string> {
-  const { regressions = [] } = run.unresolved.hop ?? {};
+  const { regressions = [] } = run.unresolved.hopAtStart ?? {};
   if (regressions.length === 0 || !isRepairing(run)) return new Set();
   const pending = [...rebootedNames(run.planned.plan.changes), ...pendingNodeNames(run)];
   const awaitsControlPlane =
@@ -42,14 +42,14 @@ export function awaitingRepair(run: RunState): ReadonlySet<string> {
 
 /** Whether the pods of all nodes are observed: once the control plane has changed, no node is unchanged. */
 export function isClusterObserved(run: RunState): boolean {
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   if (hop?.kind !== "kubernetes" || clusterWideChange(hop) === undefined) return false;
   return !isRepairing(run) || continuedHop(run)?.isControlPlaneVerified === true;
 }
 
 /** The parallel workers whose change has begun, and that are not under observation yet. */
 export function changingNodes(run: RunState): readonly string[] {
-  const { hop, nodes, upgraded } = run.progress;
+  const { recordedHop: hop, nodes, upgraded } = run.progress;
   // A node is back in service a while before its observation starts.
   const isBack = ({ node, verified }: ChangedNode): boolean =>
     verified === undefined && upgraded.get(node)?.to === hop?.to && !isRolledBack(run, node);
@@ -60,14 +60,14 @@ export function changingNodes(run: RunState): readonly string[] {
 
 /** A downgrade is the way back, which no comparison may hold up. */
 export function isDowngraded({ progress }: RunState, { from }: ChangedNode): boolean {
-  return isOlder(progress.hop?.to ?? from, from);
+  return isOlder(progress.recordedHop?.to ?? from, from);
 }
 
 function verifiedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
   const { progress, snapshot } = run;
   // The plan has no hop left while the last of several parallel workers is verified.
-  const current = continuedHop(run) ?? ifSameHop(progress.hop, run.hop);
-  const hop = stage === "ending" ? progress.hop : current;
+  const current = continuedHop(run) ?? ifSameHop(progress.recordedHop, run.plannedHop);
+  const hop = stage === "ending" ? progress.recordedHop : current;
   if (hop === undefined || isReverting(run)) return [];
   const versions = new Map(snapshot.nodes.map((node) => [node.name, node.talosVersion]));
   return hop.nodes.filter((changed): changed is ObservedNode => {
@@ -84,7 +84,7 @@ function verifiedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] 
 
 /** Whether the node will be observed while another one is drained, so that a fault which shows later still stops the hop. */
 export function staysObserved(run: RunState, node: string): boolean {
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   if (hop === undefined || hop.isRepair || isReverting(run)) return false;
   const isChanged = hop.nodes.some((each) => each.node === node && each.before !== undefined);
   const begun = new Set(hop.nodes.map((each) => each.node));
@@ -111,13 +111,13 @@ export function runsChange(run: RunState, changed: ChangedNode): boolean {
 }
 
 export function nodesWithChange(run: RunState): ReadonlySet<string> {
-  const changed = run.progress.hop?.nodes.filter((each) => runsChange(run, each));
+  const changed = run.progress.recordedHop?.nodes.filter((each) => runsChange(run, each));
   return new Set(changed?.map(({ node }) => node));
 }
 
 /** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
 export function unobservedNodes(run: RunState): readonly string[] {
-  const { hop, nodes, upgraded } = run.progress;
+  const { recordedHop: hop, nodes, upgraded } = run.progress;
   return (hop?.nodes ?? [])
     .filter((changed) => changed.verified === undefined && runsChange(run, changed))
     .map(({ node }) => node)
@@ -126,7 +126,7 @@ export function unobservedNodes(run: RunState): readonly string[] {
 
 /** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */
 export function unchangedNodes(run: RunState): readonly string[] {
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   const begun = new Set(hop?.nodes.map(({ node }) => node));
   const pending = pendingNames(run);
   const isUnchanged = ({ name, talosVersion, kubeletVersion }: Node): boolean => {
@@ -139,7 +139,7 @@ export function unchangedNodes(run: RunState): readonly string[] {
   return run.snapshot.nodes.filter(isUnchanged).map(({ name }) => name);
 }
 
-function isOtherVersion(version: string, { progress: { hop } }: RunState): boolean {
+function isOtherVersion(version: string, { progress: { recordedHop: hop } }: RunState): boolean {
   return hop?.kind === "talos" && version !== hop.to;
 }
 
@@ -158,5 +158,5 @@ export function describeChange(run: RunState, changed: ChangedNode): string {
 
 /** What the current hop has changed on the node. */
 function partsOf({ progress }: RunState, changed: ChangedNode): NodeChange {
-  return recordedParts(changed, progress.hop?.to ?? changed.from);
+  return recordedParts(changed, progress.recordedHop?.to ?? changed.from);
 }

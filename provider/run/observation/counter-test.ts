@@ -236,7 +236,8 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
 function works({ snapshot, progress }: RunState, { name, node }: PodFacts): TestResult {
   const observed = snapshot.nodes.find((each) => each.name === node)?.talosVersion;
   const version = progress.upgraded.get(node)?.to ?? observed ?? "";
-  const isOfKubernetes = progress.hop?.kind === "kubernetes" || progress.restoredVersions.size > 0;
+  const isOfKubernetes =
+    progress.recordedHop?.kind === "kubernetes" || progress.restoredVersions.size > 0;
   const system = isOfKubernetes ? "" : `, which runs Talos ${version}`;
   const detail = `pod ${name} of the same template works on ${node}${system} without the change`;
   return { outcome: "works", detail };

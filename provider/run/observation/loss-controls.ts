@@ -80,7 +80,7 @@ async function readPolicies(
   const policies = await unlessPortError(ports.kubernetes.objects(selection));
   if (policies === undefined) return "unreadable";
   const hopStart = Math.min(
-    ...(progress.hop?.nodes.flatMap(({ before }) => before?.at ?? []) ?? []),
+    ...(progress.recordedHop?.nodes.flatMap(({ before }) => before?.at ?? []) ?? []),
   );
   const selecting = policies.filter(({ spec }) =>
     isSelected(fieldsOf(fieldsOf(spec)["podSelector"]), labels),

@@ -12,7 +12,7 @@ import { requireRecovery } from "../workloads/workload-baseline";
 import { observedNodes } from "./changed-nodes";
 import { maxBackoffMs } from "./lasting-faults";
 import { readPlacement } from "./move-pods";
-import { requirePodsHealthy } from "./observe-changes";
+import { requirePodsHealthy } from "./detect-regressions";
 import {
   deadlineMsOf,
   describeFault,
@@ -40,7 +40,7 @@ interface DrainMemory {
 const drains = perRun(() => new Map<string, DrainMemory>());
 
 function memoryOf(run: RunState, drained: string): DrainMemory {
-  return getOrCreate(drains(run), `${drained} ${run.hop?.to ?? ""}`, () => ({
+  return getOrCreate(drains(run), `${drained} ${run.plannedHop?.to ?? ""}`, () => ({
     interruptions: new Map(),
     lastWorking: new Set(),
     listedAt: run.ports.clock.now(),

@@ -194,7 +194,7 @@ function controlPlane({ snapshot }: RunState): readonly Node[] {
 
 /** A node that is down for its upgrade, has failed or awaits its repair says nothing about the other end of a path. */
 function isUsable(
-  { progress: { nodes, hop, upgraded }, snapshot }: RunState,
+  { progress: { nodes, recordedHop: hop, upgraded }, snapshot }: RunState,
   node: string,
 ): boolean {
   if (nodes.statusOf(node) !== "in-service") return false;
@@ -229,7 +229,7 @@ export async function listKnownTargets(
 
 /** The templates whose pods have responded to another node. One that was measured on a drained node may now run on a changed one. */
 function knownTemplates({ progress }: RunState): ReadonlySet<string> {
-  const recorded = progress.hop?.nodes.flatMap(({ before }) => before ?? []) ?? [];
+  const recorded = progress.recordedHop?.nodes.flatMap(({ before }) => before ?? []) ?? [];
   const baselines = [...recorded, ...progress.nodeBaselines.values()];
   return new Set(baselines.flatMap(({ network }) => network?.templates ?? []));
 }

@@ -55,7 +55,7 @@ export function recordedLoss(
 /** Reads what the node is compared with after its change. Call before its drain. What cannot be read is left out. */
 export async function recordNodeBaseline(run: RunState, node: Node): Promise<void> {
   const { ports, progress } = run;
-  const earlier = progress.hop?.nodes.find((each) => each.node === node.name);
+  const earlier = progress.recordedHop?.nodes.find((each) => each.node === node.name);
   // A change that repairs the node must bring back what it has lost. A node that a killed run has drained shows less.
   const isKept =
     recordedLoss(run, node.name) !== undefined || earlier?.before?.bootId === node.bootId;
@@ -83,7 +83,7 @@ export async function completeNodeBaseline(run: RunState, node: Node): Promise<v
 
 /** Whether `allow` accepts this kind of loss in this upgrade, or with the version of the current hop. */
 export function isLossAllowed(run: RunState, signal: AcceptableLoss): boolean {
-  const entry = acceptLossEntry(signal, run.progress.hop?.to ?? "");
+  const entry = acceptLossEntry(signal, run.progress.recordedHop?.to ?? "");
   return isOverruled(run, signal) || run.request.acceptedLosses?.includes(entry) === true;
 }
 

@@ -83,7 +83,10 @@ export async function observePods(
   trackPods(run, pods);
   await trackTemplates(run, pods, hosts);
   const postponed = awaitingRepair(run);
-  const hasGoneBack = run.hop?.kind === "kubernetes" && isRollback(run.hop) && !hasClusterChanges(run.planned.plan);
+  const hasGoneBack =
+    run.plannedHop?.kind === "kubernetes" &&
+    isRollback(run.plannedHop) &&
+    !hasClusterChanges(run.planned.plan);
   const faults: PodFault[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
     if (!wasHealthy(run, siblings[0]) || postponed.has(template)) continue;
@@ -113,7 +116,8 @@ function findFaults(
     const symptom = symptomOf(pod, verifiedRestarts, timeOfDay(run.ports.clock));
     if (symptom === "none") {
       // Without a reboot, a sibling's uptime may be from before the change.
-      const upMs = run.progress.hop?.kind === "kubernetes" ? workingMs(run, pod) : longestWorkingMs;
+      const upMs =
+        run.progress.recordedHop?.kind === "kubernetes" ? workingMs(run, pod) : longestWorkingMs;
       const isUnsteady = pod.ready && upMs < requiredWorkingMs(run, pod);
       return isUnsteady ? { pod, symptom: "unsteady" } : [];
     }
@@ -150,7 +154,10 @@ function mayFailToSync(run: RunState, pod: PodFacts): boolean {
 }
 
 /** The control plane's components also exit during a reboot of etcd's leader, and under a kubelet of another minor. */
-function explainedExits({ progress: { hop }, snapshot }: RunState, pod: PodFacts): number {
+function explainedExits(
+  { progress: { recordedHop: hop }, snapshot }: RunState,
+  pod: PodFacts,
+): number {
   if (!pod.isMirror) return 0;
   if (hop?.kind !== "kubernetes") return Infinity;
   const isMinor = minorDistance(hop.from ?? hop.to, hop.to) !== 0;
@@ -197,7 +204,7 @@ export function isTestedByRevert(run: RunState, { pod, symptom }: PodFault): boo
 export function hasRevertibleKubelet(run: RunState, pod: PodFacts): boolean {
   const key = { signal: "pods", subject: templateKey(pod) };
   if (!run.request.rollbackOnFailure || !isTestable(run, key)) return false;
-  const changed = run.progress.hop?.nodes.find(({ node }) => node === pod.node);
+  const changed = run.progress.recordedHop?.nodes.find(({ node }) => node === pod.node);
   return changed?.patched !== undefined && whyPatchStays(run, changed) === undefined;
 }
 

@@ -150,7 +150,7 @@ export function toReports(run: RunState, findings: readonly PodFinding[]): reado
 }
 
 function errorValues(run: RunState, { regression, pod }: PodFinding, all: readonly PodFinding[]) {
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   const [node = pod.node] = regression.nodes;
   const host = hop?.nodes.find((each) => each.node === regression.nodes[0]);
   const ofCluster = hop?.kubernetes && `Kubernetes ${hop.kubernetes.to}`;

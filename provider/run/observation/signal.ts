@@ -18,7 +18,7 @@ export interface SignalReport extends ObservedRegression {
   readonly toError: (state: "open" | "confirmed") => UpgradeError;
 }
 
-/** A source of evidence about the changed nodes. It decides nothing. */
+/** A source of evidence about the changed nodes. It may move pods for a counter-test, but leaves the verdict to the judge. */
 export interface Signal {
   /**
    * Returns at once if everything works. Otherwise it waits for a recovery, calls `reportRegression` meanwhile, and

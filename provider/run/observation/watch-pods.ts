@@ -5,7 +5,7 @@ import { listed } from "../../model/text";
 import { perRun, type RunState } from "../run-state";
 import { beforeDown, stopError } from "../stopping";
 import { observedNodes } from "./changed-nodes";
-import { hasMetRegression } from "./observe-changes";
+import { hasMetRegression } from "./detect-regressions";
 import { describeFault } from "./pod-faults";
 import { isUsualStart, pollPods } from "./pod-regressions";
 

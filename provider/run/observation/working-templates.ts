@@ -42,7 +42,11 @@ export async function trackTemplates(
   // These are not observed while they are contained, or while a repair is about to replace their version.
   const changed = new Set([...hosts, ...(progress.begun.length === 0 ? nodesWithChange(run) : [])]);
   // A fault of the control plane or an add-on may have shown only after the last run had stopped.
-  if (progress.hop?.kind === "kubernetes" && clusterWideChange(progress.hop) !== undefined) for (const { name } of run.snapshot.nodes) changed.add(name);
+  if (
+    progress.recordedHop?.kind === "kubernetes" &&
+    clusterWideChange(progress.recordedHop) !== undefined
+  )
+    for (const { name } of run.snapshot.nodes) changed.add(name);
   const notWorking: string[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
     if (!hasChangedKubernetes(run)) initial.add(template);
@@ -68,7 +72,7 @@ export async function trackTemplates(
 /** Whether the user has deployed the pod's template during the upgrade. It then says nothing about Kubernetes. */
 export function isUsersRollout(run: RunState, pod: PodFacts): boolean {
   if (memory(run).initial.has(templateKey(pod))) return false;
-  return !begunRollouts(run.progress.hop?.kubernetes).some((each) =>
+  return !begunRollouts(run.progress.recordedHop?.kubernetes).some((each) =>
     isSameWorkload(each, workloadOf(pod)),
   );
 }
@@ -81,7 +85,7 @@ function worksSteadily(pod: PodFacts, now: number): boolean {
 
 /** A killed run may not have seen the failure. It has recorded what was failing already, so any other template of that time worked. */
 async function workedInEarlierRun(run: RunState, pod: PodFacts): Promise<boolean> {
-  const { failingTemplates, nodes = [], kubernetes } = run.progress.hop ?? {};
+  const { failingTemplates, nodes = [], kubernetes } = run.progress.recordedHop ?? {};
   if (failingTemplates?.includes(templateKey(pod)) || pod.controller === undefined) return false;
   // A counter-test will show whether this is true.
   if (needsEviction(pod) && unchangedNodes(run).length > 0 && kubernetes === undefined) return true;
@@ -119,7 +123,7 @@ export function wasHealthy(run: RunState, pod: PodFacts): boolean {
   if (hasExpired(run, workloadKey(workloadOf(pod))) && !readyCounts.has(template)) return false;
   if (hasRegression(run, template)) return true;
   if (unsteadinessOf(run, pod)?.failsWithoutChange) return false;
-  if (run.progress.hop?.kind === "kubernetes" && isUsersRollout(run, pod)) return false;
+  if (run.progress.recordedHop?.kind === "kubernetes" && isUsersRollout(run, pod)) return false;
   return !unhealthy.has(template) && (readyCounts.has(template) || presumed.get(template) === true);
 }
 
@@ -130,7 +134,8 @@ export function lacksReadyPods(
 ): boolean {
   const template = templateKey(siblings[0]);
   // A resumed run has counted what was left after the failure.
-  if (run.unresolved.hop?.regressions?.some(({ subject }) => subject === template)) return true;
+  if (run.unresolved.hopAtStart?.regressions?.some(({ subject }) => subject === template))
+    return true;
   const ready = siblings.filter((pod) => isServing(pod) && !pod.isDetached);
   return ready.length < (memory(run).readyCounts.get(template) ?? 1);
 }

@@ -80,7 +80,7 @@ interface RevertScope {
 }
 
 export function planRounds(run: RunState, blame: Blame): readonly Round[] {
-  const { hop, patched } = run.progress;
+  const { recordedHop: hop, patched } = run.progress;
   return orderRounds(
     { hop, patched, snapshot: run.snapshot, mayRevert: (changed) => mayRevert(run, changed) },
     blame,

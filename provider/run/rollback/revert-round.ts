@@ -19,7 +19,7 @@ interface Reverted<Done> {
 /** @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST. */
 export async function revertRound(run: RunState, round: Round): Promise<Reverted<Round>> {
   // Everything else needs a control plane that works.
-  const hasControlPlaneFailed = run.progress.hop?.kubernetes?.controlPlane.some(
+  const hasControlPlaneFailed = run.progress.recordedHop?.kubernetes?.controlPlane.some(
     ({ hasFailed }) => hasFailed,
   );
   const first = await revertPatches(run, hasControlPlaneFailed ? round.controlPlane : []);
@@ -77,5 +77,5 @@ async function restoreConfiguredProxy(
   const previous = parseVersion(tag) ?? controlPlane[0]?.part.from;
   if (previous === undefined) return;
   run.progress.restoredVersions.add(previous);
-  await configureKubeProxy(run, previous, { onlyFrom: run.progress.hop?.kubernetes?.to });
+  await configureKubeProxy(run, previous, { onlyFrom: run.progress.recordedHop?.kubernetes?.to });
 }

@@ -18,10 +18,10 @@ import { containOrWarn, settleService } from "../node/containment";
 import { saveEvidence } from "../node/evidence";
 import { annotate, recordAttempt } from "../node/fallback";
 import type { NodeTurn } from "../node/node-turn";
-import { confirmSideBySide } from "../node/observe-failure";
+import { confirmSideBySide } from "../node/blame-nodes";
 import { closeHooks, returnToService, successOutcome, verify } from "../node/return-to-service";
 import { nodesWithChange } from "../observation/changed-nodes";
-import { listTemplate } from "../observation/observe-pods";
+import { listTemplate } from "../observation/pod-signal";
 import { baselinePatch, releaseBaseline } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
 import type { RunState } from "../run-state";
@@ -36,7 +36,7 @@ import {
 import { hasOldSystem } from "../follow-node";
 import { releaseNodes } from "../node/release";
 import { evacuateIsolatedNodes } from "../node/evacuate";
-import { requireNoLoss } from "../observation/observe-changes";
+import { requireNoLoss } from "../observation/detect-regressions";
 import { judge, isConfirmed, type ObservedRegression } from "../failure/judge";
 import { recordedRegressions, concludedRegressions } from "../failure/regressions";
 import { setTaints, moveFailingPods } from "../observation/move-pods";
@@ -50,7 +50,7 @@ import {
   testedRegressions,
 } from "./rollback-test";
 import type { UndoneChange } from "./end-rollback";
-import { findFault } from "../node/observe-node";
+import { findFault } from "../node/node-faults";
 import { tryRestoredNodes } from "./try-restored-nodes";
 import { needsEviction } from "../../workloads/pod";
 import { findPart, hasPart } from "../../model/changes/parts";
@@ -158,7 +158,7 @@ async function begin(
   { code }: Pick<Rollbacks, "code">,
 ): Promise<NodeRollback | string> {
   const { name } = turn.node;
-  const changed = run.progress.hop?.nodes.find(({ node }) => node === name);
+  const changed = run.progress.recordedHop?.nodes.find(({ node }) => node === name);
   if (changed === undefined) return "the run has begun another hop since";
   const obstacle =
     run.stopping.reason()?.reason ?? findObstacle(turn) ?? (await findEtcdObstacle(run, changed));
@@ -200,7 +200,7 @@ function findObstacle(turn: NodeTurn): string | undefined {
   const { run, node, change } = turn;
   if (change.noRollback !== undefined) return change.noRollback;
   if (turn.parts.length === 0) return "its reboot changed nothing";
-  if (runsWrongSystem(node) || run.progress.hop?.replaces === change.from)
+  if (runsWrongSystem(node) || run.progress.recordedHop?.replaces === change.from)
     return "its previous system had failed too";
   if (node.staged !== undefined && turn.previousConfiguration === undefined)
     return "its previous machine configuration is not known";
@@ -313,7 +313,7 @@ export async function closeRollbacks(
       pods.filter((pod) => !pod.ready && contained.has(pod.node) && needsEviction(pod)),
     );
   }
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   const upgraded = [...nodesWithChange(run)];
   const isOnlySystem = turns.every(({ parts }) => parts.length === 1 && hasPart(parts, "system"));
   return {

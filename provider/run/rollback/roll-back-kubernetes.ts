@@ -132,7 +132,7 @@ function recordRound(run: RunState, rollback: KubernetesRollback, round: Round):
   const record = { code, bootId: "none", version: change.to, hasPassed: true, isRequested: false };
   const isOfCluster = round.addOns.length + round.controlPlane.length > 0;
   run.record.note({ kind: "step-started", step: "roll-back" });
-  if (run.progress.hop?.kind === "kubernetes")
+  if (run.progress.recordedHop?.kind === "kubernetes")
     for (const { node } of round.kubelets) recordRollback(run, node.name, record);
   if (isOfCluster) updateControlPlane(run, (each) => ({ ...each, rollback: record }));
   withdrawRejections(run, change);
@@ -170,7 +170,7 @@ async function testRound(
 ): Promise<RoundResult> {
   // Their reverts have waited for them.
   for (const signal of patchKinds) concludeTests(run, testedRegressions(run, signal), "works");
-  if (run.progress.hop?.kind === "kubernetes") await releaseNodes(run);
+  if (run.progress.recordedHop?.kind === "kubernetes") await releaseNodes(run);
   const crashed = await restartCrashedPods(run);
   const ofDataPath = await testDataPath(run, change);
   if (ofDataPath !== undefined) {
@@ -213,7 +213,7 @@ async function testDataPath(
 /** Also those that a killed run has cordoned, since the plan is refused from now on. */
 async function releaseNodes(run: RunState): Promise<void> {
   const { ports, progress, before } = run;
-  await setTaints(run, progress.hop?.nodes.map(({ node }) => node) ?? [], "absent");
+  await setTaints(run, progress.recordedHop?.nodes.map(({ node }) => node) ?? [], "absent");
   const left = before.nodes
     .filter((node) => node.cordonState !== undefined)
     .map(({ name }) => name);
@@ -226,7 +226,7 @@ async function releaseNodes(run: RunState): Promise<void> {
 
 /** Ends the rollback in the record, which then has only what is left of the change. */
 function closeRecord(run: RunState, done: readonly Round[]): void {
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   if (hop?.kind === "kubernetes") {
     for (const { node, rollback } of hop.nodes)
       if (rollback !== undefined) recordRollback(run, node, undefined);
@@ -254,7 +254,7 @@ function closeRecord(run: RunState, done: readonly Round[]): void {
   if (reverted.length + restored.length > 0) recordUnverifiedControlPlane(run);
 }
 
-function describeRemaining({ progress: { hop } }: RunState): readonly string[] {
+function describeRemaining({ progress: { recordedHop: hop } }: RunState): readonly string[] {
   const { to = "", controlPlane = [] } = hop?.kubernetes ?? {};
   const kubelets = hop?.nodes.filter(({ patched }) => patched).map(({ node }) => node) ?? [];
   return [

@@ -19,13 +19,13 @@ import {
   concludedRegressions,
   judgedNodes,
 } from "../failure/regressions";
-import { observeChangedNodes } from "../node/observe-failure";
+import { blameChangedNodes } from "../node/blame-nodes";
 import { summarize } from "./outcomes";
-import { observeHealthChecks } from "../node/observe-health-checks";
+import { blameHealthChecks } from "../node/blame-health-checks";
 import { endRollback, unfinishedError } from "./end-rollback";
 import { unlessPortError } from "../../ports";
 import { noteRollouts } from "../manifests/record-rollouts";
-import { observeKubernetesParts, regressionOfCode } from "../node/observe-patches";
+import { blameKubernetesParts, regressionOfCode } from "../node/blame-patches";
 import {
   abandonRollbacks,
   applyRemedies,
@@ -55,16 +55,16 @@ export async function rollBackAfter(failed: RunState, error: UpgradeError): Prom
   if (run.planned.plan.changes.some(({ kind }) => kind === "roll-back")) return error;
   // talosctl may have applied the manifests just before it was interrupted.
   if (
-    run.progress.hop?.kind === "kubernetes" &&
-    !run.progress.hop.isControlPlaneVerified &&
+    run.progress.recordedHop?.kind === "kubernetes" &&
+    !run.progress.recordedHop.isControlPlaneVerified &&
     error.code !== "LEASE_LOST"
   )
     await unlessPortError(noteRollouts(run));
-  await observeChangedNodes(run, error);
-  await observeKubernetesParts(run, error);
-  await observeHealthChecks(run, error);
+  await blameChangedNodes(run, error);
+  await blameKubernetesParts(run, error);
+  await blameHealthChecks(run, error);
   const cause = { code: error.code, failure: summarize(error) };
-  if (run.progress.hop?.kind === "kubernetes") {
+  if (run.progress.recordedHop?.kind === "kubernetes") {
     for (const node of judgedNodes(run, "suspected").slice(0, maxSavedLogs))
       await saveEvidence(run, node);
     return (await undoKubernetes(run, cause, dueRegressions(run))) ?? error;
@@ -92,7 +92,7 @@ export async function finishRollbacks(started: RunState): Promise<void> {
     { isRetry: true },
   );
 
-  const opened = openRollbacks(run.progress.hop).filter((open) =>
+  const opened = openRollbacks(run.progress.recordedHop).filter((open) =>
     planned.some(({ node }) => node === open.node),
   );
   const codes = [...new Set(opened.map(({ rollback }) => rollback.code))];
@@ -136,7 +136,7 @@ function dueRegressions(run: RunState): readonly ObservedRegression[] {
 }
 
 function isClusterRollbackOpen({ progress }: RunState): boolean {
-  return progress.hop?.kubernetes?.controlPlane.some(({ rollback }) => rollback) === true;
+  return progress.recordedHop?.kubernetes?.controlPlane.some(({ rollback }) => rollback) === true;
 }
 
 /** What a rollback of Kubernetes must end, if it continues another rollback. `code` is that of the last failure. */
@@ -159,7 +159,7 @@ function planKubernetesRollback(
   { code }: Cause,
   regressions: readonly ObservedRegression[],
 ): KubernetesRollback | undefined {
-  const change = run.progress.hop?.kubernetes;
+  const change = run.progress.recordedHop?.kubernetes;
   if (change === undefined || regressions.length === 0) return undefined;
   const blame = assignBlame(change, regressions);
   updateControlPlane(run, (each) =>
@@ -174,8 +174,8 @@ function planKubernetesRollback(
 
 /** A user's workload undoes neither the control plane nor a finished hop. A revert that has begun is completed. */
 function roundsForWorkloads(run: RunState, rounds: readonly Round[]): readonly Round[] {
-  const listed = run.progress.hop?.nodes.map(({ node }) => node) ?? [];
-  const cheap = (run.progress.hop?.kind === "kubernetes" ? rounds : [])
+  const listed = run.progress.recordedHop?.nodes.map(({ node }) => node) ?? [];
+  const cheap = (run.progress.recordedHop?.kind === "kubernetes" ? rounds : [])
     .map(({ addOns, kubelets }) => ({
       addOns,
       kubelets: kubelets.filter(({ node }) => listed.includes(node.name)),
@@ -210,7 +210,7 @@ async function undoKubernetes(
     const failure = confirmed ? summarize(confirmed) : cause.failure;
     return await endRollback(run, { failure, changes: [change], problem });
   } catch (error) {
-    const nodes = new Set(openRollbacks(run.progress.hop).map(({ node }) => node));
+    const nodes = new Set(openRollbacks(run.progress.recordedHop).map(({ node }) => node));
     return unfinishedError([...nodes], cause.failure, error);
   }
 }

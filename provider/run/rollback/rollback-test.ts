@@ -10,9 +10,9 @@ import {
   recoveryAfterRevert,
   reportRegression,
 } from "../failure/regressions";
-import { failsHealthCheck } from "../node/observe-health-checks";
+import { failsHealthCheck } from "../node/blame-health-checks";
 import { moveFailingPods } from "../observation/move-pods";
-import { retestRegression } from "../observation/observe-changes";
+import { retestRegression } from "../observation/detect-regressions";
 import { wasHealthy } from "../observation/working-templates";
 import type { RunState } from "../run-state";
 import { isAsUnsteadyAsBefore } from "../workloads/earlier-problems";

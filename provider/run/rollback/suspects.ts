@@ -16,7 +16,7 @@ export interface Suspect {
 
 /** The suspected nodes that still have the change. Broken nodes come first, and then the newest changes. */
 export function listSuspects(run: RunState): readonly Suspect[] {
-  const { hop, upgraded } = run.progress;
+  const { recordedHop: hop, upgraded } = run.progress;
   const suspected = judgedNodes(run, "suspected");
   const contained = judgedNodes(run, "contained");
   const reverted = judgedNodes(run, "reverted");

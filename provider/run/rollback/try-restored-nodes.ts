@@ -5,7 +5,7 @@ import { checksFailedError } from "../checks";
 import { isConfirmed, type ObservedRegression } from "../failure/judge";
 import { canMove, type TestResult, tryOnRestoredNode } from "../observation/counter-test";
 import { readPlacement } from "../observation/move-pods";
-import { listTemplate } from "../observation/observe-pods";
+import { listTemplate } from "../observation/pod-signal";
 import { minSteadyMs } from "../observation/pod-symptoms";
 import type { RunState } from "../run-state";
 

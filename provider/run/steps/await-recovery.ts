@@ -6,7 +6,7 @@ import { requireNothing, type RunState, type Step } from "../run-state";
 import { backUpEtcd } from "./back-up";
 import { isRebootOnly } from "../../model/plan";
 import { hasUnverifiedAttempt } from "../../state/fallbacks";
-import { requirePodsHealthy } from "../observation/observe-changes";
+import { requirePodsHealthy } from "../observation/detect-regressions";
 import { changedNodes } from "../../model/unresolved";
 
 /** What an unfinished run has broken must recover before another node goes down, and before a run succeeds. */
@@ -34,7 +34,7 @@ async function requireAll(run: RunState): Promise<void> {
   if (nodes.length === 0) return;
   // The pods that an interrupted run has moved may fail on a changed node, where waiting does not help them.
   const wasInterrupted = run.unresolved.failure === undefined && !isRepairing(run);
-  if (wasInterrupted && changedNodes(run.progress.hop).length > 0)
+  if (wasInterrupted && changedNodes(run.progress.recordedHop).length > 0)
     await requirePodsHealthy(run, { stage: "ending" });
   const code = run.unresolved.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
   await requireRecovery(run, nodes, code);

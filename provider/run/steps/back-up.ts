@@ -1,6 +1,6 @@
 import { hasClusterChanges } from "../../model/plan";
 import { requireBackup, requireReadableCluster, type RunState, type Step } from "../run-state";
-import { backUpUnlessRetry } from "../backup";
+import { backUpUnlessRetry } from "../etcd/backup";
 
 /** Required before the first change: an etcd snapshot, read back and verified by `ensureBackup`. */
 export const backUpEtcd: Step = {
@@ -10,7 +10,7 @@ export const backUpEtcd: Step = {
   changesCluster: false,
   // The changed nodes of an unfinished hop are observed again, which may evict a pod or roll a node back.
   isDue: ({ planned, progress }) =>
-    hasClusterChanges(planned.plan) || (progress.hop?.nodes.length ?? 0) > 0,
+    hasClusterChanges(planned.plan) || (progress.recordedHop?.nodes.length ?? 0) > 0,
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.backupMs,
   action: backUpUnlessRetry,

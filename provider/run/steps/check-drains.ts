@@ -7,7 +7,7 @@ import { awaitRebuilds } from "../workloads/protect-storage";
 import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
 import { requireNothing, type RunState, type Step } from "../run-state";
 import { recordCrashingPods } from "../workloads/crashing-pods";
-import { requireNoKnownFault } from "../observation/observe-changes";
+import { requireNoKnownFault } from "../observation/detect-regressions";
 import { pressureHasEnded } from "../conditions/node-pressure";
 import { kubeletDrainNames } from "../../model/changes/node-patches";
 import { leavingStrandedPods } from "../drain/stranded-pods";

@@ -31,7 +31,7 @@ import { requireRecovery, probeRecovery } from "../workloads/workload-baseline";
 import { pendingHop, pendingKubelets } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { throwIfStopped, ignoringGracefulStops } from "../stopping";
-import { endObservation, requirePodsHealthy } from "../observation/observe-changes";
+import { endObservation, requirePodsHealthy } from "../observation/detect-regressions";
 import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rollouts";
 import { begunRollouts } from "../../model/changes/kubernetes-change";
 import { requirePodNetwork } from "../manifests/data-path";
@@ -118,7 +118,7 @@ export const verifyKubernetes: Step = {
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),
   verify: async (run, deadlineMs) => {
-    const { progress, planned, hop, snapshot } = run;
+    const { progress, planned, plannedHop: hop, snapshot } = run;
     const pending = planned.plan.hops.filter(({ kind }) => kind === "kubernetes");
     // If a kubelet is ahead, the new plan leaves all kubelets to the next hop, instead of downgrading that one.
     const leavesKubelets =
@@ -130,7 +130,7 @@ export const verifyKubernetes: Step = {
     // Probed early, so that the workloads are confirmed in the same period as the checks.
     const recoveredAt = await probeRecovery(run, nodes);
     await requirePodNetwork(run);
-    await requireRollouts(run, begunRollouts(progress.hop?.kubernetes));
+    await requireRollouts(run, begunRollouts(progress.recordedHop?.kubernetes));
     await waitForChecks(run, {
       what: "Kubernetes to be healthy again",
       checks: [
@@ -155,7 +155,8 @@ export const verifyKubernetes: Step = {
     // A pod may have crashed during those waits.
     await requirePodsHealthy(run, { stage: "ending" });
     // From now on, the kubelets can go back only together with the control plane.
-    if (isReached) forgetChangedNodes(run, progress.hop?.nodes.map(({ node }) => node) ?? []);
+    if (isReached)
+      forgetChangedNodes(run, progress.recordedHop?.nodes.map(({ node }) => node) ?? []);
     if (!isRepairing(run)) recordSuspectRollouts(run, []);
     progress.hasUnverifiedKubernetes = false;
   },
@@ -199,7 +200,11 @@ export const updateProfileAfterHop: Step = {
 };
 
 /** Only a version that the plan would write anyway: any other one in the profile may be the request itself. */
-function profileAfterHop({ hop, planned, snapshot }: RunState): UpdateProfile | undefined {
+function profileAfterHop({
+  plannedHop: hop,
+  planned,
+  snapshot,
+}: RunState): UpdateProfile | undefined {
   const change = pendingProfile(planned.plan);
   if (hop === undefined || change === undefined || pendingHop(planned.plan) === undefined)
     return undefined;

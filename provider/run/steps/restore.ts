@@ -44,7 +44,7 @@ async function restoreAll(run: RunState): Promise<void> {
   for (const { node } of leftoverCordons(run)) {
     await reattachPods(run.ports, node);
     const facts = run.snapshot.nodes.find(({ name }) => name === node);
-    const hasNewKubelet = run.progress.hop?.nodes.some(
+    const hasNewKubelet = run.progress.recordedHop?.nodes.some(
       (each) => each.node === node && each.patched,
     );
     if (facts !== undefined && (isContained(facts) || hasNewKubelet)) {

@@ -9,7 +9,7 @@ import { continuedHop, recordSoak, isRepairing } from "../begun-hop";
 import { throwIfDeleted } from "../drain/cordon";
 import { chooseCanary } from "../kubernetes/choose-canary";
 import { upgradeNodeAlone } from "../node/upgrade-node";
-import { finishKubeletWatches, resumeKubeletWatches } from "../observation/watch-kubelet";
+import { finishKubeletWatches, resumeKubeletWatches } from "../node/watch-kubelet";
 import { pendingKubelets, pendingNodeNames, requireAllowed } from "../progress";
 import { recordAdded, replan } from "../replan";
 import { requireBackup, type RunState, type Step } from "../run-state";
@@ -58,7 +58,7 @@ async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
 export async function repairFailedKubelets(run: RunState): Promise<void> {
   if (!isRepairing(run)) return;
   const failed =
-    run.unresolved.hop?.nodes.filter(({ patched, hasFailed }) => patched && hasFailed) ?? [];
+    run.unresolved.hopAtStart?.nodes.filter(({ patched, hasFailed }) => patched && hasFailed) ?? [];
   const unready = run.snapshot.nodes.filter(({ kubernetesReady }) => !kubernetesReady);
   const names = [...failed.map(({ node }) => node), ...unready.map(({ name }) => name)];
   // No kubelet may have a newer minor than an API server.
@@ -117,7 +117,7 @@ async function findCanary(run: RunState): Promise<NodePatch | undefined> {
   const { ports, request, snapshot, progress } = run;
   const pending = pendingKubelets(run);
   // A repair starts where the version that it replaces does harm.
-  const broken = pending.find(({ from }) => from === progress.hop?.replaces);
+  const broken = pending.find(({ from }) => from === progress.recordedHop?.replaces);
   if (broken !== undefined) return broken;
   const groupOf = groupReader(request.workerGroups);
   const groups = new Map(snapshot.nodes.map((node) => [node.name, groupOf(node)]));

@@ -8,7 +8,7 @@ import {
   recordCheckedControlPlane,
 } from "../begun-hop";
 import { merge, storeBaselines } from "../workloads/stored-baselines";
-import { renewBackup } from "../backup";
+import { renewBackup } from "../etcd/backup";
 import { guardEtcd, awaitEtcdHealth } from "../etcd/quorum";
 import { pendingKubernetes, pendingKubelets } from "../progress";
 import {
@@ -23,7 +23,7 @@ import { patchControlPlane } from "../kubernetes/patch-control-plane";
 import { recordEarlierProblems } from "./check-drains";
 import { recordBaseline } from "../workloads/workload-baseline";
 import { backUpEtcd } from "./back-up";
-import { requireChangedNodesHealthy, acceptStaticPods } from "../observation/observe-changes";
+import { requireChangedNodesHealthy, acceptStaticPods } from "../observation/detect-regressions";
 import { runsChange } from "../observation/changed-nodes";
 import { applyManifests, warnOfManifests, prepareManifests } from "../manifests/apply-manifests";
 import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
@@ -167,7 +167,7 @@ function versionOfLeftManifests({ unresolved, planned, snapshot }: RunState): Ve
     return undefined;
   if (planned.plan.hops.some(({ kind }) => kind === "kubernetes")) return undefined;
   const [version, ...others] = new Set(kubernetesVersionsOf(snapshot));
-  const isReached = others.length === 0 && version === (unresolved.hop?.to ?? version);
+  const isReached = others.length === 0 && version === (unresolved.hopAtStart?.to ?? version);
   return isReached ? version : undefined;
 }
 

@@ -3,10 +3,10 @@ import type { UpgradeError } from "../../errors/upgrade-error";
 import { isRepairing } from "../begun-hop";
 import { ignoringGracefulStops } from "../stopping";
 import { toUpgradeError } from "../run-result";
-import { requireChangedNodesHealthy } from "../observation/observe-changes";
+import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import { requirePodNetwork } from "../manifests/data-path";
 import { requireRecovery } from "../workloads/workload-baseline";
-import { finishKubeletWatches } from "../observation/watch-kubelet";
+import { finishKubeletWatches } from "../node/watch-kubelet";
 import { requireChecksOfChange } from "../checks";
 
 /**
@@ -30,7 +30,7 @@ async function verifyLastChange(run: RunState): Promise<void> {
   await finishKubeletWatches(run);
   await requireChangedNodesHealthy(run, { stage: "ending" });
   // The turn of a node that reboots has verified these.
-  if (progress.hop?.kind === "kubernetes") {
+  if (progress.recordedHop?.kind === "kubernetes") {
     await requirePodNetwork(run);
     await requireRecovery(run, [...progress.workloadBaselines.keys()]);
   }

@@ -79,7 +79,7 @@ export async function rollWorkers(
 async function replanFor(run: RunState, nodes: readonly string[]): Promise<void> {
   await replan(run, nodes.length === 0 ? undefined : { nodes });
   // A worker that was read just before its patch looks as if someone had reverted that.
-  if (run.planned.kind === "refused" && run.hop?.kind === "kubernetes") await replan(run);
+  if (run.planned.kind === "refused" && run.plannedHop?.kind === "kubernetes") await replan(run);
   requireAllowed(run.planned);
 }
 

@@ -14,7 +14,7 @@ import { startWait } from "../../model/progress-event";
 import { needsEviction, type PodFacts, restartCount } from "../../workloads/pod";
 import { scopeFor } from "../../workloads/workload-cache";
 import { newCachedReads } from "../workloads/cached-reads";
-import { requireChangedNodesHealthy } from "../observation/observe-changes";
+import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import { isCrashLooping } from "../../workloads/failing-pods";
 import { observedNodes } from "../observation/changed-nodes";
 
@@ -29,7 +29,7 @@ export function dueSoak(run: RunState): BegunHop["soak"] {
 }
 
 /** The hops whose last soak period had no application's pod to watch, although the cluster has some. */
-const emptySoaks = perRun(() => new Set<RunState["hop"]>());
+const emptySoaks = perRun(() => new Set<RunState["plannedHop"]>());
 
 /**
  * The first node is empty after its drain, so its soak period says nothing about applications. One more is due once a
@@ -42,7 +42,7 @@ export async function hasUnsoakedPods(run: RunState): Promise<boolean> {
 }
 
 export function lacksSoakWithPods(run: RunState): boolean {
-  return emptySoaks(run).has(run.hop);
+  return emptySoaks(run).has(run.plannedHop);
 }
 
 function isAnyOnChangedNode(run: RunState, pods: readonly PodFacts[]): boolean {
@@ -76,8 +76,8 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   await removeTaints(run);
   const before = await recordStart(run, nodes);
   const pods = await listApplicationPods(run);
-  if (pods.length === 0 || isAnyOnChangedNode(run, pods)) emptySoaks(run).delete(run.hop);
-  else emptySoaks(run).add(run.hop);
+  if (pods.length === 0 || isAnyOnChangedNode(run, pods)) emptySoaks(run).delete(run.plannedHop);
+  else emptySoaks(run).add(run.plannedHop);
   const now = Math.round(timeOfDay(clock));
   const passedMs = Math.max(0, now - (since ?? now));
   recordSoak(run, { node: after, since: now - passedMs });

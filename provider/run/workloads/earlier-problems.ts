@@ -21,7 +21,7 @@ export function noteEarlierProblems(run: RunState, all: readonly PodFacts[]): vo
   memory(run).isRead = true;
   const pods = all.filter(isActive);
   noteExpiredEvidence(run, pods);
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   const now = timeOfDay(run.ports.clock);
   const found = new Map(hop?.unsteadyTemplates?.map((each) => [each.template, each]));
   // Once a run has changed something, that may be what the pods' status shows.

@@ -48,7 +48,7 @@ export function refuseObstacles(
 
 function suspectsInRun(run: RunState): ReadonlySet<string> {
   const { snapshot, planned, progress, unresolved } = run;
-  const repair = findRepair({ hops: planned.plan.hops, last: progress.hop, unresolved });
+  const repair = findRepair({ hops: planned.plan.hops, last: progress.recordedHop, unresolved });
   return nodesToRepair(snapshot.nodes, repair);
 }
 

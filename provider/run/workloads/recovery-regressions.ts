@@ -47,7 +47,7 @@ function toRegression(
   loss: Loss,
   withChange: "fails" | "keeps-failing",
 ): Regression | undefined {
-  const { hop, upgraded } = run.progress;
+  const { recordedHop: hop, upgraded } = run.progress;
   const changed = new Set(hop?.nodes.map(({ node }) => node));
   const nodes = [...new Set(locate(loss))].filter(
     (node) =>

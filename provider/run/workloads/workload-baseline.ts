@@ -323,7 +323,7 @@ export async function requireRecovery(
         : {}),
       ...recoveryAdvice(run.request, losses, {
         isSoak: code === "SOAK_FAILED",
-        upgraded: run.progress.hop?.nodes.map(({ node }) => node) ?? [],
+        upgraded: run.progress.recordedHop?.nodes.map(({ node }) => node) ?? [],
       }),
     },
   });

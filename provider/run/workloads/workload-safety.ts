@@ -187,7 +187,7 @@ function expectedByRepair(run: RunState): WorkloadBaseline {
 
 /** Whether the node's own failed upgrade may be why an application is degraded, so that waiting would not help. */
 function mayBeCause(run: RunState, node: string): boolean {
-  const { failure, hop } = run.unresolved;
+  const { failure, hopAtStart: hop } = run.unresolved;
   const failedSoak = failure === "SOAK_FAILED" && hop?.soak?.node === node;
   const hasFallback = run.before.nodes.some(({ name, fallback }) => name === node && fallback);
   if (run.progress.upgraded.has(node)) return false;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { trackActivity } from "../../../../provider/report/activity";
 import { runHooks } from "../../../../provider/run/hooks";
-import { maintainSilence } from "../../../../provider/run/silence";
+import { maintainSilence } from "../../../../provider/run/notify/silence";
 import type { RunState } from "../../../../provider/run/run-state";
 import { systemClock } from "../../../../provider/adapters/system/clock";
 import { systemExternal } from "../../../../provider/adapters/system/external";

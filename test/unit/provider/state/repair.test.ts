@@ -57,7 +57,7 @@ const preceding = {
 };
 
 function facts(last: BegunHop | undefined, hops: readonly Hop[], begun = {}): RepairFacts {
-  return { hops, last, unresolved: { hop: last, begun } };
+  return { hops, last, unresolved: { hopAtStart: last, begun } };
 }
 
 const none = { replaces: undefined, precedes: undefined };

@@ -16,7 +16,11 @@ describe("readUnresolved", () => {
   const rows: readonly [string, readonly Partial<LeaseRecord>[], Partial<Unresolved>][] = [
     ["no record", [], nothingUnresolved],
     ["an upgrade step that changed nothing", [{ backupPoint }], notBegun],
-    ["a rollback, which has no target", [{ backupPoint, hop }], { hasBegun: true, begun: {}, hop }],
+    [
+      "a rollback, which has no target",
+      [{ backupPoint, hop }],
+      { hasBegun: true, begun: {}, hopAtStart: hop },
+    ],
     [
       "a target without a hop",
       [{ backupPoint, target: { talos: "1.12.9" } }],
@@ -42,7 +46,14 @@ describe("readUnresolved", () => {
         { startedAt: 1, failure: "A", backupPoint, ...at("first") },
         { startedAt: 2, hop, areHooksOpen: true },
       ],
-      { startedAt: 2, step: "first", failure: "A", backupPoint, hop, areHooksPending: true },
+      {
+        startedAt: 2,
+        step: "first",
+        failure: "A",
+        backupPoint,
+        hopAtStart: hop,
+        areHooksPending: true,
+      },
     ],
   ];
   for (const [name, records, expected] of rows)

@@ -30,7 +30,7 @@ const planning = (...hops: [from: string, to: string][]) => ({
 const hopTo = (to: string, goal = to) =>
   ({ kind: "talos", to, isUpgrade: true, goal: { talos: goal } }) as BegunHop;
 const unfinished = (startedAt: number, hop?: BegunHop, failure?: string) => ({
-  unresolved: { hasBegun: true, startedAt, hop, begun: { talos: hop?.to }, failure },
+  unresolved: { hasBegun: true, startedAt, hopAtStart: hop, begun: { talos: hop?.to }, failure },
 });
 const fellBack = (version: string) => ({
   fallbacks: [{ node: worker, image: `factory/installer/a:v${version}` }],

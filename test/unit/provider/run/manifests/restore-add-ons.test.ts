@@ -39,7 +39,7 @@ async function afterManifests(newConfigMap = "corefile") {
   const run = {
     ports: { kubernetes, clock, reporter: { warn: ignore, emit: ignore } },
     snapshot: { nodes: [] },
-    progress: { notes: [], hop: { kubernetes: { rollouts: [] } } },
+    progress: { notes: [], recordedHop: { kubernetes: { rollouts: [] } } },
   } as unknown as RunState;
   const deploy = (next: Fields) => put("Deployment", "coredns", { spec: { template: next } });
 

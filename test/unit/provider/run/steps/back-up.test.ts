@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import type { BackupStorage } from "../../../../../provider/model/backup-settings";
-import { continueUnverified } from "../../../../../provider/run/backup";
+import { continueUnverified } from "../../../../../provider/run/etcd/backup";
 import { backUpEtcd } from "../../../../../provider/run/steps/back-up";
 import { simulate } from "../../../../simulation/simulate";
 import { assertLike } from "../../../../support/assert-like";

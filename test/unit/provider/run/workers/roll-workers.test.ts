@@ -325,6 +325,6 @@ describe("a worker whose last reading was reused", () => {
       stageConfiguration(simulation.sim, worker(1), ["machine", "env", "KEY"], "value");
     });
     assert.deepEqual(reasons, []);
-    assert.equal(run.progress.hop?.nodes[0]?.staged?.fields, "machine.env");
+    assert.equal(run.progress.recordedHop?.nodes[0]?.staged?.fields, "machine.env");
   });
 });

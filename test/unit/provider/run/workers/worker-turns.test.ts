@@ -34,7 +34,7 @@ function turnsOf(
     return { ...node, labels, ...(done.includes(index) ? { talosVersion: "1.13.0" } : {}) };
   });
   const planned = makePlan({ ...snapshot, nodes }, buildRequest({ workerGroups: groups }));
-  const pending = pendingNodes({ planned, hop: undefined }, "upgrade-worker");
+  const pending = pendingNodes({ planned, plannedHop: undefined }, "upgrade-worker");
   return { pending, nodes, groups, booted: new Set() };
 }
 

@@ -60,7 +60,7 @@ describe("a node whose pods or resources do not recover", () => {
       settle(requireRecovery(run, nodes, "SOAK_FAILED")),
       /pulumi config set brokenPods app=network-plugin/,
     );
-    run.progress.hop = hop;
+    run.progress.recordedHop = hop;
     await assert.rejects(
       settle(requireRecovery(run, nodes, "SOAK_FAILED")),
       /^(?![^]*brokenPods)[^]*Code: SOAK_FAILED/,

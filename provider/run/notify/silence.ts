@@ -1,9 +1,9 @@
-import { fieldsOf, parseJson, textIn } from "../model/fields";
-import type { AlertSilence } from "../model/request";
-import { timeOfDay } from "../ports";
-import type { ExternalRequest, ExternalResponse } from "../ports/external";
-import { isRefusedByApiServer, sendRequest } from "../ports/services";
-import type { RunState } from "./run-state";
+import { fieldsOf, parseJson, textIn } from "../../model/fields";
+import type { AlertSilence } from "../../model/request";
+import { timeOfDay } from "../../ports";
+import type { ExternalRequest, ExternalResponse } from "../../ports/external";
+import { isRefusedByApiServer, sendRequest } from "../../ports/services";
+import type { RunState } from "../run-state";
 
 // Short, so that it expires soon after a run that was killed.
 const lengthMs = 600_000;

@@ -10,7 +10,7 @@ import { isRolledBack, type RunState } from "../run-state";
 import { isUnverified } from "../workloads/workload-baseline";
 import { changedTurn, type TurnOutcome, outcomeOf } from "./changed-turns";
 import type { NodeTurn } from "./node-turn";
-import { isAnotherNodeFailing, isHealthyNow, recoversOnOldSystem, findFault } from "./observe-node";
+import { isAnotherNodeFailing, isHealthyNow, recoversOnOldSystem, findFault } from "./node-faults";
 
 /** Only its own rollback shows whether a node would work without its change. */
 const definite: Evidence = { withChange: "keeps-failing", withoutChange: "needs-rollback" };
@@ -37,7 +37,7 @@ function ofNode(
 }
 
 /** What a turn that has failed shows of its own node. The cause can also be another node or a workload. */
-export async function observeFailedTurn(
+export async function blameFailedTurn(
   turn: NodeTurn,
   error: unknown,
 ): Promise<ObservedRegression | undefined> {
@@ -62,8 +62,8 @@ async function hasFailedVerification(turn: NodeTurn, error: unknown): Promise<bo
 }
 
 /** After a wait has found the cluster unhealthy, reports each changed node that has a part in it. */
-export async function observeChangedNodes(run: RunState, error: UpgradeError): Promise<void> {
-  const { hop } = run.progress;
+export async function blameChangedNodes(run: RunState, error: UpgradeError): Promise<void> {
+  const { recordedHop: hop } = run.progress;
   if (hop === undefined || hop.kind === "kubernetes") return;
   // A node that is already known to be broken also fails the pods and checks of others.
   if (!isOfHealth(error) || judgedNodes(run, "reverted").length > 0) return;
@@ -73,14 +73,14 @@ export async function observeChangedNodes(run: RunState, error: UpgradeError): P
     const { node } = changed;
     const outcome = outcomeOf(run, node);
     if (outcome === "failed" || outcome === "awaits-rollback") continue;
-    const regression = await observeEarlierNode(run, changed, outcome);
+    const regression = await blameEarlierNode(run, changed, outcome);
     if (regression !== undefined) concludeRegression(run, regression);
     else if (unready.has(node) && runsChange(run, changed))
       concludeRegression(run, ofNode(node, failing, { isBroken: false }));
   }
 }
 
-async function observeEarlierNode(
+async function blameEarlierNode(
   run: RunState,
   changed: ChangedNode,
   outcome: TurnOutcome | undefined,
@@ -108,7 +108,7 @@ export async function confirmSideBySide(
   for (const turn of restored) if ((await findFault(turn)) !== undefined) return false;
   let hasConfirmed = false;
   for (const regression of others) {
-    const changed = run.progress.hop?.nodes.find(({ node }) => node === regression.subject);
+    const changed = run.progress.recordedHop?.nodes.find(({ node }) => node === regression.subject);
     const turn = changed && changedTurn(run, changed);
     const persists = turn !== undefined && (await findFault(turn)) !== undefined;
     const withChange = persists ? "keeps-failing" : "works";

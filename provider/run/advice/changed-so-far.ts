@@ -1,25 +1,25 @@
-import { msg } from "../errors/message";
-import { withoutChanges } from "../errors/upgrade-error";
-import { begunRollouts, describeRollout, isKubeProxy } from "../model/changes/kubernetes-change";
-import { isPatch } from "../model/changes/parts";
-import type { Node } from "../model/node";
-import { isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../model/plan";
-import { counted } from "../model/text";
-import type { WorkloadRollout } from "../model/unresolved";
-import type { Version } from "../model/version";
-import { configurationReader } from "../observe/configuration-reader";
-import { evictionCounts } from "./drain/pods";
-import { changeKey } from "./progress";
-import { describeChanges, describeEvictions, toUpgradeError } from "./run-result";
-import { perRun, type RunState } from "./run-state";
-import { describeReverts } from "./rollback/revert-patch";
+import { msg } from "../../errors/message";
+import { withoutChanges } from "../../errors/upgrade-error";
+import { begunRollouts, describeRollout, isKubeProxy } from "../../model/changes/kubernetes-change";
+import { isPatch } from "../../model/changes/parts";
+import type { Node } from "../../model/node";
+import { isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../../model/plan";
+import { counted } from "../../model/text";
+import type { WorkloadRollout } from "../../model/unresolved";
+import type { Version } from "../../model/version";
+import { configurationReader } from "../../observe/configuration-reader";
+import { evictionCounts } from "../drain/pods";
+import { changeKey } from "../progress";
+import { describeChanges, describeEvictions, toUpgradeError } from "../run-result";
+import { perRun, type RunState } from "../run-state";
+import { describeReverts } from "../rollback/revert-patch";
 
 /** By the version of their Kubernetes hop. */
 const rolloutsByHop = perRun(() => new Map<Version, readonly WorkloadRollout[]>());
 
 /** Call after each hop, because the record keeps only the rollouts that are still suspects. */
 export function rememberRollouts(run: RunState): void {
-  const change = run.progress.hop?.kubernetes;
+  const change = run.progress.recordedHop?.kubernetes;
   if (change !== undefined) rolloutsByHop(run).set(change.to, begunRollouts(change));
 }
 
@@ -103,7 +103,7 @@ function readPatchedNodes({
 /** The workloads that this run's manifests have changed. The nodes report kube-proxy themselves. */
 function describeRollouts(run: RunState): readonly string[] {
   rememberRollouts(run);
-  const earlier = begunRollouts(run.unresolved.hop?.kubernetes).map(describeRollout);
+  const earlier = begunRollouts(run.unresolved.hopAtStart?.kubernetes).map(describeRollout);
   return [...rolloutsByHop(run).values()]
     .flat()
     .filter((rollout) => !isKubeProxy(rollout))

@@ -8,7 +8,7 @@ import { isDeleted } from "../drain/cordon";
 import { isApplicationPod } from "../kubernetes/choose-canary";
 import { perRun, type RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
-import { requireChangedNodesHealthy } from "./observe-changes";
+import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import { updatePatch } from "../kubernetes/patch-images";
 import { findMachine } from "../../model/unresolved";
 
@@ -68,7 +68,7 @@ export async function finishKubeletWatches(run: RunState): Promise<void> {
 
 /** Observes the running kubelets whose periods an earlier run has not finished. Throws as `watchKubelet`. */
 export async function resumeKubeletWatches(run: RunState): Promise<void> {
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   if (hop?.kind !== "kubernetes" || !hop.isUpgrade) return;
   for (const changed of hop.nodes.filter(({ patched }) => !patched?.isWatched)) {
     const isRunning = findMachine(changed, run.snapshot.nodes)?.kubeletVersion === hop.to;
@@ -79,7 +79,7 @@ export async function resumeKubeletWatches(run: RunState): Promise<void> {
 
 /** The first kubelet and the first worker go alone. So do all others if no rollback would undo a fault that has spread. */
 function mayOverlap({ request, progress }: RunState, node: string): boolean {
-  const changed = progress.hop?.nodes ?? [];
+  const changed = progress.recordedHop?.nodes ?? [];
   const isWorker = changed.some((each) => each.node === node && !each.isControlPlane);
   const watched = changed.filter(({ patched }) => patched?.isWatched);
   return (
@@ -90,7 +90,7 @@ function mayOverlap({ request, progress }: RunState, node: string): boolean {
 /** Returns when the period ends. */
 async function openWatch(run: RunState, node: string, runningMs = 0): Promise<number> {
   const pods = await readPods(run, node);
-  const proven = provenTemplates(run).get(run.progress.hop?.to ?? "");
+  const proven = provenTemplates(run).get(run.progress.recordedHop?.to ?? "");
   const until = run.ports.clock.now() + watchDuration(pods, proven, runningMs);
   openWatches(run).set(node, { pods, until });
   return until;
@@ -121,7 +121,7 @@ async function observeUntil(run: RunState, until: number, node: string): Promise
 }
 
 async function closeWatch(run: RunState, node: string, pods: readonly PodFacts[]): Promise<void> {
-  const version = run.progress.hop?.to ?? "";
+  const version = run.progress.recordedHop?.to ?? "";
   openWatches(run).delete(node);
   // A node that was removed meanwhile has not shown that the kubelet works.
   if (await isDeleted(run.ports.kubernetes, node)) return;

@@ -131,7 +131,7 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   const isSingle = isFirstRescue && fault.symptom === "no-longer-ready" && faults.length === 1;
   // But no drain may follow that would try it under a new kubelet again.
   const withChange =
-    isSingle && run.progress.hop?.kind !== "kubernetes" ? "fails" : "keeps-failing";
+    isSingle && run.progress.recordedHop?.kind !== "kubernetes" ? "fails" : "keeps-failing";
   const hasRecovered = outcome === "works" || outcome === "recovers-late";
   // A second recovery is no coincidence.
   const withoutChange = hasRecovered && !isFirstRescue ? "works" : outcome;
@@ -173,7 +173,7 @@ function clearNodes(
   finding: PodFinding,
 ): PodFinding | undefined {
   const { regression, pod } = finding;
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   const isShared =
     (clusterWideChange(hop) ?? (hop?.kubernetes ? undefined : hop?.afterKubernetes)) !== undefined;
   if (!isShared || isUsersRollout(run, pod)) {
@@ -221,7 +221,7 @@ function isSurging({ fault: { pod }, pods }: Examination): boolean {
 
 function clusterFinding(run: RunState, found: Examination, suspected: Regression): PodFinding {
   const { pod } = found.fault;
-  const { kubernetes, afterKubernetes = "" } = run.progress.hop ?? {};
+  const { kubernetes, afterKubernetes = "" } = run.progress.recordedHop ?? {};
   const evidence: Evidence = isSurging(found)
     ? untested
     : { ...untested, withoutChange: "needs-rollback" };
@@ -352,7 +352,8 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   const hosts = nodesWithChange(run);
   const pods = await listTemplate(run, subject);
   // A rollback of Kubernetes concerns all nodes.
-  const isEverywhere = run.progress.hop?.kind === "kubernetes" || regression.nodes.length === 0;
+  const isEverywhere =
+    run.progress.recordedHop?.kind === "kubernetes" || regression.nodes.length === 0;
   const [witness] = pods
     .filter(({ node }) => isEverywhere || isRolledBack(run, node))
     .toSorted((left, right) => workingMs(run, left) - workingMs(run, right));

@@ -25,10 +25,10 @@ export function healthCheckRegression(nodes: readonly string[]): ObservedRegress
  * Reports a failing health check against what this run has changed since the checks last passed. The changes of an
  * earlier run may have worked for days, and are not blamed.
  */
-export async function observeHealthChecks(run: RunState, error: UpgradeError): Promise<void> {
+export async function blameHealthChecks(run: RunState, error: UpgradeError): Promise<void> {
   // A node that is already known to be broken also fails the checks.
   if (!hasKind(error, "health-check") || judgedNodes(run, "reverted").length > 0) return;
-  const { hop } = run.progress;
+  const { recordedHop: hop } = run.progress;
   const nodes = (hop?.nodes ?? []).filter(({ node }) => outcomeOf(run, node) === "passed");
   const suspects = nodes.toReversed().map(({ node }) => [node]);
   if (suspects.length === 0 && hop?.kind === "kubernetes" && hasChangedKubernetes(run))

@@ -10,14 +10,14 @@ import { isReverting, perRun, type RunState } from "../run-state";
 import { observedNodes, unobservedNodes } from "./changed-nodes";
 import { steerPodsAway } from "./move-pods";
 import { reportUnchecked } from "./node-losses";
-import { bootSignal } from "./observe-boots";
-import { lossSignal, observeLoss } from "./observe-losses";
-import { findKnownFaults, podSignal } from "./observe-pods";
+import { bootSignal } from "./boot-signal";
+import { lossSignal, observeLoss } from "./loss-signal";
+import { findKnownFaults, podSignal } from "./pod-signal";
 import { acceptPods } from "./pod-faults";
 import { toReports } from "./pod-regressions";
 import type { Selection, Signal, SignalReport } from "./signal";
-import { endpointSignal } from "./observe-endpoint";
-import { pressureSignal } from "./observe-pressure";
+import { endpointSignal } from "./endpoint-signal";
+import { pressureSignal } from "./pressure-signal";
 import { acceptRestarts } from "./pod-history";
 import { changedNodes } from "../../model/unresolved";
 
@@ -41,7 +41,9 @@ const memory = perRun((): Memory => ({ queue: createQueue() }));
 
 /** Puts a node that has passed its verification under observation. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export async function startObservation(run: RunState, node: string): Promise<void> {
-  const recorded = run.progress.hop?.nodes.flatMap(({ verified }) => verified?.unhealthy ?? []);
+  const recorded = run.progress.recordedHop?.nodes.flatMap(
+    ({ verified }) => verified?.unhealthy ?? [],
+  );
   const request = async (): Promise<void> => {
     const { bootId = "", systemUuid = "" } = (await findNode(run.ports.kubernetes, node)) ?? {};
     const unhealthy = await acceptPods(run, node, recorded ?? []);
@@ -82,7 +84,7 @@ export function requirePodsHealthy(run: RunState, selection: Selection): Promise
 /** An earlier run may have ended before its hop's last comparison passed. The next hop would overwrite the way back. */
 export async function endEarlierObservation(run: RunState): Promise<void> {
   const isOtherHop = continuedHop(run) === undefined && !isRepairing(run);
-  if (!isOtherHop || changedNodes(run.progress.hop).length === 0) return;
+  if (!isOtherHop || changedNodes(run.progress.recordedHop).length === 0) return;
   // An operator may have power-cycled the nodes before requesting a fixed release.
   await observeSignals(run, { stage: "ending" }, (signal) => signal !== bootSignal);
 }
@@ -90,7 +92,8 @@ export async function endEarlierObservation(run: RunState): Promise<void> {
 /** The last comparison of a hop. Throws as `requireChangedNodesHealthy`. */
 export async function endObservation(run: RunState): Promise<void> {
   await requireChangedNodesHealthy(run, { stage: "ending" });
-  if (run.progress.hop?.kind !== "kubernetes") reportUnchecked(run, observedNodes(run, "ending"));
+  if (run.progress.recordedHop?.kind !== "kubernetes")
+    reportUnchecked(run, observedNodes(run, "ending"));
 }
 
 /**
@@ -143,7 +146,7 @@ function observeSignals(
     for (const node of unobservedNodes(run)) await startObservation(run, node);
     // A kubelet changes neither the boot nor the devices of its node.
     const relevant =
-      run.progress.hop?.kind === "kubernetes" ? [pressureSignal, podSignal] : signals;
+      run.progress.recordedHop?.kind === "kubernetes" ? [pressureSignal, podSignal] : signals;
     for (const signal of relevant)
       if (isDue(signal)) await requireCleared(run, await signal.observe(run, selection));
   });

@@ -1,18 +1,18 @@
 import { createHash } from "node:crypto";
-import { ensureBackup } from "../backup/ensure-backup";
-import { backupSubjectOf } from "../backup/subject";
-import type { ErrorCode } from "../errors/catalogue";
-import { textValue, UpgradeError } from "../errors/upgrade-error";
-import type { ClusterSnapshot } from "../model/snapshot";
-import type { BackupState } from "../model/state";
-import { timeOfDay } from "../ports";
-import type { ObjectCount } from "../ports/object-counts";
-import { withRetry } from "../verify/wait-for";
-import { perRun, type RunState } from "./run-state";
-import { throwIfStopped } from "./stopping";
-import type { BackupPoint } from "../model/unresolved";
-import { reusableAgeMs } from "../backup/previous-configurations";
-import type { Node } from "../model/node";
+import { ensureBackup } from "../../backup/ensure-backup";
+import { backupSubjectOf } from "../../backup/subject";
+import type { ErrorCode } from "../../errors/catalogue";
+import { textValue, UpgradeError } from "../../errors/upgrade-error";
+import type { ClusterSnapshot } from "../../model/snapshot";
+import type { BackupState } from "../../model/state";
+import { timeOfDay } from "../../ports";
+import type { ObjectCount } from "../../ports/object-counts";
+import { withRetry } from "../../verify/wait-for";
+import { perRun, type RunState } from "../run-state";
+import { throwIfStopped } from "../stopping";
+import type { BackupPoint } from "../../model/unresolved";
+import { reusableAgeMs } from "../../backup/previous-configurations";
+import type { Node } from "../../model/node";
 
 /** The failures of talosctl itself, which every retry reaches. */
 const talosctlFailures: readonly string[] = [

@@ -22,7 +22,7 @@ import type { RunState } from "../run-state";
 import { unsteadinessOf } from "../workloads/earlier-problems";
 import { findLosses } from "../workloads/workload-baseline";
 import { mayBeSlow } from "../workloads/start-times";
-import { healthCheckRegression } from "./observe-health-checks";
+import { healthCheckRegression } from "./blame-health-checks";
 
 /** `nodes` are those whose kubelet is the likeliest cause. Without any, it concerns the whole cluster. */
 export function kubernetesRegression(
@@ -50,8 +50,8 @@ export function regressionOfCode(code: string, nodes: readonly string[]): Observ
 }
 
 /** After a wait of a Kubernetes hop has found the cluster unhealthy, reports the parts of the change that are involved. */
-export async function observeKubernetesParts(run: RunState, error: UpgradeError): Promise<void> {
-  const { hop, patched } = run.progress;
+export async function blameKubernetesParts(run: RunState, error: UpgradeError): Promise<void> {
+  const { recordedHop: hop, patched } = run.progress;
   if (hop?.kind !== "kubernetes" || !isOfHealth(error)) return;
   // What an earlier run has verified may have worked for days.
   const wasInterrupted = run.unresolved.failure === undefined;
@@ -63,7 +63,7 @@ export async function observeKubernetesParts(run: RunState, error: UpgradeError)
         (wasInterrupted && !each.patched?.isWatched),
     )
     .filter((each) => runsChange(run, each));
-  for (const changed of recent.toReversed()) await observeComponents(run, changed, hop.to);
+  for (const changed of recent.toReversed()) await blameComponents(run, changed, hop.to);
 
   const isClusterRecent =
     hasChangedKubernetes(run) || (wasInterrupted && !hop.isControlPlaneVerified);
@@ -88,7 +88,7 @@ export async function observeKubernetesParts(run: RunState, error: UpgradeError)
     concludeRegression(run, kubernetesRegression(signal, hop.to, nodes));
 }
 
-async function observeComponents(run: RunState, changed: ChangedNode, to: Version): Promise<void> {
+async function blameComponents(run: RunState, changed: ChangedNode, to: Version): Promise<void> {
   const { talos } = run.ports;
   const live = findMachine(changed, run.snapshot.nodes);
   const part = recordedPatch(changed, to);

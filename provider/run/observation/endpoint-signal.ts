@@ -55,7 +55,9 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
 
 async function retest(run: RunState, regression: Regression): Promise<SignalReport | undefined> {
   const endpoint = run.endpoints?.find(({ name }) => name === regression.subject);
-  const suspect = run.progress.hop?.nodes.find(({ node }) => regression.nodes.includes(node));
+  const suspect = run.progress.recordedHop?.nodes.find(({ node }) =>
+    regression.nodes.includes(node),
+  );
   if (regression.signal !== signal || endpoint === undefined || suspect === undefined)
     return undefined;
   // An earlier node may be the one that the endpoint needs, so a failure does not clear the change.

@@ -79,7 +79,7 @@ export function observeLoss(
   node: string,
   address?: string,
 ): Promise<readonly SignalReport[]> {
-  const changed = run.progress.hop?.nodes.filter((each) => each.node === node) ?? [];
+  const changed = run.progress.recordedHop?.nodes.filter((each) => each.node === node) ?? [];
   const subjects = subjectsOf(run, changed).map((each) => ({
     ...each,
     address: address ?? each.address,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { runPool } from "../../../../provider/run/pool";
-import { settle, virtualClock } from "../../../../simulator/cluster/clocks";
+import { runPool } from "../../../../../provider/run/images/pool";
+import { settle, virtualClock } from "../../../../../simulator/cluster/clocks";
 
 interface Watched {
   readonly started: readonly number[];

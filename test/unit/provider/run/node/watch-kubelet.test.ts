@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { watchDuration } from "../../../../../provider/run/observation/watch-kubelet";
+import { watchDuration } from "../../../../../provider/run/node/watch-kubelet";
 import { templateKey } from "../../../../../provider/workloads/workload";
 import { buildPodFacts } from "../pods";
 
