@@ -149,7 +149,11 @@ describe("a rollback that does not help", () => {
       exitsIn: () => stack.applied("kube-apiserver", patch).length > 0 && 60,
     });
     for (const kubernetesVersion of [patch, old])
-      await assertEnds(stack, { rollbackOnFailure: false, kubernetesVersion }, "CHANGED_NODE_UNHEALTHY");
+      await assertEnds(
+        stack,
+        { rollbackOnFailure: false, kubernetesVersion },
+        "CHANGED_NODE_UNHEALTHY",
+      );
   });
 
   it("is not repeated, and holds nothing", async () => {
