@@ -17,7 +17,7 @@ describe("pending", () => {
   const [kubernetes, talos] = plan.hops;
   const runOf = (hops: Plan["hops"], hop?: Plan["hops"][number]) => ({
     planned: { kind: "plan", plan: { ...plan, hops } } as const,
-    hop,
+    plannedHop: hop,
   });
 
   it("considers only the first hop of the plan", () => {
