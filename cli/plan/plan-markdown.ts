@@ -1,8 +1,8 @@
 import { cliCommand, overrideName } from "../../provider/errors/commands";
 import { type CurrentStack, render } from "../../provider/errors/render";
-import { lastRunFailed } from "../../provider/lifecycle/engine/last-failure";
 import { isUpgradeInProgress } from "../../provider/model/concurrent-run";
 import { mergeFindings } from "../../provider/lifecycle/engine/failures";
+import { lastRunFailed } from "../../provider/model/diagnosis";
 import { describePause, type Gate, gateClosed, paused } from "../../provider/model/gate";
 import type { Finding, Hop } from "../../provider/model/plan";
 import type { Advisory } from "../../provider/model/releases";

@@ -1,6 +1,6 @@
 import { type Message, msg } from "../../provider/errors/message";
 import { openScreen, type Screen } from "../../provider/errors/screen";
-import { lastRunFailed } from "../../provider/lifecycle/engine/last-failure";
+import { lastRunFailed } from "../../provider/model/diagnosis";
 import type { Gate } from "../../provider/model/gate";
 import type { Finding, Hop, Plan, Refusal, Severity } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";

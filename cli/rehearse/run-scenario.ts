@@ -14,6 +14,7 @@ import { runUpgrade } from "../../provider/run/run";
 import { pacedClock } from "../../provider/adapters/system/clock";
 import { readEnvironment, readPace } from "../../provider/adapters/system/environment";
 import { createStopping } from "../../provider/run/stopping";
+import { reconcileAfter } from "../../simulator/cluster/internals";
 import { type InProcess, inProcessPorts, runInVirtualTime } from "../../simulator/in-process";
 import { attachChecker } from "../../simulator/invariants";
 import { neverBelowQuorum } from "../../simulator/invariants/quorum";
@@ -133,6 +134,7 @@ function breakNewKubelet(sim: SimulatedCluster, node: string): void {
     isBroken = hasNewKubelet;
     if (isBroken) repair = armFault(sim, { kind: "kubelet-not-ready", node });
     else repair?.();
+    reconcileAfter(sim, 0);
   });
 }
 

@@ -9,3 +9,6 @@ export interface Diagnosis {
 }
 
 export const maxCauseLength = 1_000;
+
+/** The code of the finding that shows it. */
+export const lastRunFailed = "last-run-failed";

@@ -8,7 +8,10 @@ import { render } from "../../provider/errors/render";
  * in whole words: `… 1.13 …` matches neither `1.130` nor `1.13.0`.
  */
 export function assertLike(actual: unknown, expected: unknown, message?: string): void {
-  assert.deepEqual(abbreviate(actual, expected), expected, message);
+  const abbreviated = abbreviate(actual, expected);
+  // Node.js 26 rejects an undefined message.
+  if (message === undefined) assert.deepEqual(abbreviated, expected);
+  else assert.deepEqual(abbreviated, expected, message);
 }
 
 /** Replaces each string that matches its pattern with that pattern, so that a diff shows only real differences. */

@@ -4,13 +4,14 @@ import { openScreen, type Screen } from "../../errors/screen";
 import { explain } from "../../errors/catalogue";
 import { adviceOf, subjectsOf, UpgradeError } from "../../errors/upgrade-error";
 import { type ValidationError, invalidInputsError } from "../../inputs/validation-error";
+import { lastRunFailed } from "../../model/diagnosis";
 import type { Finding, Refusal } from "../../model/plan";
 import { mergeByNode } from "../../model/text";
 import { PortError } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
 import type { parseRequest } from "../../inputs/parse-request";
 import type { Request } from "../../model/request";
-import { describeLastFailure, lastRunFailed } from "./last-failure";
+import { describeLastFailure } from "./last-failure";
 
 /**
  * A check failure. `property` is empty because the engine would print its value, even a secret one

@@ -13,7 +13,6 @@ import { mayBeOfChange } from "../../run/advice/failure-facts";
 import { describeFailure, regressionLines } from "../../state/describe-run";
 import { findRepair, versionsToRetry } from "../../state/repair";
 
-export const lastRunFailed = "last-run-failed";
 
 interface LaterJob {
   readonly request: Request;
@@ -38,7 +37,7 @@ export async function readLastFailure(
   const code = unresolved.diagnosis?.code ?? failure;
   const ending = code === undefined ? "has not finished" : describeFailure(code, failedChecks);
   return {
-    code: lastRunFailed,
+    code: "last-run-failed",
     severity: "warning",
     message: `The previous run ${ending}. ${cause}`.trimEnd(),
     remedy: !mayRun && next !== undefined ? next : remedyFor(unresolved, plan, next),

@@ -103,7 +103,7 @@ export async function confirmSideBySide(
 ): Promise<boolean> {
   const others = concludedRegressions(run)
     .filter((each) => each.signal === "workloads" && needsRollbackTest(each))
-    .filter(({ subject }) => !isRolledBack(run, subject));
+    .filter(({ nodes }) => !nodes.some((node) => isRolledBack(run, node)));
   if (others.length === 0) return false;
   for (const turn of restored) if ((await findFault(turn)) !== undefined) return false;
   let hasConfirmed = false;

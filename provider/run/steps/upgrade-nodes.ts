@@ -99,9 +99,13 @@ export async function upgradeAllWorkers(run: RunState, deadlineMs: number): Prom
   // After a stop, every worker that had not gone down yet reports it. A failure matters more.
   const failures = results.filter(({ error }) => !isStop(error));
   // A regression stops every worker with the same error.
-  if (new Set(failures.map(({ error }) => error)).size > 1) throw workersFailedError(failures);
+  if (new Set(failures.map(({ error }) => error)).size > 1) throw workersFailedError(failures.toSorted(byNode));
   const reported = failures[0] ?? results[0];
   if (reported !== undefined) throw reported.error;
+}
+
+function byNode({ node: left = "" }: RollFailure, { node: right = "" }: RollFailure): number {
+  return left.localeCompare(right, "en");
 }
 
 function workersFailedError(failures: readonly RollFailure[]): UpgradeError {

@@ -22,9 +22,10 @@ describe("data stored by the package of commit 29a8a6e", () => {
     });
   }
 
-  it("finishes an open rollback without repeating it, and refuses that version", async () => {
+  it("finishes an open rollback without repeating it, and refuses that version after one more try", async () => {
     const { nextJob, changes } = await restoreRun("29a8a6e", "open-rollback");
-    assert.deepEqual([await nextJob(), await nextJob()], ["ROLLED_BACK", "NODE_FELL_BACK_BEFORE"]);
+    assert.equal(await nextJob(), "ROLLED_BACK");
     assert.deepEqual(changes(), ["down"]);
+    assert.deepEqual([await nextJob(), await nextJob()], ["ROLLED_BACK", "NODE_FELL_BACK_BEFORE"]);
   });
 });

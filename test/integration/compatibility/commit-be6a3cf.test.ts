@@ -18,10 +18,11 @@ describe("data stored by the package of commit be6a3cf", () => {
     assert.deepEqual(slots(), ["1.13.4", "1.13.0"]);
   });
 
-  it("finishes an open rollback without repeating it, and refuses that version", async () => {
+  it("finishes an open rollback without repeating it, and refuses that version after one more try", async () => {
     const { sim, nextJob, changes, slots } = await restoreRun("be6a3cf", "open-rollback");
-    assert.deepEqual([await nextJob(), await nextJob()], ["ROLLED_BACK", "NODE_FELL_BACK_BEFORE"]);
+    assert.equal(await nextJob(), "ROLLED_BACK");
     assert.deepEqual(changes(), ["down"]);
+    assert.deepEqual([await nextJob(), await nextJob()], ["ROLLED_BACK", "NODE_FELL_BACK_BEFORE"]);
     assert.deepEqual([slots()[0], cordonedNodes(sim)], ["1.13.0", []]);
   });
 
