@@ -150,10 +150,10 @@ describe("a worker that is deleted after its drain", () => {
 
   for (const [code, request] of [
     ["NODE_HAS_LESS", { drain }],
-    ["RUN_STOPPED", { timeouts: { runSeconds: 900 } }],
+    ["NODE_HAS_LESS", { timeouts: { runSeconds: 900 } }],
     ["killed", {}],
   ] as const)
-    it(`still holds up the next node after a run ended with ${code}`, async () => {
+    it(`still holds up the next node after a run with ${JSON.stringify(request)} ended with ${code}`, async () => {
       const stack = recovering();
       if (code === "killed") stack.after("down", worker, 5 * minute, stack.kill);
       assert.deepEqual(

@@ -114,19 +114,26 @@ describe("a talosctl that misbehaves", () => {
         ["1.12.0", "1.13.0"],
         ["1.13.0", "1.13.9"],
       ] as const)) {
-        it(`${command} ${fault} from ${from}: the observed state decides, and the run succeeds`, async () => {
+        it(`${command} ${fault} from ${from}: ${command === "upgrade" ? "the observed state decides" : "the next run applies the manifests"}`, async () => {
           const { sim, start, clock, ...simulation } = simulate({
             sim: { seed: 5, talosVersion: from },
             request: { talosVersion: to },
           });
           const checker = watchInvariants(sim);
           const engine = start({ talosctlFault: (name) => (name === command ? fault : undefined) });
-          assertDone(await engine.run());
+          const result = await engine.run();
+          // A hanging talosctl costs minutes per node, not the whole deadline of half an hour.
+          assert.ok(clock.now() < 3_600_000, `took ${clock.now()} ms`);
+          if (command === "upgrade") assertDone(result);
+          else {
+            assert.ok(result.kind === "failed");
+            assert.equal(result.error.code, "KUBERNETES_NOT_UPGRADED");
+            assert.doesNotMatch(result.error.message, /rollout undo/);
+            assertDone(await start().run());
+          }
           checker.finish();
           assertNoViolation(sim);
           assertRuns(sim, { talosVersion: to, kubernetesVersion: "1.35.1" });
-          // A hanging talosctl costs minutes per node, not the whole deadline of half an hour.
-          assert.ok(clock.now() < 3_600_000, `took ${clock.now()} ms`);
           await assertSettled({ sim, start, clock, ...simulation });
         });
       }

@@ -99,7 +99,9 @@ async function undoKubernetes(facts: FailureFacts, kubernetes: ObjectReader): Pr
   if (edit !== undefined || change === undefined) return [edit];
   if (diagnosis.code === "ROLLED_BACK")
     return canReturnTo(snapshot, change.from) ? [] : [explainMinorLimit(change.to)];
-  const hasFailed = hop?.failure !== undefined || changedNodes(hop).some((each) => each.hasFailed);
+  // A failure of talosctl says nothing against the version.
+  const isOfChange = hop?.failure !== undefined && diagnosis.code !== "KUBERNETES_NOT_UPGRADED";
+  const hasFailed = isOfChange || changedNodes(hop).some((each) => each.hasFailed);
   const isGoingBack = facts.plan.hops.some(
     (each) => each.kind === "kubernetes" && isRollback(each),
   );

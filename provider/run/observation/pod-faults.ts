@@ -136,9 +136,11 @@ const maxShortRunMs = 300_000;
 function requiredWorkingMs(run: RunState, pod: PodFacts): number {
   const known = findRegression(run, { signal: "pods", subject: templateKey(pod) });
   const steadyMs = Math.max(known?.steadyMs ?? 0, mayFailToSync(run, pod) ? cacheSyncMs : 0);
-  const hasExited =
-    restartCount(pod) > historyOf(run, pod).expectedRestarts + explainedExits(run, pod);
-  const lastRunMs = lastRunMsOf(pod);
+  const { expectedRestarts, restarts, since, newKubelet } = historyOf(run, pod);
+  const hasExited = restarts > expectedRestarts + explainedExits(run, pod);
+  // Of a container that ran for weeks, only the time under the new kubelet counts.
+  const isSoon = newKubelet && restarts > newKubelet.restarts && since - newKubelet.at <= maxUnreadyMs;
+  const lastRunMs = Math.min(lastRunMsOf(pod), isSoon ? since - newKubelet.at : Infinity);
   if (!hasExited || lastRunMs > maxShortRunMs) return steadyMs;
   return Math.max(steadyMs, 1.2 * lastRunMs + minSteadyMs);
 }

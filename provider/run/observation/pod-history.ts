@@ -15,6 +15,8 @@ export interface PodHistory {
   readonly verifiedRestarts: number;
   /** The restart count that the reboot of its node accounts for. */
   readonly expectedRestarts: number;
+  /** When its kubelet was changed, and its restart count then. */
+  readonly newKubelet?: { readonly at: number; readonly restarts: number };
 }
 
 const memory = perRun(() => ({
@@ -58,7 +60,8 @@ export function restartHistory(run: RunState, pod: PodFacts): void {
 
 /** Like `restartHistory`, for a new kubelet. That explains no restart, and the control plane may have caused earlier ones. */
 export function restartClock(run: RunState, pod: PodFacts): void {
-  memory(run).byUid.set(pod.uid, { ...historyOf(run, pod), since: run.ports.clock.now() });
+  const newKubelet = { at: run.ports.clock.now(), restarts: restartCount(pod) };
+  memory(run).byUid.set(pod.uid, { ...historyOf(run, pod), since: newKubelet.at, newKubelet });
 }
 
 /** Takes all restarts of the pod so far as caused by the run. */

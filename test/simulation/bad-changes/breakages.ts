@@ -78,3 +78,9 @@ export function assertRestored(stack: Stack, { affects }: Breakage): void {
   }
   assert.deepEqual([...cordonedNodes(stack), ...taintedNodes(stack.sim)], []);
 }
+
+/** How often a change with this breakage is installed and rolled back before it is held. */
+export function triesOf(breakage: Breakage): number {
+  const ofUser: Breakage[] = [breakages["a DaemonSet crashes"], breakages["a health check fails"]];
+  return ofUser.includes(breakage) ? 2 : 1;
+}

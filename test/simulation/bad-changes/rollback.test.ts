@@ -4,7 +4,7 @@ import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
 import { operations } from "../../../simulator/cluster/operations";
 import { existingStack, worker } from "../cases/existing-stack";
-import { assertRestored, badVersion, type Breakage, breakages, cordonedNodes } from "./breakages";
+import { assertRestored, badVersion, type Breakage, breakages, cordonedNodes, triesOf } from "./breakages";
 
 const settings = {
   rollbackOnFailure: true,
@@ -29,7 +29,7 @@ describe("rollbackOnFailure", () => {
         const { code, text } = await stack.up(request);
         assert.equal(code, "ROLLED_BACK", text);
         assertRestored(stack, breakage);
-        const tries = ["a DaemonSet crashes", "a health check fails"].includes(title) ? 2 : 1;
+        const tries = triesOf(breakage);
         for (let job = 0; job < tries; job += 1) {
           await stack.wait(3_600_000);
           await stack.up(request);

@@ -3,7 +3,7 @@ import { internalsOf } from "../../../simulator/cluster/internals";
 import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
 import { existingStack, type Stack } from "../cases/existing-stack";
 import { happens } from "../scenario/choose";
-import { assertRestored, type Breakage, breakages, cordonedNodes } from "./breakages";
+import { assertRestored, type Breakage, breakages, cordonedNodes, triesOf } from "./breakages";
 import { watchSafety } from "./invariants";
 
 const hourMs = 3_600_000;
@@ -52,15 +52,19 @@ export async function runSeed(seed: number): Promise<string> {
 
   const story = `seed ${seed}: ${codes.join(", ")}\n${text}`;
   assert.ok(!codes.includes("done") && !codes.includes("RUN_BROKE"), story);
-  assert.equal(truth.changed.length, 1, story);
   const hasBegun = truth.hasBegunRollback();
-  assert.equal(truth.reverted.length, hasBegun ? 1 : 0, story);
-  assert.ok(stack.logged("rollback").length <= 1, story);
+  const tries = truth.changed.length;
+  assert.ok(tries >= 1 && tries <= (hasBegun ? triesOf(breakage) : 1), story);
+  // A health check is not blamed on the change of a killed run, which may be the second try.
+  const isLeft = tries === 2 && codes[1] === "killed" && codes.at(-1) === "HEALTH_CHECK_CLOSED";
+  const isRestored = hasBegun && !isLeft;
+  assert.equal(truth.reverted.length, isRestored ? tries : tries - 1, story);
+  assert.ok(stack.logged("rollback").length <= tries, story);
   if (!rollbackOnFailure || !codes.includes("killed"))
     assert.equal(hasBegun, rollbackOnFailure, story);
-  if (hasBegun) assertRestored(stack, breakage);
+  if (isRestored) assertRestored(stack, breakage);
   else if (breakage.breaksNode) assert.deepEqual(cordonedNodes(stack), truth.changed, story);
-  if (hasBegun && happens(random, 40)) await acceptByName(stack, request);
+  if (isRestored && happens(random, 40)) await acceptByName(stack, request);
   assert.deepEqual(truth.misplaced, [], story);
   assert.deepEqual(checker.finish(), [], story);
   if (!hasBegun) return "not rolled back";

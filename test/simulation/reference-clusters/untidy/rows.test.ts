@@ -60,7 +60,7 @@ const rows: Record<string, Row> = {
       who: "another writer",
       what: "unready",
       when: "once",
-      atMs: 7 * minuteMs,
+      atMs: 5 * minuteMs,
       lengthMs: 40 * minuteMs,
     },
     jobs: 2,
