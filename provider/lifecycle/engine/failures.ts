@@ -11,7 +11,6 @@ import { PortError } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
 import type { parseRequest } from "../../inputs/parse-request";
 import type { Request } from "../../model/request";
-import { describeLastFailure } from "./last-failure";
 
 /**
  * A check failure. `property` is empty because the engine would print its value, even a secret one
@@ -124,3 +123,9 @@ export function requireRequest(parsed: ReturnType<typeof parseRequest>): Request
   if (parsed.kind === "unknown") throw new UpgradeError("INPUTS_UNKNOWN");
   return parsed.request;
 }
+
+/** The cause and the next step, for the top of a refusal. */
+export function describeLastFailure({ message, remedy }: Finding): Message {
+  return msg`${message}\n${withToolCommands(remedy)}`;
+}
+

@@ -1,4 +1,4 @@
-import { chain, configSetCommand, pulumiUp, withToolCommands } from "../../errors/commands";
+import { chain, configSetCommand, pulumiUp } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
 import type { Diagnosis } from "../../model/diagnosis";
 import type { TargetVersions } from "../../model/gate";
@@ -78,7 +78,3 @@ function retryAdvice(versions: TargetVersions): Message {
   return msg`A newer version gets past only what a run of the unfinished upgrade has failed on. If ${describeTarget(versions)} is the cause, roll back, or record that with one more run: ${chain([...settings, pulumiUp])}. Once that has failed, request the newer version again.`;
 }
 
-/** The cause and the next step, for the top of a refusal. */
-export function describeLastFailure({ message, remedy }: Finding): Message {
-  return msg`${message}\n${withToolCommands(remedy)}`;
-}

@@ -19,7 +19,7 @@ import { readRecords } from "../../state/read-state";
 import { nodeIdReader } from "../../observe/node-ids";
 import { withLastBackup } from "./add-last-backup";
 import type { Dependencies, OpenCluster, Progress } from "../dependencies";
-import { describeLastFailure, readLastFailure } from "./last-failure";
+import { readLastFailure } from "./last-failure";
 import {
   failureAfter,
   outputsAfterRun,
@@ -39,7 +39,7 @@ import {
 import { describeSuccess } from "./summary";
 import { type InitialPlan, planWhenIdle, clearDeadLease } from "./plan-when-idle";
 import { withNodesAtStart } from "../../model/desired-system";
-import { requireRequest } from "./failures";
+import { describeLastFailure, requireRequest } from "./failures";
 import { notifyError } from "./notify-refusal";
 import { releaseFirst } from "./release-first";
 import { runUnderLease } from "./run-under-lease";

@@ -11,7 +11,7 @@ import { upgradesOf } from "../../state/way-back";
 import { recordFailure, recordSuspectRollouts } from "../begun-hop";
 import { hasKind, causesOf } from "../failure/error-kinds";
 import { isConfirmed } from "../failure/judge";
-import { isOnlyApiServerFailing } from "../failure/only-api-server";
+import { areAllApiServersFailing } from "../failure/only-api-server";
 import { concludedRegressions, failedNodes } from "../failure/regressions";
 import type { RunState } from "../run-state";
 import { isStop } from "../stopping";
@@ -98,7 +98,7 @@ export function factsOfFailure(
     hop: progress.recordedHop && withFailure(progress.recordedHop, run, error),
     diagnosis,
     failedNow: failedNodes(run),
-    isUnreachable: !isObserved || isOnlyApiServerFailing(run),
+    isUnreachable: !isObserved || areAllApiServersFailing(run),
   };
 }
 

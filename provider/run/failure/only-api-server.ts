@@ -1,4 +1,4 @@
-import { needsRollbackTest } from "./judge";
+import { judge } from "./judge";
 import { concludedRegressions } from "./regressions";
 import type { RunState } from "../run-state";
 
@@ -9,9 +9,10 @@ export function isOnlyApiServer({ snapshot }: RunState, workload: string | undef
   return workload === `Pod kube-system/kube-apiserver-${only.name}`;
 }
 
-/** The next run would then find no Kubernetes API, even if it responds between two crashes. */
-export function isOnlyApiServerFailing(run: RunState): boolean {
-  return concludedRegressions(run).some(
-    (each) => needsRollbackTest(each) && isOnlyApiServer(run, each.workload),
-  );
+/** The next run would then find no Kubernetes API, even if one responds between two crashes. */
+export function areAllApiServersFailing(run: RunState): boolean {
+  const failing = concludedRegressions(run).filter((each) => judge(each).state === "open");
+  return run.snapshot.nodes
+    .filter(({ role }) => role === "controlplane")
+    .every(({ name }) => failing.some(({ workload }) => workload === `Pod kube-system/kube-apiserver-${name}`));
 }

@@ -32,7 +32,7 @@ export interface CrashLoop {
   readonly deadline: number;
 }
 
-const memory = perRun(() => ({ loops: new Map<string, CrashLoop>(), probedAt: -Infinity }));
+const memory = perRun(() => ({ loops: new Map<string, CrashLoop>(), probedAt: -Infinity, changes: 0 }));
 
 /** The loop after another exit was seen. */
 export function extendLoop(
@@ -64,6 +64,9 @@ export async function findFailedComponent(run: RunState): Promise<string | undef
   )
     return undefined;
   state.probedAt = now;
+  // Components exit during any reboot or restart, so the exits of two changes are no loop.
+  if (state.changes !== run.progress.begun.length) state.loops.clear();
+  state.changes = run.progress.begun.length;
   for (const node of suspectNodes(run))
     for (const { component, isExcused } of (await unlessPortError(readExits(run, node))) ?? []) {
       const name = `${component} on ${node.name}`;

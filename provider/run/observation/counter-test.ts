@@ -196,8 +196,7 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
   const { find, steadyMs, startLimitMs = Math.max(timeouts.recoveryMs, maxBackoffMs) } = trial;
   let first: PodFacts | undefined;
   let last: PodFacts | undefined;
-  const started = clock.now();
-  let since = started;
+  let since = clock.now();
   const poll = async (): Promise<PollResult<TestResult>> => {
     const pod = await find();
     if ("kind" in pod) return pod;
@@ -206,9 +205,9 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
     if (pod.ready !== last?.ready || (pod.ready && hasRestarted)) since = clock.now();
     last = pod;
     const restarts = restartCount(pod) - restartCount(first);
-    // An exit after a longer run is no problem of the start.
-    const hasRecurred =
-      lastRunMsOf(pod) >= usualStartMs && lastRunMsOf(pod) <= clock.now() - started;
+    // An exit after a longer run is no problem of the start, but that run may have begun before the trial.
+    const isOwnRun = restartCount(first) === 0 || restarts > 1 || isStalled(pod);
+    const hasRecurred = isOwnRun && lastRunMsOf(pod) >= usualStartMs;
     const isEnough = hasRecurred || (trial.endsAtCrash === true && isStalled(pod));
     if (restarts >= (isEnough ? 1 : crashLoopRestarts))
       return { kind: "passed", value: fails(pod) };
