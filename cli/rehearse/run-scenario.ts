@@ -14,7 +14,7 @@ import { runUpgrade } from "../../provider/run/run";
 import { pacedClock } from "../../provider/adapters/system/clock";
 import { readEnvironment, readPace } from "../../provider/adapters/system/environment";
 import { createStopping } from "../../provider/run/stopping";
-import { reconcileAfter } from "../../simulator/cluster/internals";
+import { configurationOf } from "../../simulator/cluster/machine-configuration/read";
 import { type InProcess, inProcessPorts, runInVirtualTime } from "../../simulator/in-process";
 import { attachChecker } from "../../simulator/invariants";
 import { neverBelowQuorum } from "../../simulator/invariants/quorum";
@@ -123,7 +123,10 @@ function injectFailure(sim: SimulatedCluster, fault: Scenario["faults"][number])
 
 /** The node is not Ready for as long as it has another kubelet than now. */
 function breakNewKubelet(sim: SimulatedCluster, node: string): void {
-  const readImage = (): string | undefined => sim.nodes.get(node)?.kubelet.image;
+  const target = sim.nodes.get(node);
+  if (target === undefined) return;
+  // The configuration changes before the kubelet starts, so the new one never reports Ready.
+  const readImage = (): string | undefined => configurationOf(target).kubeletImage;
   const working = readImage();
   let isBroken = false;
   let repair: (() => void) | undefined;
@@ -134,7 +137,6 @@ function breakNewKubelet(sim: SimulatedCluster, node: string): void {
     isBroken = hasNewKubelet;
     if (isBroken) repair = armFault(sim, { kind: "kubelet-not-ready", node });
     else repair?.();
-    reconcileAfter(sim, 0);
   });
 }
 

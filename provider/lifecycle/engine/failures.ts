@@ -128,4 +128,3 @@ export function requireRequest(parsed: ReturnType<typeof parseRequest>): Request
 export function describeLastFailure({ message, remedy }: Finding): Message {
   return msg`${message}\n${withToolCommands(remedy)}`;
 }
-

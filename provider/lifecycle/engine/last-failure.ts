@@ -13,7 +13,6 @@ import { mayBeOfChange } from "../../run/advice/failure-facts";
 import { describeFailure, regressionLines } from "../../state/describe-run";
 import { findRepair, versionsToRetry } from "../../state/repair";
 
-
 interface LaterJob {
   readonly request: Request;
   readonly snapshot: ClusterSnapshot;
@@ -77,4 +76,3 @@ function retryAdvice(versions: TargetVersions): Message {
   );
   return msg`A newer version gets past only what a run of the unfinished upgrade has failed on. If ${describeTarget(versions)} is the cause, roll back, or record that with one more run: ${chain([...settings, pulumiUp])}. Once that has failed, request the newer version again.`;
 }
-

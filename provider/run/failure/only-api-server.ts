@@ -14,5 +14,7 @@ export function areAllApiServersFailing(run: RunState): boolean {
   const failing = concludedRegressions(run).filter((each) => judge(each).state === "open");
   return run.snapshot.nodes
     .filter(({ role }) => role === "controlplane")
-    .every(({ name }) => failing.some(({ workload }) => workload === `Pod kube-system/kube-apiserver-${name}`));
+    .every(({ name }) =>
+      failing.some(({ workload }) => workload === `Pod kube-system/kube-apiserver-${name}`),
+    );
 }

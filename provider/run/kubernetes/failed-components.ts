@@ -32,7 +32,11 @@ export interface CrashLoop {
   readonly deadline: number;
 }
 
-const memory = perRun(() => ({ loops: new Map<string, CrashLoop>(), probedAt: -Infinity, changes: 0 }));
+const memory = perRun(() => ({
+  loops: new Map<string, CrashLoop>(),
+  probedAt: -Infinity,
+  changes: 0,
+}));
 
 /** The loop after another exit was seen. */
 export function extendLoop(

@@ -139,7 +139,8 @@ function requiredWorkingMs(run: RunState, pod: PodFacts): number {
   const { expectedRestarts, restarts, since, newKubelet } = historyOf(run, pod);
   const hasExited = restarts > expectedRestarts + explainedExits(run, pod);
   // Of a container that ran for weeks, only the time under the new kubelet counts.
-  const isSoon = newKubelet && restarts > newKubelet.restarts && since - newKubelet.at <= maxUnreadyMs;
+  const isSoon =
+    newKubelet && restarts > newKubelet.restarts && since - newKubelet.at <= maxUnreadyMs;
   const lastRunMs = Math.min(lastRunMsOf(pod), isSoon ? since - newKubelet.at : Infinity);
   if (!hasExited || lastRunMs > maxShortRunMs) return steadyMs;
   return Math.max(steadyMs, 1.2 * lastRunMs + minSteadyMs);

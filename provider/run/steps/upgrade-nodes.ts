@@ -99,7 +99,8 @@ export async function upgradeAllWorkers(run: RunState, deadlineMs: number): Prom
   // After a stop, every worker that had not gone down yet reports it. A failure matters more.
   const failures = results.filter(({ error }) => !isStop(error));
   // A regression stops every worker with the same error.
-  if (new Set(failures.map(({ error }) => error)).size > 1) throw workersFailedError(failures.toSorted(byNode));
+  if (new Set(failures.map(({ error }) => error)).size > 1)
+    throw workersFailedError(failures.toSorted(byNode));
   const reported = failures[0] ?? results[0];
   if (reported !== undefined) throw reported.error;
 }

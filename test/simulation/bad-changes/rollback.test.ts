@@ -4,7 +4,14 @@ import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
 import { operations } from "../../../simulator/cluster/operations";
 import { existingStack, worker } from "../cases/existing-stack";
-import { assertRestored, badVersion, type Breakage, breakages, cordonedNodes, triesOf } from "./breakages";
+import {
+  assertRestored,
+  badVersion,
+  type Breakage,
+  breakages,
+  cordonedNodes,
+  triesOf,
+} from "./breakages";
 
 const settings = {
   rollbackOnFailure: true,

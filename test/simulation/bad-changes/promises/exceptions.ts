@@ -40,13 +40,17 @@ const exceptions: readonly Exception[] = [
   },
   {
     promise: "way out",
-    reason: "No run can take the Lease while the only API server is down.",
+    reason: "No run can take the Lease while no API server works.",
     applies: ({ row, stack, isShowing }) =>
       row.culprit === "kube-apiserver" &&
       ["never starts", "crashes later"].includes(row.symptom) &&
       row.next !== "printed remedy" &&
-      !(row.rollbackOnFailure && row.step === "patch") &&
-      controlPlanesOf(stack.sim).length === 1 &&
+      !(row.rollbackOnFailure && row.step === "patch" && row.obstacle !== "pause") &&
+      controlPlanesOf(stack.sim).every(
+        ({ staticPods }) =>
+          tagOf(staticPods.get("kube-apiserver")?.image) ===
+          requestedVersions(row).kubernetesVersion,
+      ) &&
       isShowing(),
   },
   {

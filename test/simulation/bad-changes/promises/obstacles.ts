@@ -60,5 +60,7 @@ export async function runPastObstacle(open: OpenRow, request: Properties): Promi
     (row.obstacle === "pause" && job.tookMs >= afterMs);
   if (!job.hasSucceeded && !isHindered) return job;
   await stack.wait(60 * minuteMs);
-  return open.runJob(request);
+  const next = await open.runJob(request);
+  // Without an API server, a job cannot read the stored failure, so the operator needs the earlier job's error.
+  return next.code === "CLUSTER_UNREACHABLE" ? job : next;
 }

@@ -38,6 +38,12 @@ const cells: readonly Cell[] = [
       row.culprit === "kube-apiserver" && row.step === "minor" && hasOneMember(row),
   },
   {
+    reason:
+      "A paused run does not roll back, and no later run gets the Lease without an API server.",
+    includes: ({ culprit, symptom, obstacle }) =>
+      culprit === "kube-apiserver" && symptom === "crashes later" && obstacle === "pause",
+  },
+  {
     reason: "etcd's old minor does not start once every member has run the new one.",
     includes: (row) => hasTalosMinor(row) && hasOneMember(row),
   },

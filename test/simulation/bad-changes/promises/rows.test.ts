@@ -126,6 +126,11 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     endsWithin(10),
   ],
   "a crash loop that begins after a window has closed fails the next job": [drawRow(7023)],
+  "a crash from before a rollback does not count against it": [drawRow(115), fails],
+  "API servers that all crash during a pause are restored by the printed remedy": [
+    { ...drawRow(195), next: "printed remedy" },
+    fails,
+  ],
   "a sibling's uptime does not vouch for a pod that crashes every minute under a new kubelet": [
     { culprit: "kubelet", symptom: "crashes a workload", seconds: 60, settings: "template" },
     rollsBack,

@@ -33,7 +33,9 @@ const membersListedBy = async (view: View, name: string) =>
 
 /** One field of a live object's spec, and of its manifest's. */
 async function driftOf(view: View, name: string, field: string): Promise<readonly unknown[]> {
-  const manifest = (await view.talosInspection.manifests()).find((each) => each.name === name && each.kind !== "ConfigMap");
+  const manifest = (await view.talosInspection.manifests()).find(
+    (each) => each.name === name && each.kind !== "ConfigMap",
+  );
   assert.ok(manifest);
   const live = await view.kubernetesInspection.object(manifest);
   return [live, manifest.object].map(
