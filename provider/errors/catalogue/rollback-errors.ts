@@ -17,7 +17,7 @@ export const rollbackErrors = {
     next: ({ released = optional() }) =>
       released
         ? msg`The recovery does not show that the change was the cause, so the next ${pulumiUp} tries it once more.`
-        : msg`Find the cause. For as long as the change is requested or staged, ${pulumiUp} refuses it, and prints how to accept it by name.`,
+        : msg`The change is held: ${pulumiUp} refuses it for as long as it is requested or staged.`,
     accept: acceptAdvice,
   },
   ROLLBACK_DID_NOT_HELP: {

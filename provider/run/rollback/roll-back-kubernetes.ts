@@ -14,6 +14,7 @@ import { patchRejection, templateRejection } from "../../state/held-kubernetes";
 import {
   forgetChangedNodes,
   recordRollback,
+  recordSuspectRollouts,
   updateControlPlane,
   updateKubernetesChange,
   recordUnverifiedControlPlane,
@@ -108,6 +109,8 @@ export async function rollBackKubernetes(
     const rejection = done.map((round) => rejectionFor(run, rollback, round)).at(-1);
     if (verdict === "retried" && rejection?.templates !== undefined)
       run.record.note({ kind: "rejected", rejection: { ...rejection, isRetried: true } });
+    // The failure has ended without them, so another writer's revert of one must not hold the version.
+    if (verdict === "retried") recordSuspectRollouts(run, []);
     updateKubernetesChange(run, { wasRetried: true });
     return Promise.resolve();
   };

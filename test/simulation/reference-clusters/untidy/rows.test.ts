@@ -4,7 +4,7 @@ import { reconcileAfter } from "../../../../simulator/cluster/internals";
 import { addOperator } from "../../../../simulator/cluster/reconcile";
 import { crash, isNew, stackWithApplications } from "../../bad-changes/applications";
 import { countReverts, runUntidy, templateSettings } from "./run-untidy";
-import { type Disturbance, hourMs, minuteMs, secondMs, type UntidyScenario } from "./scenario";
+import { type Disturbance, drawUntidyScenario, hourMs, minuteMs, secondMs, type UntidyScenario } from "./scenario";
 
 const noReverts = { talos: 0, kubelet: 0, apiServer: 0 };
 const brokenConfigMap = {
@@ -121,6 +121,11 @@ describe("healthy releases in an untidy cluster", () => {
     assert.equal((await stack.nextJob()).code, "ROLLED_BACK");
     assert.equal((await stack.nextJob()).code, "done");
     assert.equal(reverts.apiServer, 0);
+  });
+
+  it("holds nothing if another writer reverts kube-proxy after the test of a kubelet", async () => {
+    const { errors, reverts } = await runUntidy(drawUntidyScenario(1011));
+    assert.deepEqual([errors, reverts], [[], { ...noReverts, kubelet: 1 }]);
   });
 
   async function upgradeWithLeak(exitsAfter: number, onNewTalos = { exitsAfter }) {
