@@ -18,7 +18,7 @@ import {
 } from "../../workloads/workload";
 import { findRegression, isTestable } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
-import { isAsUnsteadyAsBefore, unsteadinessOf } from "../workloads/earlier-problems";
+import { hasPodExpired, isAsUnsteadyAsBefore, unsteadinessOf } from "../workloads/earlier-problems";
 import { expectedStartMs, needsOperator } from "../workloads/start-times";
 import { awaitingRepair, type ObservedNode, isClusterObserved } from "./changed-nodes";
 import {
@@ -111,7 +111,7 @@ function findFaults(
   const longestWorkingMs = Math.max(...exposed.map((pod) => workingMs(run, pod)));
   const isShort = lacksReadyPods(run, siblings);
   return exposed.flatMap((pod): PodFault | [] => {
-    if (isAsUnsteadyAsBefore(run, pod)) return [];
+    if (isAsUnsteadyAsBefore(run, pod) || hasPodExpired(run, pod)) return [];
     const { verifiedRestarts, wasReadyMs } = historyOf(run, pod);
     const symptom = symptomOf(pod, verifiedRestarts, timeOfDay(run.ports.clock));
     if (symptom === "none") {

@@ -13,6 +13,8 @@ const memory = perRun(() => ({
   isRead: false,
   /** The `workloadKey` of what has failed only long after an unfinished run. */
   expired: new Set<string>(),
+  /** The UIDs of their failing pods. */
+  expiredPods: new Set<string>(),
 }));
 
 /** Call with the pods of all nodes, before the run's first change. Later calls have no effect. */
@@ -45,14 +47,21 @@ function noteExpiredEvidence(run: RunState, pods: readonly PodFacts[]): void {
   const since = ({ createdAt = 0 }: PodFacts): number =>
     failure === undefined ? startedAt : Math.max(startedAt, createdAt);
   const failing = pods.filter((pod) => !pod.ready || isCrashLooping(pod, now));
-  for (const [key, siblings] of groupBy(failing, (pod) => workloadKey(workloadOf(pod))))
-    if (siblings.every((pod) => hasFailedLongAfter(pod, since(pod), now)))
-      memory(run).expired.add(key);
+  for (const [key, siblings] of groupBy(failing, (pod) => workloadKey(workloadOf(pod)))) {
+    if (!siblings.every((pod) => hasFailedLongAfter(pod, since(pod), now))) continue;
+    memory(run).expired.add(key);
+    for (const { uid } of siblings) memory(run).expiredPods.add(uid);
+  }
 }
 
 /** Whether the workload with this `workloadKey` has worked for long after the last run, and was failing before this one. */
 export function hasExpired(run: RunState, workload: string): boolean {
   return memory(run).expired.has(workload);
+}
+
+/** The same for one pod, whose working siblings are still observed. */
+export function hasPodExpired(run: RunState, { uid }: PodFacts): boolean {
+  return memory(run).expiredPods.has(uid);
 }
 
 export function unsteadinessOf(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { installRook } from "../../../../simulator/cluster/add-ons/rook";
-import { reconcileAfter } from "../../../../simulator/cluster/internals";
+import { internalsOf, reconcileAfter } from "../../../../simulator/cluster/internals";
 import { addOperator } from "../../../../simulator/cluster/reconcile";
 import { crash, isNew, stackWithApplications } from "../../bad-changes/applications";
 import { countReverts, runUntidy, templateSettings } from "./run-untidy";
@@ -105,7 +105,8 @@ describe("healthy releases in an untidy cluster", () => {
 
   const both = { ...templateSettings, kubernetesVersion: "1.35.4" };
 
-  it("tries a patch again if a pod was unready once under its kubelet", async () => {
+  /** Runs a job in which a pod is unready once, under its new kubelet. */
+  async function failUnderKubelet() {
     const stack = await stackWithApplications("1+2", both);
     const { sim, clock } = stack;
     let endsAt: number | undefined;
@@ -119,13 +120,27 @@ describe("healthy releases in an untidy cluster", () => {
     });
     const reverts = countReverts(sim);
     assert.equal((await stack.nextJob()).code, "ROLLED_BACK");
-    assert.equal((await stack.nextJob()).code, "done");
     assert.equal(reverts.apiServer, 0);
+    return stack;
+  }
+
+  it("tries a patch again if a pod was unready once under its kubelet", async () => {
+    const stack = await failUnderKubelet();
+    assert.equal((await stack.nextJob()).code, "done");
   });
 
-  it("holds nothing if another writer reverts kube-proxy after the test of a kubelet", async () => {
+  it("does so even if another writer has reverted kube-proxy since", async () => {
+    const stack = await failUnderKubelet();
+    const { store } = internalsOf(stack.sim);
+    const live = store.peek("DaemonSet", "kube-system", "kube-proxy") ?? assert.fail();
+    const spec = JSON.stringify(live.spec).replace("1.35.4", stack.sim.options.kubernetesVersion);
+    store.update({ ...live, spec: JSON.parse(spec) as unknown });
+    assert.equal((await stack.nextJob()).code, "done");
+  });
+
+  it("does not blame a cancelled job for one replica that fails long afterwards", async () => {
     const { errors, reverts } = await runUntidy(drawUntidyScenario(1011));
-    assert.deepEqual([errors, reverts], [[], { ...noReverts, kubelet: 1 }]);
+    assert.deepEqual([errors, reverts], [[], noReverts]);
   });
 
   async function upgradeWithLeak(exitsAfter: number, onNewTalos = { exitsAfter }) {
