@@ -44,7 +44,11 @@ export async function recordDiagnosis(
   // The error prints how to undo these rollouts, and the next run must then not apply them again.
   if (suspectsEarlierHop(factsOfFailure(run, error, { diagnosis, isObserved: true })))
     recordSuspectRollouts(run, begunRollouts(run.progress.recordedHop?.kubernetes));
-  await recordFailure(run, error, { diagnosis, nodes: failedNodes(run) });
+  // A failed node that is removed holds its version, so one whose hold was withdrawn must not be recorded as failed.
+  const isReleased = (node: string): boolean =>
+    error.values["released"] !== undefined && run.progress.cleared.has(node);
+  const nodes = failedNodes(run).filter((node) => !isReleased(node));
+  await recordFailure(run, error, { diagnosis, nodes });
 }
 
 /** Lets the error of a rollback start with the version that has failed. */

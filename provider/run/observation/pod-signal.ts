@@ -136,7 +136,8 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   // A second recovery is no coincidence.
   const withoutChange = hasRecovered && !isFirstRescue ? "works" : outcome;
   const evidence: Evidence = { withChange, withoutChange, worksElsewhere };
-  const mayBeTransient = faults.length === 1 && !failsAtEveryStart(fault);
+  const mayBeTransient =
+    (faults.length === 1 && !failsAtEveryStart(fault)) || mayShareOutage(run, found);
   const regression = { ...suspected, evidence, mayBeTransient };
   if (isCleared(regression)) return clearNodes(run, found, { regression, pod, exposed, detail });
   const hasStayed = !isMoved || outcome === "needs-rollback";
@@ -157,6 +158,11 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   }
   const reason = worksElsewhere ? "the same template works on other changed nodes" : detail;
   return { regression, pod, exposed, detail: reason };
+}
+
+/** Another failing workload has failed without the change too. A dependency of both may have recovered since. */
+function mayShareOutage(run: RunState, { faults }: Examination): boolean {
+  return faults.some(({ pod }) => ofCluster(run).has(templateKey(pod)));
 }
 
 /** A lost readiness, or a container that cannot run at all, is evidence enough for a revert that takes seconds. */

@@ -4,7 +4,14 @@ import { internalsOf, reconcileAfter } from "../../../../simulator/cluster/inter
 import { addOperator } from "../../../../simulator/cluster/reconcile";
 import { crash, isNew, stackWithApplications } from "../../bad-changes/applications";
 import { countReverts, runUntidy, templateSettings } from "./run-untidy";
-import { type Disturbance, drawUntidyScenario, hourMs, minuteMs, secondMs, type UntidyScenario } from "./scenario";
+import {
+  type Disturbance,
+  drawUntidyScenario,
+  hourMs,
+  minuteMs,
+  secondMs,
+  type UntidyScenario,
+} from "./scenario";
 
 const noReverts = { talos: 0, kubelet: 0, apiServer: 0 };
 const brokenConfigMap = {
@@ -142,6 +149,14 @@ describe("healthy releases in an untidy cluster", () => {
     const { errors, reverts } = await runUntidy(drawUntidyScenario(1011));
     assert.deepEqual([errors, reverts], [[], noReverts]);
   });
+
+  for (const [seed, title] of [
+    [439, "an autoscaler removes the node whose rollback has not helped"],
+    [668, "a shared dependency recovers between the tests of two workloads"],
+  ] as const)
+    it(`holds nothing if ${title}`, async () => {
+      assert.deepEqual((await runUntidy(drawUntidyScenario(seed))).errors, []);
+    });
 
   async function upgradeWithLeak(exitsAfter: number, onNewTalos = { exitsAfter }) {
     const stack = await stackWithApplications("3+0", both);
