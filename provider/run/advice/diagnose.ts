@@ -44,10 +44,9 @@ export async function recordDiagnosis(
   // The error prints how to undo these rollouts, and the next run must then not apply them again.
   if (suspectsEarlierHop(factsOfFailure(run, error, { diagnosis, isObserved: true })))
     recordSuspectRollouts(run, begunRollouts(run.progress.recordedHop?.kubernetes));
-  // A failed node that is removed holds its version, so one whose hold was withdrawn must not be recorded as failed.
-  const isReleased = (node: string): boolean =>
-    error.values["released"] !== undefined && run.progress.cleared.has(node);
-  const nodes = failedNodes(run).filter((node) => !isReleased(node));
+  // A failed node that is removed holds its version. One that also fails without the change must not.
+  const isCleared = error.code === "ROLLBACK_DID_NOT_HELP" && diagnosis.failsWithoutChange === true;
+  const nodes = failedNodes(run).filter((node) => !(isCleared && run.progress.cleared.has(node)));
   await recordFailure(run, error, { diagnosis, nodes });
 }
 
