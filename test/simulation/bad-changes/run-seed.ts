@@ -50,23 +50,23 @@ export async function runSeed(seed: number): Promise<string> {
     replacePod(stack);
   }
 
-  const story = `seed ${seed}: ${codes.join(", ")}\n${text}`;
-  assert.ok(!codes.includes("done") && !codes.includes("RUN_BROKE"), story);
+  const context = `seed ${seed}: ${codes.join(", ")}\n${text}`;
+  assert.ok(!codes.includes("done") && !codes.includes("RUN_BROKE"), context);
   const hasBegun = truth.hasBegunRollback();
   const tries = truth.changed.length;
-  assert.ok(tries >= 1 && tries <= (hasBegun ? triesOf(breakage) : 1), story);
+  assert.ok(tries >= 1 && tries <= (hasBegun ? triesOf(breakage) : 1), context);
   // A health check is not blamed on the change of a killed run, which may be the second try.
   const isLeft = tries === 2 && codes[1] === "killed" && codes.at(-1) === "HEALTH_CHECK_CLOSED";
   const isRestored = hasBegun && !isLeft;
-  assert.equal(truth.reverted.length, isRestored ? tries : tries - 1, story);
-  assert.ok(stack.logged("rollback").length <= tries, story);
+  assert.equal(truth.reverted.length, isRestored ? tries : tries - 1, context);
+  assert.ok(stack.logged("rollback").length <= tries, context);
   if (!rollbackOnFailure || !codes.includes("killed"))
-    assert.equal(hasBegun, rollbackOnFailure, story);
+    assert.equal(hasBegun, rollbackOnFailure, context);
   if (isRestored) assertRestored(stack, breakage);
-  else if (breakage.breaksNode) assert.deepEqual(cordonedNodes(stack), truth.changed, story);
+  else if (breakage.breaksNode) assert.deepEqual(cordonedNodes(stack), truth.changed, context);
   if (isRestored && happens(random, 40)) await acceptByName(stack, request);
-  assert.deepEqual(truth.misplaced, [], story);
-  assert.deepEqual(checker.finish(), [], story);
+  assert.deepEqual(truth.misplaced, [], context);
+  assert.deepEqual(checker.finish(), [], context);
   if (!hasBegun) return "not rolled back";
   return codes[0] === "killed" ? "rolled back despite a kill" : "rolled back";
 }
