@@ -69,7 +69,12 @@ export async function runKubeletSeed(seed: number): Promise<Scenario["cause"]> {
 
   const context = JSON.stringify({ ...scenario, codes });
   const changed = stack.applied("kubelet", version).map(({ node }) => node);
-  assert.equal(new Set(changed).size, changed.length, `a kubelet was changed twice: ${context}`);
+  // A recovery that merely follows a rollback earns the version one more try.
+  const maxTries = codes.includes("ROLLED_BACK") ? 2 : 1;
+  for (const node of changed) {
+    const tries = changed.filter((each) => each === node).length;
+    assert.ok(tries <= maxTries, `the kubelet of ${node} was changed ${tries} times: ${context}`);
+  }
   if (cause !== "running-pods" && cause !== "new-pods") {
     assert.ok(
       codes.every((code) => code === "killed" || code === "done" || code === "same"),
