@@ -70,6 +70,9 @@ const rescued = perRun(() => new Set<string>());
 /** The templates that have also failed under an old kubelet. */
 const ofCluster = perRun(() => new Set<string>());
 
+/** The templates that failed together with one that also failed without the change. They may recover at any moment. */
+const inSharedOutage = perRun(() => new Set<string>());
+
 const untested: Evidence = { withChange: "keeps-failing", withoutChange: "untested" };
 const earlierResult = "an earlier run saw the same template work on an unchanged node";
 
@@ -137,7 +140,7 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   const withoutChange = hasRecovered && !isFirstRescue ? "works" : outcome;
   const evidence: Evidence = { withChange, withoutChange, worksElsewhere };
   const mayBeTransient =
-    (faults.length === 1 && !failsAtEveryStart(fault)) || mayShareOutage(run, found);
+    (faults.length === 1 && !failsAtEveryStart(fault)) || inSharedOutage(run).has(template);
   const regression = { ...suspected, evidence, mayBeTransient };
   if (isCleared(regression)) return clearNodes(run, found, { regression, pod, exposed, detail });
   const hasStayed = !isMoved || outcome === "needs-rollback";
@@ -160,11 +163,6 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   return { regression, pod, exposed, detail: reason };
 }
 
-/** Another failing workload has failed without the change too. A dependency of both may have recovered since. */
-function mayShareOutage(run: RunState, { faults }: Examination): boolean {
-  return faults.some(({ pod }) => ofCluster(run).has(templateKey(pod)));
-}
-
 /** A lost readiness, or a container that cannot run at all, is evidence enough for a revert that takes seconds. */
 function isQuicklyReverted(run: RunState, { pod, symptom }: PodFault): boolean {
   if (isTestedByRevert(run, { pod, symptom })) return true;
@@ -179,6 +177,7 @@ function clearNodes(
   finding: PodFinding,
 ): PodFinding | undefined {
   const { regression, pod } = finding;
+  for (const fault of found.faults) inSharedOutage(run).add(templateKey(fault.pod));
   const { recordedHop: hop } = run.progress;
   const isShared =
     (clusterWideChange(hop) ?? (hop?.kubernetes ? undefined : hop?.afterKubernetes)) !== undefined;

@@ -27,6 +27,18 @@ interface Row extends Partial<UntidyScenario> {
 }
 
 const rows: Record<string, Row> = {
+  "a shared dependency recovers between two tests, without a Kubernetes hop": {
+    request: "Talos",
+    disturbance: {
+      who: "workloads with a shared dependency",
+      what: "unable to start",
+      when: "once",
+      atMs: 30 * secondMs,
+      lengthMs: 500 * secondMs,
+    },
+    jobs: 2,
+    reverts: { talos: 1 },
+  },
   "a drain restarts an application whose ConfigMap is broken": {
     disturbance: { who: "single replica with Recreate", ...brokenConfigMap },
     jobs: 2,
