@@ -57,6 +57,17 @@ export async function releaseWorkers(ports: Ports): Promise<void> {
   });
 }
 
+/** Like `releaseWorkers`, after a failure whose error must not be replaced. */
+export async function releaseWorkersOrWarn(ports: Ports): Promise<void> {
+  try {
+    await releaseWorkers(ports);
+  } catch {
+    ports.reporter.warn(
+      "An upgraded worker may still be protected from autoscalers. The next pulumi up restores its annotations.",
+    );
+  }
+}
+
 /** The snapshot to plan from. Leftovers are removed before the first node, so any later protection is this run's own. */
 export function withoutOwnProtection(
   snapshot: ClusterSnapshot,

@@ -2,7 +2,7 @@ import { coredns } from "../../verify/checks";
 import { waitForChecks } from "../checks";
 import { restoreCordon } from "../drain/cordon";
 import { factsOfNode, notifyWebhooks, runCommandHooks } from "../hooks";
-import { pendingNodes } from "../progress";
+import { pendingTurns } from "../progress";
 import { type RunState, isReverting } from "../run-state";
 import type { NodeTurn } from "./node-turn";
 import { awaitOwnPods, requireOwnPods } from "../workloads/own-pods";
@@ -103,10 +103,11 @@ export async function uncordon(
 
 /** A node stays protected from autoscalers only then, so that after a kill the next run has a reason to release it. */
 function hasPendingWorker(run: RunState): boolean {
-  const { nodes, upgraded } = run.progress;
+  const { nodes, upgraded, patched } = run.progress;
   if (isReverting(run)) return false;
-  return pendingNodes(run, "upgrade-worker").some(
-    ({ node, to }) => !nodes.inFlight.has(node) && upgraded.get(node)?.to !== to,
+  return pendingTurns(run, "upgrade-worker").some(
+    ({ node, to }) =>
+      !nodes.inFlight.has(node) && upgraded.get(node)?.to !== to && !patched.has(node),
   );
 }
 

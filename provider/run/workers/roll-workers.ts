@@ -6,7 +6,7 @@ import { locatePrimaries } from "../workloads/primaries";
 import { upgradeAndAwaitReplicas, hasBeenDrained } from "../node/upgrade-node";
 import { pendingTurns, requireAllowed, changeKey, containedFirst } from "../progress";
 import type { RunState } from "../run-state";
-import { releaseWorkers } from "../drain/autoscalers";
+import { releaseWorkers, releaseWorkersOrWarn } from "../drain/autoscalers";
 import { throwIfStopped } from "../stopping";
 import { groupReader } from "../../plan/requested";
 import { detectingRemoval } from "./removed-worker";
@@ -93,15 +93,16 @@ function upcomingWorkers({ run, done, gone }: Roll): readonly string[] {
 
 /** Removes the autoscaler protection from all workers, however the roll ended. */
 async function finish({ run, failures }: Roll): Promise<readonly RollFailure[]> {
+  if (failures.length > 0) {
+    await releaseWorkersOrWarn(run.ports);
+    return failures;
+  }
   try {
     await releaseWorkers(run.ports);
+    return [];
   } catch (error) {
-    if (failures.length === 0) return [{ node: undefined, error }];
-    run.ports.reporter.warn(
-      "An upgraded worker may still be protected from autoscalers. The next pulumi up restores its annotations.",
-    );
+    return [{ node: undefined, error }];
   }
-  return failures;
 }
 
 /** Records an error instead of throwing it, so that running upgrades are still awaited. */

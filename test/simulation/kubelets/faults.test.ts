@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { controlPlaneNames } from "../../../provider/model/node";
+import { installKarpenter } from "../../../simulator/cluster/add-ons/autoscalers";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
 import { leaveCluster } from "../../../simulator/cluster/node/join-and-leave";
@@ -162,6 +163,27 @@ describe("the first kubelet's node, if an autoscaler removes it", () => {
       await assertEnds(stack, guarded, "ROLLED_BACK");
       assert.equal(stack.applied("kubelet", patch).length, 2);
     });
+
+  it("is protected while it is empty after its drain, until the next drain has filled it", async () => {
+    const stack = await kubeletStack({ workers: 5, replicas: 10 });
+    installKarpenter(stack.sim);
+    await stack.wait(hourMs);
+    await assertEnds(stack, { ...guarded, drain: { kubelets: "always" } }, "done");
+    assert.ok(stack.logged("left").length <= 1, JSON.stringify(stack.logged("left")));
+    assertUnprotected(stack);
+  });
+
+  it("loses that protection if its kubelet fails", async () => {
+    const stack = await kubeletStack({ kind: "DaemonSet" });
+    stack.breakPods({ afterSeconds: 30 });
+    await assertEnds(stack, { ...guarded, drain: { kubelets: "always" } }, "ROLLED_BACK");
+    assertUnprotected(stack);
+  });
+
+  function assertUnprotected({ sim }: KubeletStack): void {
+    for (const { metadata } of sim.kubernetes.list("Node"))
+      assert.doesNotMatch(JSON.stringify(metadata.annotations ?? {}), /do-not-disrupt|autoscaler/);
+  }
 
   it("stops the run if the second one is removed too", async () => {
     const stack = await kubeletStack();
