@@ -44,9 +44,10 @@ export async function recordDiagnosis(
   // The error prints how to undo these rollouts, and the next run must then not apply them again.
   if (suspectsEarlierHop(factsOfFailure(run, error, { diagnosis, isObserved: true })))
     recordSuspectRollouts(run, begunRollouts(run.progress.recordedHop?.kubernetes));
-  // A failed node that is removed holds its version. One that also fails without the change must not.
-  const isCleared = error.code === "ROLLBACK_DID_NOT_HELP" && diagnosis.failsWithoutChange === true;
-  const nodes = failedNodes(run).filter((node) => !(isCleared && run.progress.cleared.has(node)));
+  // The removal of a failed node holds its version, and autoscalers remove a node that its rollback has emptied.
+  const isReleased = (node: string): boolean =>
+    error.values["released"] !== undefined && run.progress.cleared.has(node);
+  const nodes = failedNodes(run).filter((node) => !isReleased(node));
   await recordFailure(run, error, { diagnosis, nodes });
 }
 

@@ -160,6 +160,25 @@ describe("an application that fails on the new Talos", () => {
     await assertJob(stack, "NODE_FELL_BACK_BEFORE");
   });
 
+  it("gets its second try, and no third, if each node is removed after its rollback", async () => {
+    const stack = await stackWithApplications("3+3", rollback);
+    const workers = [0, 1, 2].map(stack.host);
+    const arrivals = new Set<string>();
+    stack.add("DaemonSet");
+    stack.program("app", {
+      behave: (start) => {
+        if (isNew(start)) arrivals.add(start.node.name);
+        return isNew(start) ? crash : {};
+      },
+    });
+    for (const index of [0, 1]) {
+      await assertJob(stack, "ROLLED_BACK");
+      removeWorker(stack, stack.host(index));
+    }
+    await assertJob(stack, "NODE_FELL_BACK_BEFORE");
+    assert.deepEqual([...arrivals], workers.slice(0, 2));
+  });
+
   it("is announced within two minutes, and shown after a kill", async () => {
     const stack = await stackWithApplications("1+2", {
       hooks: { afterRun: [{ webhook: "https://chat.example/hook" }] },
