@@ -366,8 +366,9 @@ export async function healthChecksPass(
   // When each check started failing, kept for two polls so that a flapping check still counts as failing.
   let last = new Map<HealthCheck, number>();
   let beforeLast = last;
-  // Until the end of the run, the checks run again soon anyway.
-  let needsConfirmation = !hasClusterChanges(run.planned.plan) && !progress.hasUnverifiedKubernetes;
+  const isLastWait = !hasClusterChanges(run.planned.plan) && !progress.hasUnverifiedKubernetes;
+  // Earlier waits are confirmed by the next one. The last confirms the verification of a Kubernetes hop.
+  let needsConfirmation = isLastWait && run.plannedHop?.kind !== "kubernetes";
   const isOverdue = timeoutTracker(run);
   const failedError = (failed: readonly FailedCheck[]): UpgradeError =>
     new UpgradeError("HEALTH_CHECK_CLOSED", {
@@ -380,7 +381,7 @@ export async function healthChecksPass(
   return {
     what: "your health checks",
     intervalMs: confirmMs,
-    confirmMs,
+    confirmMs: isLastWait ? checkIntervalMs : confirmMs,
     probe: async ({ blockedMs: now }) => {
       const failed = await runHealthChecks(checks, {
         ...ports,

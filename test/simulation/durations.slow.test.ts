@@ -17,6 +17,17 @@ describe("upgrades of ordinary clusters, in virtual time", () => {
       assert.ok(seconds <= limit, `${seconds} s`);
     });
 
+  for (const [name, request] of Object.entries(upgrades))
+    it(`a health check that passes adds at most 20 s: ${name} on 3+3 nodes`, async () => {
+      const healthChecks = [{ command: ["true"] }];
+      const plain = await timeUpgrade(await ordinaryCluster({ workers: 3 }), request);
+      const checked = await timeUpgrade(await ordinaryCluster({ workers: 3 }), {
+        ...request,
+        healthChecks,
+      });
+      assert.ok(checked.seconds - plain.seconds <= 20, `${checked.seconds - plain.seconds} s`);
+    });
+
   for (const [controlPlanes, workers, parallel] of [
     [1, 0, 1],
     [3, 3, 1],
