@@ -89,6 +89,15 @@ export function unreadNodes({
   return [...unreadable, ...unmanagedNodes.filter(({ skipped }) => skipped !== undefined)];
 }
 
+/** Whether a node of this name belongs to the cluster, read or not. */
+export function hasNode(cluster: NodesOf, name: string): boolean {
+  return [...cluster.nodes, ...unreadNodes(cluster)].some((node) => node.name === name);
+}
+
+export function controlPlaneOf({ nodes }: Pick<ClusterSnapshot, "nodes">): readonly Node[] {
+  return nodes.filter(({ role }) => role === "controlplane");
+}
+
 /** Talos versions of all nodes that were read. */
 export function talosVersionsOf(cluster: {
   readonly nodes: readonly Pick<Node, "talosVersion">[];

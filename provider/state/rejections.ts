@@ -3,7 +3,7 @@ import { storableImage } from "../errors/redact";
 import { fallbackKinds, patchKinds, type Rejection } from "../model/fallback";
 import { installerContents } from "../model/images";
 import { isSameMachine } from "../model/node";
-import { type NodesOf, unreadNodes, type ClusterSnapshot } from "../model/snapshot";
+import { type NodesOf, hasNode, type ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop, ChangedNode } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import {
@@ -53,7 +53,7 @@ export function findRejections(
   sources: RejectionSources,
 ): readonly Rejection[] {
   const { recorded, fallbacks, hop, annotated } = sources;
-  const removed = annotated.filter(({ node }) => !isPresent(node, snapshot));
+  const removed = annotated.filter(({ node }) => !hasNode(snapshot, node));
   // A downgrade is the way back, which must stay open.
   const changed = hop?.nodes.filter(({ from }) => !isOlder(hop.to, from)) ?? [];
   const found: Rejection[] = [
@@ -68,7 +68,7 @@ export function findRejections(
   ];
   // The reused reading of a settled worker may predate its patch.
   const freshlyRead = snapshot.nodes.filter(({ name }) => !snapshot.settledWorkers?.has(name));
-  const ofKubernetes = findOperatorRejection(hop, freshlyRead, (node) => isPresent(node, snapshot));
+  const ofKubernetes = findOperatorRejection(hop, freshlyRead, (node) => hasNode(snapshot, node));
   if (ofKubernetes !== undefined) found.push(ofKubernetes);
   let rejections = recorded;
   for (const rejection of found) {
@@ -127,15 +127,11 @@ function isSameRejection(left: Rejection, right: RejectionKey): boolean {
   return isSameSubject && storableImage(left.image) === storableImage(right.image);
 }
 
-function isPresent(node: string, snapshot: NodesOf): boolean {
-  return [...snapshot.nodes, ...unreadNodes(snapshot)].some(({ name }) => name === node);
-}
-
 /** A run failed on the node, which has since been removed or replaced. */
 function failedAndLeft(changed: ChangedNode, snapshot: NodesOf): boolean {
   if (!changed.hasFailed && !changed.isSuspect) return false;
   const node = snapshot.nodes.find(({ name }) => name === changed.node);
-  if (node === undefined) return !isPresent(changed.node, snapshot);
+  if (node === undefined) return !hasNode(snapshot, changed.node);
   // An upgrade can change the UUID of a board, which keeps its node ID, and its annotation until it is verified.
   const { systemUuid = "", nodeId } = changed;
   const machine = { systemUuid, ...(nodeId !== undefined && { nodeId }) };

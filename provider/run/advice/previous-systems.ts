@@ -11,6 +11,7 @@ import { type Message, msg, uniqueMessages } from "../../errors/message";
 import { desiredSystem } from "../../model/desired-system";
 import { extensionsWithout } from "../../model/images";
 import { hasLifecycleApi } from "../../model/plan";
+import { hasNode } from "../../model/snapshot";
 import type { BegunHop, ChangedNode } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { needsLegacyPath } from "../../plan/requested";
@@ -94,7 +95,7 @@ function hasFallenBack({ node }: Rollback, { snapshot }: FailureFacts): boolean 
 function rollbackOf(name: string, facts: FailureFacts): Rollback | undefined {
   const { hop } = facts;
   const node = hop?.nodes.find((each) => each.node === name);
-  if (hop === undefined || node === undefined) return undefined;
+  if (hop === undefined || node === undefined || !hasNode(facts.snapshot, name)) return undefined;
   if (node.isControlPlane && isHeldByEtcd({ ...node, to: hop.to }, facts)) return undefined;
   if (hasFailedBefore(node.from, hop)) return undefined;
   const settings = previousSettings(node, hop, facts);

@@ -157,7 +157,8 @@ describe("an application that fails on the new Talos", () => {
       /config set .*talosVersion.* 1\.13\.0/,
     );
     removeWorker(stack, stack.host(0));
-    await assertJob(stack, "NODE_FELL_BACK_BEFORE");
+    const refusal = await assertJob(stack, "NODE_FELL_BACK_BEFORE");
+    assert.doesNotMatch(refusal, new RegExp(`(rollback -n|config set .*nodes).*${stack.host(0)}`));
   });
 
   it("gets its second try, and no third, if each node is removed after its rollback", async () => {
