@@ -58,6 +58,11 @@ export function isFailing({ evidence: { withChange } }: Regression): boolean {
   return withChange === "fails" || withChange === "keeps-failing";
 }
 
+/** Keeps the evidence that `seen` does not replace. */
+export function updateEvidence<T extends Regression>(regression: T, seen: Partial<Evidence>): T {
+  return { ...regression, evidence: { ...regression.evidence, ...seen } };
+}
+
 /** Drops the evidence, which was about another change or another pod, and keeps what to watch for. */
 export function withoutEvidence(regression: Regression): Regression {
   return { ...regression, evidence: { withChange: "unknown", withoutChange: "untested" } };

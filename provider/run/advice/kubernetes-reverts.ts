@@ -30,6 +30,7 @@ import {
 } from "../rollback/kubernetes-suspects";
 import type { PatchedNode } from "../rollback/revert-patch";
 import type { FailureFacts } from "./failure-facts";
+import { controlPlaneOf } from "../../model/snapshot";
 
 /**
  * The way back from a Kubernetes hop that no edit of the stack can undo: the rounds of its rollback, as commands.
@@ -44,7 +45,7 @@ export function revertKubernetes(
   if (hop === undefined || change === undefined) return [];
   const blame = recordedBlame(hop, change);
   const isIrreversible = !canReturnTo(snapshot, change.from);
-  const [only, other] = snapshot.nodes.filter(({ role }) => role === "controlplane");
+  const [only, other] = controlPlaneOf(snapshot);
   const hasRun = facts.diagnosis.code !== "COMPONENT_NOT_READY";
   if (isIrreversible && hasRun && facts.isUnreachable && only !== undefined && other === undefined)
     return [replaceOnlyApiServer(only, change.to)];

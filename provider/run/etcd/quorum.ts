@@ -13,7 +13,7 @@ import {
   mergeObstacles,
 } from "../../model/etcd-health";
 import { isSameMachine, type Node } from "../../model/node";
-import type { EtcdView } from "../../model/snapshot";
+import { controlPlaneOf, type EtcdView } from "../../model/snapshot";
 import { PortError } from "../../ports";
 import { waitForCatchUp } from "../../ports/waiting";
 import { asWaiting, firstLineOf } from "../../verify/wait-for";
@@ -220,7 +220,7 @@ function memberReader(
   const { talos, clock } = run.ports;
   const { unreadable } = run.snapshot;
   const failed = failedMember(run, leaving);
-  let nodes: readonly Node[] = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
+  let nodes: readonly Node[] = controlPlaneOf(run.snapshot);
   const read = async (): Promise<ControlPlaneStatus> => {
     const queried = nodes;
     const readStatus = ({ node }: EtcdView) =>

@@ -77,6 +77,10 @@ export function isConfirmed(regression: Regression): boolean {
   return judge(regression).state === "confirmed";
 }
 
+export function isConfirmedOfPods(regression: Regression): boolean {
+  return regression.signal === "pods" && isConfirmed(regression);
+}
+
 export function isCleared(regression: Regression): boolean {
   return judge(regression).state === "cleared";
 }

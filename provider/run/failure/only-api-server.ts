@@ -1,10 +1,11 @@
+import { controlPlaneOf } from "../../model/snapshot";
 import { judge } from "./judge";
 import { concludedRegressions } from "./regressions";
 import type { RunState } from "../run-state";
 
 /** `workload` is a name as `workloadName` returns it. */
 export function isOnlyApiServer({ snapshot }: RunState, workload: string | undefined): boolean {
-  const [only, other] = snapshot.nodes.filter(({ role }) => role === "controlplane");
+  const [only, other] = controlPlaneOf(snapshot);
   if (only === undefined || other !== undefined) return false;
   return workload === `Pod kube-system/kube-apiserver-${only.name}`;
 }
@@ -12,9 +13,7 @@ export function isOnlyApiServer({ snapshot }: RunState, workload: string | undef
 /** The next run would then find no Kubernetes API, even if one responds between two crashes. */
 export function areAllApiServersFailing(run: RunState): boolean {
   const failing = concludedRegressions(run).filter((each) => judge(each).state === "open");
-  return run.snapshot.nodes
-    .filter(({ role }) => role === "controlplane")
-    .every(({ name }) =>
-      failing.some(({ workload }) => workload === `Pod kube-system/kube-apiserver-${name}`),
-    );
+  return controlPlaneOf(run.snapshot).every(({ name }) =>
+    failing.some(({ workload }) => workload === `Pod kube-system/kube-apiserver-${name}`),
+  );
 }

@@ -5,7 +5,10 @@ import {
   isSameRegression,
   type Regression,
   type RegressionKey,
+  updateEvidence,
 } from "../../model/regression";
+import type { PodFacts } from "../../workloads/pod";
+import { templateKey } from "../../workloads/workload";
 import { recordHopFacts } from "../begun-hop";
 import { announceEnd, announceRegression } from "../notify/announce-regression";
 import { isRolledBack, perRun, type RunState } from "../run-state";
@@ -40,6 +43,11 @@ export function findRegression(run: RunState, key: RegressionKey): Regression | 
   return recordedRegressions(run).find((each) => isSameRegression(each, key));
 }
 
+/** The regression of the pod's template. */
+export function findPodRegression(run: RunState, pod: PodFacts): Regression | undefined {
+  return findRegression(run, { signal: "pods", subject: templateKey(pod) });
+}
+
 /**
  * Call with every observation of a regression. It is stored for later jobs until it is cleared, and announced if it lasts.
  * `since` is when it began, by the run's clock.
@@ -68,8 +76,7 @@ export function reportRegression(
 /** Reports that something works with the change. It need not have failed. */
 export function reportWorking(run: RunState, key: RegressionKey): void {
   const known = findRegression(run, key);
-  if (known === undefined) return;
-  reportRegression(run, { ...known, evidence: { ...known.evidence, withChange: "works" } });
+  if (known !== undefined) reportRegression(run, updateEvidence(known, { withChange: "works" }));
 }
 
 function store(run: RunState, regression: Regression): void {

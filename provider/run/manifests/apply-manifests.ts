@@ -46,6 +46,7 @@ import type { WorkloadRollout } from "../../model/unresolved";
 import { tryNewProxy } from "./proxy-canary";
 import { undoUnfinishedTrial } from "./trial-template";
 import { restartForNewSettings, saveAddOnSettings } from "./add-on-settings";
+import { controlPlaneOf } from "../../model/snapshot";
 
 const maxAttempts = 3;
 const retryDelayMs = 5_000;
@@ -153,7 +154,7 @@ export async function configureKubeProxy(
   version: Version,
   { onlyFrom }: { readonly onlyFrom?: Version | undefined } = {},
 ): Promise<void> {
-  for (const known of run.snapshot.nodes.filter(({ role }) => role === "controlplane")) {
+  for (const known of controlPlaneOf(run.snapshot)) {
     const node = await readConfigured(run, known);
     const configured = configuredVersion(node, "kube-proxy");
     if (configured !== version && (onlyFrom === undefined || configured === onlyFrom))

@@ -8,12 +8,13 @@ import { isServing } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
 import { isRepairing } from "../begun-hop";
 import type { RunState } from "../run-state";
+import { controlPlaneOf } from "../../model/snapshot";
 
 type Candidates = readonly [UpgradeNode, ...UpgradeNode[]];
 
 /** The control-plane nodes that may start a hop, in order of preference. Once one has started, they keep the plan's order. */
 export async function rankFirstNodes(run: RunState, pending: Candidates): Promise<Candidates> {
-  const controlPlane = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
+  const controlPlane = controlPlaneOf(run.snapshot);
   const hasBegun = controlPlane.some(
     ({ name, cordonState }) =>
       cordonState !== undefined || run.progress.upgraded.get(name)?.to === pending[0].to,

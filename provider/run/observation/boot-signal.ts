@@ -2,11 +2,12 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { isSameMachine } from "../../model/node";
 import type { Evidence, Regression } from "../../model/regression";
 import { describeDuration } from "../../model/text";
-import { type KubernetesNodeFacts, type ReadSource, timeOfDay } from "../../ports";
-import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
+import { type KubernetesNodeFacts, timeOfDay } from "../../ports";
+import { type PollResult, waitFor } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
 import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
+import { readNodesWithRetry } from "../retried-reads";
 import type { RunState } from "../run-state";
 import { abortError } from "../stopping";
 import {
@@ -35,10 +36,10 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   const needsWait = (observed: ObservedNode, nodes: Nodes): boolean =>
     hasRebooted(observed, nodes) ||
     findRegression(run, { signal, subject: observed.node }) !== undefined;
-  const watched = await readNodes(run, "watch");
+  const watched = await readNodesWithRetry(run, { source: "watch" });
   if (!changed.some((observed) => needsWait(observed, watched))) return [];
   // The watch may lag.
-  const before = await readNodes(run, "live");
+  const before = await readNodesWithRetry(run, { source: "live" });
   for (const observed of changed.filter((each) => needsWait(each, before))) {
     const bootId = before.get(observed.node)?.bootId ?? observed.verified.bootId;
     recordUnrequestedBoot(run, observed, bootId);
@@ -50,7 +51,7 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
     const regression = await awaitStableBoot(run, observed, bootId);
     reportRegression(run, regression);
     if (regression.evidence.withChange === "works") continue;
-    const after = await readNodes(run, "live");
+    const after = await readNodesWithRetry(run, { source: "live" });
     const evidence = { ...regression.evidence, ...compareNodes(run, changed, { before, after }) };
     const values = {
       node: observed.node,
@@ -63,16 +64,6 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
     return [{ ...regression, evidence, exposed, toError }];
   }
   return [];
-}
-
-async function readNodes({ ports }: RunState, source: ReadSource): Promise<Nodes> {
-  const request = () => ports.kubernetes.nodes(undefined, source);
-  const nodes = await withRetry(ports, {
-    node: "cluster",
-    what: "its nodes to be listed",
-    request,
-  });
-  return new Map(nodes.map((facts) => [facts.name, facts]));
 }
 
 /** A new machine may have taken the name. */

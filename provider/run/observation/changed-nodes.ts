@@ -19,7 +19,23 @@ export type HopStage = "under-way" | "ending";
 
 /** The nodes that stay under observation until their hop ends, also in a repair: the next release may be bad too. */
 export function observedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
-  return verifiedNodes(run, stage).filter((changed) => !isDowngraded(run, changed));
+  const { progress, snapshot } = run;
+  // The plan has no hop left while the last of several parallel workers is verified.
+  const current = continuedHop(run) ?? ifSameHop(progress.recordedHop, run.plannedHop);
+  const hop = stage === "ending" ? progress.recordedHop : current;
+  if (hop === undefined || isReverting(run)) return [];
+  const versions = new Map(snapshot.nodes.map((node) => [node.name, node.talosVersion]));
+  return hop.nodes.filter((changed): changed is ObservedNode => {
+    const { node, verified, rollback } = changed;
+    if (verified === undefined || rollback !== undefined) return false;
+    if (progress.upgraded.get(node)?.isRolledBack || isDowngraded(run, changed)) return false;
+    const isPlainReboot = partsOf(run, changed).length === 0;
+    if (isPlainReboot || progress.nodes.inFlight.has(node)) return false;
+    if (changed.patched !== undefined) return runsChange(run, changed);
+    // The snapshot may predate this run's own upgrade. A node of an earlier run may have been rolled back by hand.
+    if (progress.upgraded.has(node)) return true;
+    return versions.get(node) === hop.to && !pendingNames(run).has(node);
+  });
 }
 
 /**
@@ -61,25 +77,6 @@ export function changingNodes(run: RunState): readonly string[] {
 /** A downgrade is the way back, which no comparison may hold up. */
 export function isDowngraded({ progress }: RunState, { from }: ChangedNode): boolean {
   return isOlder(progress.recordedHop?.to ?? from, from);
-}
-
-function verifiedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
-  const { progress, snapshot } = run;
-  // The plan has no hop left while the last of several parallel workers is verified.
-  const current = continuedHop(run) ?? ifSameHop(progress.recordedHop, run.plannedHop);
-  const hop = stage === "ending" ? progress.recordedHop : current;
-  if (hop === undefined || isReverting(run)) return [];
-  const versions = new Map(snapshot.nodes.map((node) => [node.name, node.talosVersion]));
-  return hop.nodes.filter((changed): changed is ObservedNode => {
-    const { node, verified, rollback } = changed;
-    if (verified === undefined || rollback !== undefined) return false;
-    if (progress.upgraded.get(node)?.isRolledBack) return false;
-    const isPlainReboot = partsOf(run, changed).length === 0;
-    if (isPlainReboot || progress.nodes.inFlight.has(node)) return false;
-    if (changed.patched !== undefined) return runsChange(run, changed);
-    // The snapshot may predate this run's own upgrade. A node of an earlier run may have been rolled back by hand.
-    return progress.upgraded.has(node) || (versions.get(node) === hop.to && !isPending(run, node));
-  });
 }
 
 /** Whether the node will be observed while another one is drained, so that a fault which shows later still stops the hop. */
@@ -134,17 +131,9 @@ export function unchangedNodes(run: RunState): readonly string[] {
     const version = hop?.kind === "kubernetes" ? kubeletVersion : talosVersion;
     // The version that a repair replaces has failed too.
     if (begun.has(name) || version === hop?.replaces) return false;
-    return pending.has(name) || isOtherVersion(talosVersion, run);
+    return pending.has(name) || (hop?.kind === "talos" && talosVersion !== hop.to);
   };
   return run.snapshot.nodes.filter(isUnchanged).map(({ name }) => name);
-}
-
-function isOtherVersion(version: string, { progress: { recordedHop: hop } }: RunState): boolean {
-  return hop?.kind === "talos" && version !== hop.to;
-}
-
-function isPending(run: RunState, node: string): boolean {
-  return pendingNames(run).has(node);
 }
 
 function pendingNames(run: RunState): ReadonlySet<string> {

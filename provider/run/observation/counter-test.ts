@@ -105,23 +105,16 @@ export async function tryOnRestoredNode(
   test: CounterTest,
   restored: readonly string[],
 ): Promise<TestResult> {
-  const {
-    fault: { pod },
-    targets,
-    steadyMs,
-  } = test;
+  const { fault, targets, steadyMs } = test;
+  const { pod } = fault;
   const avoided = targets.filter((node) => !restored.includes(node));
   run.ports.reporter.info(`${pod.node}: pod ${nameOf(pod)} is evicted to test the rollback`);
   await setTaints(run, avoided, "present");
   try {
     const startLimitMs =
       Math.min(run.request.timeouts.recoveryMs, 4 * usualStartMs) + expectedStartMs(run, pod);
-    return await watchTrial(run, {
-      pod,
-      find: replacementFinder(run, test, restored),
-      steadyMs,
-      startLimitMs,
-    });
+    const find = replacementFinder(run, test, restored);
+    return await watchTrial(run, { pod, find, steadyMs, startLimitMs });
   } finally {
     await setTaints(run, avoided, "absent").catch(() => undefined);
   }

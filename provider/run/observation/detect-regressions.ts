@@ -20,6 +20,7 @@ import { endpointSignal } from "./endpoint-signal";
 import { pressureSignal } from "./pressure-signal";
 import { acceptRestarts } from "./pod-history";
 import { changedNodes } from "../../model/unresolved";
+import { listPodsWithRetry } from "../retried-reads";
 
 /** A signal whose failure would also fail another is listed before it. */
 const signals: readonly Signal[] = [
@@ -56,8 +57,7 @@ export async function startObservation(run: RunState, node: string): Promise<voi
 
 /** Call once a node's control plane has restarted. From then on, an exit of one of its components counts. */
 export async function acceptStaticPods(run: RunState, node: string): Promise<void> {
-  const request = () => run.ports.kubernetes.listPods({ node });
-  const pods = await withRetry(run.ports, { node, what: "its pods to be listed", request });
+  const pods = await listPodsWithRetry(run, { node });
   for (const pod of pods.filter(({ isMirror }) => isMirror)) acceptRestarts(run, pod);
 }
 

@@ -1,4 +1,4 @@
-import type { Regression } from "../../model/regression";
+import type { Evidence, Regression } from "../../model/regression";
 import type { ChangedNode } from "../../model/unresolved";
 import type { KubernetesEndpoint } from "../../ports/endpoints";
 import { waitFor } from "../../verify/wait-for";
@@ -43,12 +43,7 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
     }
     // Only a rollback can show whether the last change or the load balancer is the cause.
     const withoutChange = suspect.isControlPlane ? "needs-rollback" : "untested";
-    return [
-      toReport(run, suspect, {
-        ...failing,
-        evidence: { withChange: "keeps-failing", withoutChange },
-      }),
-    ];
+    return [toReport(run, suspect, failing, withoutChange)];
   }
   return [];
 }
@@ -62,10 +57,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
     return undefined;
   // An earlier node may be the one that the endpoint needs, so a failure does not clear the change.
   const withoutChange = (await awaitResponse(run, endpoint, regression)) ? "works" : "untested";
-  return toReport(run, suspect, {
-    ...regression,
-    evidence: { withChange: "keeps-failing", withoutChange },
-  });
+  return toReport(run, suspect, regression, withoutChange);
 }
 
 /** A VIP takes a minute to move, and a load balancer's health checks may take several. */
@@ -89,11 +81,17 @@ async function awaitResponse(
   return result.kind === "passed";
 }
 
-function toReport(run: RunState, changed: ChangedNode, regression: Regression): SignalReport {
+function toReport(
+  run: RunState,
+  changed: ChangedNode,
+  regression: Regression,
+  withoutChange: Evidence["withoutChange"],
+): SignalReport {
   const { symptom } = regression;
   const detail = "it responds again after the rollback";
   return {
     ...regression,
+    evidence: { withChange: "keeps-failing", withoutChange },
     toError: (state) => lossError(run, { changed, signal, symptom, detail }, state),
   };
 }

@@ -1,4 +1,3 @@
-import type { UpgradeError } from "../../errors/upgrade-error";
 import { type ChangedNode, lossSignals, type NodeBaseline } from "../../model/unresolved";
 import { requestLimiter } from "../../ports/requests";
 import { type PollResult, waitFor } from "../../verify/wait-for";
@@ -133,11 +132,11 @@ async function examineAll(
   const reported = confirmed.length > 0 ? confirmed : cases;
   for (const each of cases) if (!reported.includes(each)) reportWorking(run, each.regression);
   const exposed = confirmed.length > 0 ? await findExposed(run, confirmed) : [];
-  return reported.map((each) => ({
-    ...each.regression,
-    exposed,
-    toError: (state) => toError(run, each, state),
-  }));
+  return reported.map(({ subject, loss, regression, detail }) => {
+    const needsPod = loss.signal === "pod-network" && loss.network === undefined;
+    const lasting = { ...loss, changed: subject, detail, needsPod };
+    return { ...regression, exposed, toError: (state) => lossError(run, lasting, state) };
+  });
 }
 
 function toRegression({ node }: Subject, loss: NodeLoss, evidence: Evidence): Regression {
@@ -258,15 +257,6 @@ function compare(run: RunState, { node, address, before }: Subject): Promise<Com
   getOrCreate(memory(run).firstComparedAt, before.bootId, () => run.ports.clock.now());
   comparedAt.set(node, run.ports.clock.now());
   return limit(() => compareNode(run, { name: node, address }, before));
-}
-
-function toError(
-  run: RunState,
-  { subject, loss, detail }: Case,
-  state: "open" | "confirmed",
-): UpgradeError {
-  const needsPod = loss.signal === "pod-network" && loss.network === undefined;
-  return lossError(run, { ...loss, changed: subject, detail, needsPod }, state);
 }
 
 /**

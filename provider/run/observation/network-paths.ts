@@ -1,4 +1,5 @@
 import type { Node } from "../../model/node";
+import { controlPlaneOf } from "../../model/snapshot";
 import { groupBy } from "../../model/text";
 import type { NetworkBaseline } from "../../model/unresolved";
 import type { Direction, NetworkPath, Probe } from "../../verify/pod-network";
@@ -107,11 +108,8 @@ async function probeOtherPods(
   node: string,
   servers: readonly string[],
 ): Promise<readonly Probe[]> {
-  if (
-    findRegression(run, { signal: "pod-network", subject: node })?.evidence.withChange !==
-    "keeps-failing"
-  )
-    return [];
+  const known = findRegression(run, { signal: "pod-network", subject: node });
+  if (known?.evidence.withChange !== "keeps-failing") return [];
   const pods = choosePods(run, await listTargets(run, node), templateKey);
   const probes = await sendProbes(run, pathsBetween(servers, pods));
   return probes.filter(({ result }) => result === "reached");
@@ -168,7 +166,7 @@ export function earlierControls(
 }
 
 function sendProbes(run: RunState, paths: readonly NetworkPath[]): Promise<Probe[]> {
-  const servers = controlPlane(run);
+  const servers = controlPlaneOf(run.snapshot);
   const probes = paths.map(async (path): Promise<Probe> => {
     // The endpoint leads to the only control-plane node, even through a tunnel.
     const server =
@@ -185,11 +183,7 @@ function pathsBetween(servers: readonly string[], pods: readonly PodFacts[]): Ne
 /** A request to a pod on the API server's own node crosses neither the network nor a policy. */
 function isRemote(run: RunState, { server, pod }: NetworkPath): boolean {
   if (server !== "") return server !== pod.node;
-  return controlPlane(run).every(({ name }) => name !== pod.node);
-}
-
-function controlPlane({ snapshot }: RunState): readonly Node[] {
-  return snapshot.nodes.filter(({ role }) => role === "controlplane");
+  return controlPlaneOf(run.snapshot).every(({ name }) => name !== pod.node);
 }
 
 /** A node that is down for its upgrade, has failed or awaits its repair says nothing about the other end of a path. */
@@ -206,7 +200,7 @@ function isUsable(
 
 function otherServers(run: RunState, excluded: readonly string[]): readonly string[] {
   const unchanged = unchangedNodes(run);
-  const names = controlPlane(run)
+  const names = controlPlaneOf(run.snapshot)
     .map(({ name }) => name)
     .filter((name) => !excluded.includes(name) && isUsable(run, name));
   return byPreference(names, [(name) => unchanged.includes(name)]).slice(0, maxServers);

@@ -16,7 +16,7 @@ import {
   workloadKey,
   workloadOf,
 } from "../../workloads/workload";
-import { findRegression, isTestable } from "../failure/regressions";
+import { findPodRegression, isTestable } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
 import { hasPodExpired, isAsUnsteadyAsBefore, unsteadinessOf } from "../workloads/earlier-problems";
 import { expectedStartMs, needsOperator } from "../workloads/start-times";
@@ -91,7 +91,7 @@ export async function observePods(
   for (const [template, siblings] of groupBy(pods, templateKey)) {
     if (!wasHealthy(run, siblings[0]) || postponed.has(template)) continue;
     // What has failed everywhere, or was the reason for a downgrade, must recover wherever it runs now.
-    const known = findRegression(run, { signal: "pods", subject: template });
+    const known = findPodRegression(run, siblings[0]);
     const isEverywhere = known !== undefined && (known.nodes.length === 0 || hasGoneBack);
     const nodes = isEverywhere ? new Set(siblings.map(({ node }) => node)) : observed;
     faults.push(...findFaults(run, siblings, nodes));
@@ -134,7 +134,7 @@ const maxShortRunMs = 300_000;
 
 /** A first crash is a reason to wait until the container has outlived it. */
 function requiredWorkingMs(run: RunState, pod: PodFacts): number {
-  const known = findRegression(run, { signal: "pods", subject: templateKey(pod) });
+  const known = findPodRegression(run, pod);
   const steadyMs = Math.max(known?.steadyMs ?? 0, mayFailToSync(run, pod) ? cacheSyncMs : 0);
   const { expectedRestarts, restarts, since, newKubelet } = historyOf(run, pod);
   const hasExited = restarts > expectedRestarts + explainedExits(run, pod);

@@ -14,7 +14,7 @@ import {
 } from "../../workloads/workload";
 import { isConfirmed, type ObservedRegression } from "../failure/judge";
 import {
-  findRegression,
+  findPodRegression,
   recordedRegressions,
   reportRegression,
   reportWorking,
@@ -39,10 +39,6 @@ export function podRegressions(run: RunState): readonly Regression[] {
   return recordedRegressions(run).filter(({ signal }) => signal === "pods");
 }
 
-export function regressionOf(run: RunState, pod: PodFacts): Regression | undefined {
-  return findRegression(run, { signal: "pods", subject: templateKey(pod) });
-}
-
 export function byTemplate(faults: readonly PodFault[]): ReadonlyMap<string, TemplateFaults> {
   return groupBy(faults, ({ pod }) => templateKey(pod));
 }
@@ -65,7 +61,7 @@ export function isUsualStart(run: RunState, fault: PodFault): boolean {
 function reportFaults(run: RunState, faults: TemplateFaults): void {
   const [first, ...others] = faults.filter(({ symptom }) => symptom !== "unsteady");
   const { pod } = first ?? faults[0];
-  const known = regressionOf(run, pod);
+  const known = findPodRegression(run, pod);
   const seen = toRegression(run, first ? [first, ...others] : faults, {
     withChange: first ? "fails" : "unknown",
     withoutChange: "untested",
@@ -109,7 +105,7 @@ export function toRegression(
       ? 2 * wasReadyMs + minSteadyMs
       : steadyMsFor(fault.pod);
   });
-  const steadyMs = Math.max(regressionOf(run, pod)?.steadyMs ?? 0, ...times);
+  const steadyMs = Math.max(findPodRegression(run, pod)?.steadyMs ?? 0, ...times);
   return {
     signal: "pods",
     subject: templateKey(pod),

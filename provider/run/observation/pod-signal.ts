@@ -1,5 +1,9 @@
-import { type Evidence, type Regression, withoutEvidence } from "../../model/regression";
-import { withRetry } from "../../verify/wait-for";
+import {
+  type Evidence,
+  type Regression,
+  updateEvidence,
+  withoutEvidence,
+} from "../../model/regression";
 import { hasFinished, isActive, lastRunMsOf, type PodFacts } from "../../workloads/pod";
 import {
   isNodeBound,
@@ -11,11 +15,13 @@ import {
 import { continuedHop } from "../begun-hop";
 import { isCleared, isConfirmed, judge } from "../failure/judge";
 import {
+  findPodRegression,
   isTestable,
   openMsOf,
   recoveryAfterRevert,
   reportRegression,
 } from "../failure/regressions";
+import { listPodsWithRetry } from "../retried-reads";
 import { isRolledBack, perRun, type RunState } from "../run-state";
 import { recordFailingReplacement } from "../workloads/crashing-pods";
 import { recordFailureWithoutChange } from "../workloads/earlier-problems";
@@ -47,7 +53,6 @@ import {
   isUsualStart,
   type PodFinding,
   podRegressions,
-  regressionOf,
   toRegression,
   toReports,
 } from "./pod-regressions";
@@ -106,7 +111,7 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   const steadyMs = suspected.steadyMs ?? minSteadyMs;
   const test = { ...(await readPlacement(run, pod, hosts)), fault, steadyMs };
   const { exposed } = test;
-  const known = regressionOf(run, pod);
+  const known = findPodRegression(run, pod);
   if (known !== undefined && isConfirmed(known)) {
     await rescue(run, [faults], hosts);
     return { regression: known, pod, exposed, detail: earlierResult };
@@ -319,7 +324,7 @@ async function rescue(
  */
 export async function findKnownFaults(run: RunState): Promise<readonly PodFinding[]> {
   if (podRegressions(run).length === 0) return [];
-  const all = await listPods(run);
+  const all = await listPodsWithRetry(run);
   const hosts = nodesWithChange(run);
   const isPending = continuedHop(run) !== undefined && awaitingRepair(run).size === 0;
   const findings: PodFinding[] = [];
@@ -327,10 +332,7 @@ export async function findKnownFaults(run: RunState): Promise<readonly PodFindin
     const pods = all.filter((pod) => templateKey(pod) === regression.subject);
     const pod = pods.find((each) => !hasFinished(each) && !isExempt(run, each));
     if (pod === undefined) {
-      reportRegression(run, {
-        ...regression,
-        evidence: { ...regression.evidence, isWaived: true },
-      });
+      reportRegression(run, updateEvidence(regression, { isWaived: true }));
       continue;
     }
     // A pod that has stayed shows by itself whether the cause is gone.
@@ -343,12 +345,8 @@ export async function findKnownFaults(run: RunState): Promise<readonly PodFindin
 }
 
 export async function listTemplate(run: RunState, template: string): Promise<readonly PodFacts[]> {
-  return (await listPods(run)).filter((pod) => isActive(pod) && templateKey(pod) === template);
-}
-
-function listPods({ ports }: RunState): Promise<readonly PodFacts[]> {
-  const request = (): Promise<readonly PodFacts[]> => ports.kubernetes.listPods({});
-  return withRetry(ports, { node: "cluster", what: "its pods to be listed", request });
+  const pods = await listPodsWithRetry(run);
+  return pods.filter((pod) => isActive(pod) && templateKey(pod) === template);
 }
 
 async function retest(run: RunState, regression: Regression): Promise<SignalReport | undefined> {
@@ -367,7 +365,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   if (pod === undefined) return undefined;
   const placement = await readPlacement(run, pod, hosts);
   const report = (seen: Partial<Evidence>, detail: string): SignalReport | undefined => {
-    const tested = { ...regression, evidence: { ...regression.evidence, ...seen } };
+    const tested = updateEvidence(regression, seen);
     return toReports(run, [{ regression: tested, pod, exposed: placement.exposed, detail }])[0];
   };
   const test: CounterTest = { ...placement, fault: { pod, symptom: "crashing" }, steadyMs };

@@ -4,7 +4,7 @@ import { timeOfDay } from "../../ports";
 import { failureReason, isCrashLooping } from "../../workloads/failing-pods";
 import { isServing, lastStartedAt, needsEviction, type PodFacts } from "../../workloads/pod";
 import { controllerOf, templateKey, workloadKey, workloadOf } from "../../workloads/workload";
-import { findRegression } from "../failure/regressions";
+import { findPodRegression } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
 import { newCachedReads } from "../workloads/cached-reads";
 import { hasExpired, unsteadinessOf } from "../workloads/earlier-problems";
@@ -54,7 +54,7 @@ export async function trackTemplates(
       readyCounts.set(template, siblings.filter(isServing).length);
       for (const pod of siblings) recordStartTime(run, pod);
     }
-    if (hasRegression(run, template)) continue;
+    if (findPodRegression(run, siblings[0]) !== undefined) continue;
     // Later, a pod may also fail because a node that it needs is down.
     if (progress.begun.length === 0) {
       const isControl = ({ node }: PodFacts): boolean => node !== "" && !changed.has(node);
@@ -112,16 +112,12 @@ async function readCreationTime(run: RunState, pod: PodFacts): Promise<number> {
   return Date.parse(String(fieldsOf(template["metadata"])["creationTimestamp"]));
 }
 
-function hasRegression(run: RunState, subject: string): boolean {
-  return findRegression(run, { signal: "pods", subject }) !== undefined;
-}
-
 /** Whether the pod's template has worked, and has not failed without the change. */
 export function wasHealthy(run: RunState, pod: PodFacts): boolean {
   const { readyCounts, unhealthy, presumed } = memory(run);
   const template = templateKey(pod);
   if (hasExpired(run, workloadKey(workloadOf(pod))) && !readyCounts.has(template)) return false;
-  if (hasRegression(run, template)) return true;
+  if (findPodRegression(run, pod) !== undefined) return true;
   if (unsteadinessOf(run, pod)?.failsWithoutChange) return false;
   if (run.progress.recordedHop?.kind === "kubernetes" && isUsersRollout(run, pod)) return false;
   return !unhealthy.has(template) && (readyCounts.has(template) || presumed.get(template) === true);

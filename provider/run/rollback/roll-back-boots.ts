@@ -6,7 +6,7 @@ import type { Node } from "../../model/node";
 import type { OpenRollback } from "../../model/unresolved";
 import { listed } from "../../model/text";
 import { nextRollbackStep } from "../../state/rollbacks";
-import { asWaiting, withRetry, callFailedError } from "../../verify/wait-for";
+import { asWaiting, callFailedError } from "../../verify/wait-for";
 import {
   recordActivation,
   recordRollback,
@@ -29,7 +29,7 @@ import {
   describeTarget,
   newRollback,
   type NodeRollback,
-  readMachine,
+  readMachineWithRetry,
   revertNode,
   stagePrevious,
 } from "./roll-back-node";
@@ -37,7 +37,7 @@ import { hasOldSystem } from "../follow-node";
 import { releaseNodes } from "../node/release";
 import { evacuateIsolatedNodes } from "../node/evacuate";
 import { requireNoLoss } from "../observation/detect-regressions";
-import { judge, isConfirmed, type ObservedRegression } from "../failure/judge";
+import { judge, isConfirmedOfPods, type ObservedRegression } from "../failure/judge";
 import { recordedRegressions, concludedRegressions } from "../failure/regressions";
 import { setTaints, moveFailingPods } from "../observation/move-pods";
 import { listSuspects, type Suspect } from "./suspects";
@@ -163,10 +163,7 @@ async function begin(
   const obstacle =
     run.stopping.reason()?.reason ?? findObstacle(turn) ?? (await findEtcdObstacle(run, changed));
   if (obstacle !== undefined) return obstacle;
-  const request = () => readMachine(run, { ...turn.node, address: turn.change.address });
-  const live = await withRetry(run.ports, { node: name, what: "it to respond", request }).catch(
-    (error: unknown) => void asWaiting(error),
-  );
+  const live = await readMachineWithRetry(turn).catch((error: unknown) => void asWaiting(error));
   if (live === undefined) return "it does not respond to the Talos API";
   const change = findChangeSince(turn, live);
   if (change !== undefined) return change;
@@ -303,9 +300,7 @@ export async function closeRollbacks(
   const turns = all.map(({ turn }) => turn);
   for (const turn of turns) await end(turn, unhealthy.has(turn.node.name));
   // A pod that has tested a node must not stay where it cannot work.
-  for (const { subject } of regressions.filter(
-    (each) => each.signal === "pods" && isConfirmed(each),
-  )) {
+  for (const { subject } of regressions.filter(isConfirmedOfPods)) {
     const contained = run.progress.nodes.outOfService;
     const pods = contained.size === 0 ? [] : await listTemplate(run, subject);
     await moveFailingPods(

@@ -1,14 +1,14 @@
-import { UpgradeError } from "../../errors/upgrade-error";
 import { describeFields, type Node, lockAnnotation } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
+import { controlPlaneOf } from "../../model/snapshot";
 import type { OpenRollback } from "../../model/unresolved";
 import { digestConfiguration } from "../../observe/staged-configuration";
 import { unlessPortError } from "../../ports";
 import { nextRollbackStep, type RollbackStep, revertedParts } from "../../state/rollbacks";
-import { withRetry } from "../../verify/wait-for";
+import { callFailedError, withRetry } from "../../verify/wait-for";
 import { recordRollback } from "../begun-hop";
 import { awaitNodeConditions } from "../conditions/node-conditions";
-import { cordon, findNode } from "../drain/cordon";
+import { cordon } from "../drain/cordon";
 import { removeTaints } from "../drain/taints";
 import { factsOfNode, runHooks } from "../hooks";
 import { bootImage } from "../node/boot-image";
@@ -16,6 +16,7 @@ import { checkDrainAllowed, drainUnlessSingle } from "../node/drain-node";
 import { writeFallback } from "../node/fallback";
 import { followNode, ownBootId, readSystem } from "../follow-node";
 import { newTurn, type NodeTurn } from "../node/node-turn";
+import { readNodesWithRetry } from "../retried-reads";
 import type { RunState } from "../run-state";
 import { beforeDown, throwIfStopped } from "../stopping";
 import { describeRedactedOutcome } from "../talosctl-command";
@@ -35,8 +36,13 @@ export interface NodeRollback {
   readonly isOffline: boolean;
 }
 
-/** What the Talos API reports of a node. Kubernetes may be down. Throws PortError. */
-export async function readMachine({ ports }: RunState, known: Node): Promise<Node> {
+/** What the Talos API reports of a turn's node. Kubernetes may be down. Throws UpgradeError CLUSTER_CALL_FAILED. */
+export function readMachineWithRetry({ run, node, change }: NodeTurn): Promise<Node> {
+  const request = () => readMachine(run, { ...node, address: change.address });
+  return withRetry(run.ports, { node: node.name, what: "it to respond", request });
+}
+
+async function readMachine({ ports }: RunState, known: Node): Promise<Node> {
   const { talos } = ports;
   const target = await followNode(ports, { node: known.name, address: known.address });
   const { address } = target;
@@ -100,8 +106,8 @@ function rebootBack(open: OpenRollback, { name, address }: Node): UpgradeNode {
 
 /** Only where the cluster cannot work without the node. No other run can acquire the Lease then. */
 async function hasLostKubernetes({ ports, snapshot }: RunState, node: Node): Promise<boolean> {
-  const controlPlane = snapshot.nodes.filter(({ role }) => role === "controlplane");
-  if (node.role !== "controlplane" || node.machineReady || controlPlane.length > 2) return false;
+  const isNeeded = node.role === "controlplane" && controlPlaneOf(snapshot).length <= 2;
+  if (!isNeeded || node.machineReady) return false;
   return (await unlessPortError(ports.kubernetes.nodes(node.name))) === undefined;
 }
 
@@ -122,11 +128,11 @@ export async function stagePrevious(rollback: NodeRollback): Promise<void> {
   const { name: node, address } = live;
   const text = turn.previousConfiguration ?? (await readFromBackup(turn.run, open));
   if (text === undefined)
-    throw stoppedBy(`this run cannot read the previous machine configuration of ${node}`);
+    throw callFailedError(`this run cannot read the previous machine configuration of ${node}`);
   const options = { deadlineMs: stageMs, withoutLease: isOffline };
   const result = await ports.talosctl.stageConfiguration(address, text, options);
   if (result.exitCode !== 0)
-    throw stoppedBy(
+    throw callFailedError(
       `${node} did not accept its previous machine configuration: ${describeRedactedOutcome(result)}`,
     );
   progress.notes.push(`the previous machine configuration was applied to ${node}`);
@@ -138,10 +144,6 @@ async function readFromBackup(
 ): Promise<string | undefined> {
   const text = await ports.files.readText(staged?.previous ?? "").catch(() => undefined);
   return digestConfiguration(text ?? "") === configuration ? text : undefined;
-}
-
-function stoppedBy(reason: string): UpgradeError {
-  return new UpgradeError("CLUSTER_CALL_FAILED", { values: { reason } });
 }
 
 /**
@@ -163,7 +165,8 @@ export async function revertNode(rollback: NodeRollback): Promise<void> {
   }
   const { step, live } = await readStep(rollback);
   const { bootId } = live;
-  if (step !== "verify") throw stoppedBy(`${node} does not run ${describeTarget(rollback.open)}`);
+  if (step !== "verify")
+    throw callFailedError(`${node} does not run ${describeTarget(rollback.open)}`);
   turn.hasBooted = true;
   const previousBootId = turn.bootId;
   run.progress.upgraded.set(node, { to: from, previousBootId, isRolledBack: true });
@@ -187,7 +190,7 @@ function requireHarmlessStaged({ turn: { run, node, change }, isOffline }: NodeR
   if (node.staged === undefined) return;
   const movesKubernetes = stagedRefusals({ ...run.snapshot, nodes: [node] }, [change]).length > 0;
   if (!isOffline && !movesKubernetes && node.stagedEtcd === undefined) return;
-  throw stoppedBy(
+  throw callFailedError(
     `the reboot of ${node.name} would activate a staged change of ${describeFields(node.staged)}; stage its active machine configuration again`,
   );
 }
@@ -196,9 +199,7 @@ async function readStep({
   open,
   turn,
 }: NodeRollback): Promise<{ readonly step: RollbackStep; readonly live: Node }> {
-  const { run, node } = turn;
-  const request = () => readMachine(run, { ...node, address: turn.change.address });
-  const live = await withRetry(run.ports, { node: node.name, what: "it to respond", request });
+  const live = await readMachineWithRetry(turn);
   turn.change = { ...turn.change, address: live.address };
   return { step: nextRollbackStep(open, live), live };
 }
@@ -206,13 +207,9 @@ async function readStep({
 async function takeOutOfService(turn: NodeTurn): Promise<void> {
   const { run, node, change } = turn;
   await awaitNodeConditions(run, node, "before");
-  const request = () => findNode(run.ports.kubernetes, node.name);
-  const facts = await withRetry(run.ports, {
-    node: node.name,
-    what: "its Node to be read",
-    request,
-  });
-  if (facts?.annotations[lockAnnotation] !== undefined) throw stoppedBy(`${node.name} is locked`);
+  const facts = (await readNodesWithRetry(run, { name: node.name })).get(node.name);
+  if (facts?.annotations[lockAnnotation] !== undefined)
+    throw callFailedError(`${node.name} is locked`);
   // Without a kubelet, an evicted pod never terminates.
   const isDrained = facts?.ready === true;
   if (isDrained) await checkDrainAllowed(run, node.name);
@@ -236,7 +233,7 @@ async function reboot(rollback: NodeRollback): Promise<void> {
   const { bootId } = live;
   if (step !== "reboot") return;
   const obstacle = await findEtcdObstacle(turn.run, open);
-  if (obstacle !== undefined) throw stoppedBy(obstacle);
+  if (obstacle !== undefined) throw callFailedError(obstacle);
   turn.bootId = bootId;
   rollback.open = { ...open, rollback: { ...open.rollback, bootId, isRequested: true } };
   recordRollback(turn.run, open.node, rollback.open.rollback);

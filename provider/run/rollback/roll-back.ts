@@ -1,7 +1,7 @@
 import type { Message } from "../../errors/message";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { patchStateOn } from "../../model/changes/kubernetes-images";
-import { isSameRegression } from "../../model/regression";
+import { isSameRegression, updateEvidence } from "../../model/regression";
 import { listed } from "../../model/text";
 import { openRollbacks } from "../../state/rollbacks";
 import { callFailedError } from "../../verify/wait-for";
@@ -237,10 +237,9 @@ async function undoBoots(
     const kubernetes = await undoEarlierHop(run, regressions, rollbacks);
     if (kubernetes !== undefined && kubernetes.problem === undefined) {
       rollbacks.unhealthy.clear();
-      regressions = regressions.map((each) => ({
-        ...each,
-        evidence: { ...each.evidence, withoutChange: "keeps-failing" },
-      }));
+      regressions = regressions.map((each) =>
+        updateEvidence(each, { withoutChange: "keeps-failing" }),
+      );
     }
     const boots = await closeRollbacks(run, rollbacks, regressions);
     return await endRollback(run, {

@@ -2,7 +2,7 @@ import type { UpgradeError } from "../../errors/upgrade-error";
 import { isServing, type PodFacts } from "../../workloads/pod";
 import { isStateful, workloadName, workloadOf } from "../../workloads/workload";
 import { checksFailedError } from "../checks";
-import { isConfirmed, type ObservedRegression } from "../failure/judge";
+import { isConfirmedOfPods, type ObservedRegression } from "../failure/judge";
 import { canMove, type TestResult, tryOnRestoredNode } from "../observation/counter-test";
 import { readPlacement } from "../observation/move-pods";
 import { listTemplate } from "../observation/pod-signal";
@@ -27,9 +27,7 @@ export async function tryRestoredNodes(
   restored: readonly string[],
 ): Promise<RestoredNodeTest> {
   const untested: string[] = [];
-  for (const regression of regressions.filter(
-    (each) => each.signal === "pods" && isConfirmed(each),
-  )) {
+  for (const regression of regressions.filter(isConfirmedOfPods)) {
     const pods = await listTemplate(run, regression.subject);
     const [pod] = pods;
     if (pod === undefined || pods.some((each) => restored.includes(each.node) && each.ready))

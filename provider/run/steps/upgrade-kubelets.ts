@@ -4,7 +4,6 @@ import { hasCode } from "../../errors/upgrade-error";
 import type { NodePatch } from "../../model/changes/parts";
 import { type ChangedNode, findMachine } from "../../model/unresolved";
 import { groupReader } from "../../plan/requested";
-import { withRetry } from "../../verify/wait-for";
 import { continuedHop, recordSoak, isRepairing } from "../begun-hop";
 import { throwIfDeleted } from "../drain/cordon";
 import { chooseCanary } from "../kubernetes/choose-canary";
@@ -19,6 +18,7 @@ import { upgradeAllWorkers } from "./upgrade-nodes";
 import { apiServerVersionsOf } from "../../model/snapshot";
 import { minorDistance } from "../../model/version";
 import { releaseWorkersOrWarn } from "../drain/autoscalers";
+import { listPodsWithRetry } from "../retried-reads";
 
 /** One node first, then the workers by their settings, and then the control-plane nodes one at a time. */
 export const upgradeKubelets: Step = {
@@ -115,7 +115,7 @@ async function tryCanary(run: RunState, deadlineMs: number): Promise<void> {
 }
 
 async function findCanary(run: RunState): Promise<NodePatch | undefined> {
-  const { ports, request, snapshot, progress } = run;
+  const { request, snapshot, progress } = run;
   const pending = pendingKubelets(run);
   // A repair starts where the version that it replaces does harm.
   const broken = pending.find(({ from }) => from === progress.recordedHop?.replaces);
@@ -126,10 +126,7 @@ async function findCanary(run: RunState): Promise<NodePatch | undefined> {
   const firstGroup = workers.filter(
     ({ node }) => groups.get(node) === groups.get(workers[0]?.node ?? ""),
   );
-  const pods = await withRetry(ports, {
-    what: "the pods to be listed",
-    request: () => ports.kubernetes.listPods({}, "watch"),
-  });
+  const pods = await listPodsWithRetry(run, {}, "watch");
   // A pod that runs to completion may end before it has shown a fault.
   const addOns = knownAddOns(request);
   const lasting = pods.filter((pod) => !willFinish(addOns, pod));

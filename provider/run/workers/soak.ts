@@ -17,6 +17,7 @@ import { newCachedReads } from "../workloads/cached-reads";
 import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import { isCrashLooping } from "../../workloads/failing-pods";
 import { observedNodes } from "../observation/changed-nodes";
+import { listPodsWithRetry } from "../retried-reads";
 
 /**
  * The soak period that an earlier run of this hop did not complete. One that was interrupted continues, so that it may
@@ -50,9 +51,8 @@ function isAnyOnChangedNode(run: RunState, pods: readonly PodFacts[]): boolean {
   return pods.some(({ node }) => changed.has(node));
 }
 
-async function listApplicationPods({ ports }: RunState): Promise<readonly PodFacts[]> {
-  const request = (): Promise<readonly PodFacts[]> => ports.kubernetes.listPods({}, "watch");
-  const pods = await withRetry(ports, { node: "cluster", what: "its pods to be listed", request });
+async function listApplicationPods(run: RunState): Promise<readonly PodFacts[]> {
+  const pods = await listPodsWithRetry(run, {}, "watch");
   return pods.filter(
     (pod) => needsEviction(pod) && !pod.runsToCompletion && pod.namespace !== "kube-system",
   );
