@@ -12,7 +12,7 @@ import {
   usage,
 } from "../cli/command-line/parse-command-line";
 import { argumentGroups } from "./argument-groups";
-import { drawTerminal } from "./demo/draw-terminal";
+import { drawTerminal, wrapLine } from "./demo/draw-terminal";
 import { errorCauses } from "./error-causes";
 import { catalogue, explain, type ErrorCode } from "../provider/errors/catalogue";
 import { type CurrentStack, render } from "../provider/errors/render";
@@ -61,14 +61,24 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   return new Map([
     ...(await Promise.all(formatted)),
     ["docs/upgrade.svg", upgradePicture()],
+    ["docs/rollback.svg", rollbackPicture()],
     [renovatePresetPath, await format(preset, { parser: "json", printWidth: 100 })],
     [pluginSchemaPath, await format(schema, { parser: "json", printWidth: 100 })],
   ]);
 }
 
-/** A screen of the real `pulumi up` on the sandbox, copied from a terminal of 120 columns. */
+/** A screen of the real `pulumi up` on the sandbox, copied from a terminal. */
 function upgradePicture(): string {
-  return drawTerminal(readText("scripts/demo/upgrade-screen.txt").trimEnd().split("\n"), 120);
+  return drawTerminal(readText("scripts/demo/upgrade-screen.txt").trimEnd().split("\n"), 100);
+}
+
+/** The recorded screen of a simulated run, up to its advice. */
+function rollbackPicture(): string {
+  const [screen = ""] = readText("test/simulation/screens/automatic-rollback.txt").split(
+    "\nDo next:",
+  );
+  const lines = screen.split("\n").flatMap((line) => wrapLine(line, 100));
+  return drawTerminal(["$ pulumi up  # on a simulated cluster", ...lines], 100);
 }
 
 /** Only the commands are generated, from the definitions that `--help` prints. */

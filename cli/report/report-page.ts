@@ -111,7 +111,7 @@ export function drawChart(
 const kinds = Object.keys(phaseNames);
 
 /** Up to seven round times, in milliseconds. A narrow axis shows every second one. */
-function ticksFor(width: number): readonly number[] {
+export function ticksFor(width: number): readonly number[] {
   const minute = 60_000;
   const steps = [1 / 6, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 240, 720].map(
     (minutes) => minutes * minute,
@@ -123,7 +123,7 @@ function ticksFor(width: number): readonly number[] {
   );
 }
 
-export const style = new Html(`
+const style = new Html(`
 :root { color-scheme: light dark; --ink: light-dark(#1d2530, #dbe2ea); --faint: light-dark(#5c6876, #98a5b3); --line: light-dark(#dfe4ea, #333d49);
   --waits: light-dark(#c9d1da, #55616f); --drains: light-dark(#f0b74a, #d9a13a); --installs: light-dark(#5b9bd8, #4f8fcc);
   --reboots: light-dark(#c4443c, #e0655c); --settles: light-dark(#6bb38a, #5aa379); --pauses: light-dark(#8256b8, #a983da); }

@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { projectRoot } from "../project-root";
 import { currentHost } from "../environment";
-import { drawTerminal, withoutColours } from "./draw-terminal";
+import { drawTerminal, withoutColours, wrapLine } from "./draw-terminal";
 import { getRealTools } from "./real-tools";
 import { parseScenario } from "./scenario";
 import { openSimulator, openStack } from "./run-with-real-tools";
@@ -32,7 +32,11 @@ async function drawPreview(): Promise<void> {
   } finally {
     simulator.stop();
   }
-  const lines = printed.split("\n").filter((line) => relevantLine.test(withoutColours(line)));
+  const lines = printed.split("\n").flatMap((line) => {
+    const text = withoutColours(line);
+    if (text.startsWith("note: ") && !text.includes(directory)) return wrapLine(text, columns);
+    return relevantLine.test(text) ? [line] : [];
+  });
   await writeFile(
     join(projectRoot(), "docs", "preview.svg"),
     drawTerminal(["$ pulumi preview --diff", ...lines], columns),

@@ -2,11 +2,10 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ClusterCopy } from "../../cli/rehearse/cluster-copy";
 import { runScenario } from "../../cli/rehearse/run-scenario";
-import { titleOf } from "../../cli/report/describe-report";
-import { html } from "../../cli/report/html";
+import { rowNotes, titleOf } from "../../cli/report/describe-report";
 import { chartOf } from "../../cli/report/chart";
-import { drawChart, style } from "../../cli/report/report-page";
 import { projectRoot } from "../project-root";
+import { drawChartAsSvg } from "./draw-chart";
 
 const node = (name: string, role: "controlplane" | "worker"): ClusterCopy["nodes"][number] => ({
   ...{
@@ -46,31 +45,8 @@ const cluster: ClusterCopy = {
 /** Draws docs/report.svg: the picture that `rehearse` and `report` show, of a simulated upgrade. */
 async function drawReport(): Promise<void> {
   const { report } = await runScenario(cluster, { seed: 0, faults: [] });
-  const picture = chartOf(report);
-  const height = 135 + 31 * picture.rows.length;
-  const { markup } = html`<svg
-    xmlns="http://www.w3.org/2000/svg"
-    width="1000"
-    height="${height}"
-    role="img"
-  >
-    <foreignObject width="1000" height="${height}">
-      <main xmlns="http://www.w3.org/1999/xhtml" class="drawn">
-        <style>
-          ${style} .drawn {
-            font:
-              15px/1.5 system-ui,
-              sans-serif;
-            color: var(--ink);
-            background: light-dark(#fff, #171c23);
-            padding: 1rem 1.25rem;
-          }
-        </style>
-        <h1>${titleOf(report)}</h1>
-        ${drawChart(picture, picture.length, report)}
-      </main>
-    </foreignObject>
-  </svg> `;
+  const labels = { title: titleOf(report), noteOf: rowNotes(report) };
+  const markup = drawChartAsSvg(chartOf(report), labels);
   await writeFile(join(projectRoot(), "docs", "report.svg"), markup);
 }
 

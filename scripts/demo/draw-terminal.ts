@@ -34,6 +34,13 @@ export function withoutColours(line: string): string {
     .join("");
 }
 
+/** Breaks a line without colours between its words. */
+export function wrapLine(line: string, columns: number): readonly string[] {
+  if (line.length <= columns) return [line];
+  const end = line.lastIndexOf(" ", columns);
+  return end <= 0 ? [line] : [line.slice(0, end), ...wrapLine(line.slice(end + 1), columns)];
+}
+
 /** Text between two SGR sequences has one colour. Text that does not fit is cut off. */
 function drawLine(line: string, columns: number): string {
   let colour = plain;

@@ -109,4 +109,16 @@ describe("the screens that users read most", () => {
     assertRecorded("rollback", await stack.up(withSettings(request, pastedSettings(failure))));
     assert.deepEqual([...versions()], ["1.13.4"]);
   });
+
+  // docs/rollback.svg shows this screen.
+  it("a bad release that is rolled back by itself", async () => {
+    const stack = await adoptedStack({
+      workloads: [{ namespace: "shop", name: "web", replicas: 2 }],
+    });
+    injectDefect(stack.sim, { kind: "pod-network-down", talosVersion: "1.13.14" });
+    assertRecorded(
+      "automatic-rollback",
+      await stack.up({ talosVersion: "1.13.14", rollbackOnFailure: true }),
+    );
+  });
 });
