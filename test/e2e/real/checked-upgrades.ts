@@ -38,6 +38,8 @@ export interface CheckedUpgrades {
   killUpAt(line: RegExp, delay?: () => Promise<void>): Promise<void>;
   /** Starts `pulumi up`, presses Ctrl-C when it prints this line, and returns its output. */
   interruptUpAt(line: RegExp): Promise<string>;
+  /** Call after a rollback. A recovery that has merely followed it earns the version one more try. */
+  assertHeldAfterSecondTry(): Promise<void>;
   /** Runs the CLI, and logs and returns its output. */
   runCli(...args: readonly string[]): Promise<string>;
   /** Creates a namespace unless it exists. */
@@ -155,6 +157,11 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
       await interrupted.waitForOutput(line);
       interrupted.signal("SIGINT");
       return fail(await interrupted.ended);
+    },
+    assertHeldAfterSecondTry: async () => {
+      let output = fail(await up().ended);
+      if (output.includes("Code: ROLLED_BACK")) output = fail(await up().ended);
+      assert.match(output, /NODE_FELL_BACK_BEFORE/);
     },
     runCli: async (...args) => {
       const options = {

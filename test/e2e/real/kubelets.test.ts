@@ -97,7 +97,7 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
         assert.match(fail(await upgrades.up().ended), /Code: ROLLED_BACK/),
       );
       await assertKubelets(running);
-      assert.match(fail(await upgrades.up().ended), /NODE_FELL_BACK_BEFORE/);
+      await upgrades.assertHeldAfterSecondTry();
       await assertKubelets(running);
     } finally {
       durations = await repair();

@@ -103,6 +103,6 @@ describe("rollbackOnFailure on real Talos nodes", function () {
     upgrades.request({ ...running, talos: "1.13.4" }, settings());
     assert.match((await rollBack()).evidence, /unsupported kernel/);
     await kubectl("rollout status daemonset/plugin --timeout=5s");
-    assert.match(fail(await upgrades.up().ended), /NODE_FELL_BACK_BEFORE/);
+    await upgrades.assertHeldAfterSecondTry();
   });
 });
