@@ -293,7 +293,10 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   ROLLBACK_UNFINISHED: [
     "Another node or etcd member is unhealthy, the drain is blocked, the node did not come back, or the run was stopped.",
   ],
-  ROLLED_BACK: ["`rollbackOnFailure` has [undone a change](operations.md#roll-back) that failed."],
+  ROLLED_BACK: [
+    "`rollbackOnFailure` has undone a change, and [the evidence](operations.md#something-fails-after-a-change) holds it.",
+    ["A workload or a health check has recovered after the first rollback.", { released: "yes" }],
+  ],
   RUN_BROKE: ["The run threw an unexpected exception."],
   RUN_STOPPED: [
     "The run was cancelled, or stopped with the command `stop`.",
