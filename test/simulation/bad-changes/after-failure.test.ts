@@ -195,7 +195,7 @@ describe("a contained node that is healthy again", () => {
 });
 
 describe("a rejected change", () => {
-  it("stays rejected when Cluster Autoscaler removes the node that was rolled back", async () => {
+  it("stays rejected after its second try, when Cluster Autoscaler removes the nodes that were rolled back", async () => {
     const stack = await newStack();
     injectObjects(stack.sim, [deployment({ name: "shop", replicas: 4 })]);
     await breakDaemonSet(stack);
@@ -206,11 +206,12 @@ describe("a rejected change", () => {
       overrides: [{ nodes: stack.names.slice(0, 3), talosVersion: "1.13.0" }],
     };
     assert.equal((await stack.up(request)).code, "ROLLED_BACK");
+    assert.equal(await nextJob(stack, request), "ROLLED_BACK");
 
     assert.equal(await nextJob(stack, request), "NODE_FELL_BACK_BEFORE");
 
-    assert.ok(!stack.sim.nodes.has(worker));
-    assert.equal(stack.logged("installed").length, 1);
+    const installed = stack.logged("installed").map(({ node = "" }) => stack.sim.nodes.has(node));
+    assert.deepEqual(installed, [false, false]);
   });
 
   it("outlasts a contained node and a successful run, until it is accepted", async () => {
