@@ -113,7 +113,7 @@ describe("the screens that users read most", () => {
   // docs/rollback.svg shows this screen.
   it("a bad release that is rolled back by itself", async () => {
     const stack = await adoptedStack({
-      workloads: [{ namespace: "shop", name: "web", replicas: 2 }],
+      workloads: [{ namespace: "shop", name: "web", replicas: 2, minAvailable: 1 }],
     });
     injectDefect(stack.sim, { kind: "pod-network-down", talosVersion: "1.13.14" });
     assertRecorded(
