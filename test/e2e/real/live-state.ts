@@ -16,8 +16,9 @@ export async function assertVersions(
   const nodes = await kubectl("get nodes --no-headers --output wide");
   for (const row of nodes.trim().split("\n"))
     assert.match(row, new RegExp(` Ready .* v${kubernetes} .*Talos \\(v${talos}\\)`));
+  // The tests' own pods use kube-proxy's image for its shell, and lack this label.
   const images = await kubectl(
-    `get pods --namespace kube-system ${onlyActivePods} --output jsonpath={.items[*].spec.containers[*].image}`,
+    `get pods --namespace kube-system --selector k8s-app ${onlyActivePods} --output jsonpath={.items[*].spec.containers[*].image}`,
   );
   assert.deepEqual(new Set(images.match(/(?<=\/kube-[\w-]+:v)\S+/g)), new Set([kubernetes]));
 }
