@@ -18,14 +18,15 @@ import { wasHealthy } from "../observation/working-templates";
 import type { RunState } from "../run-state";
 import { isAsUnsteadyAsBefore } from "../workloads/earlier-problems";
 import { problemOf } from "./outcomes";
-import { watchInPlace } from "../observation/counter-test";
-import { listTemplate } from "../observation/pod-signal";
+import { waitFor } from "../../verify/wait-for";
 import { templateKey } from "../../workloads/workload";
 import { steadyMsFor } from "../observation/pod-symptoms";
 import { workingMs } from "../observation/pod-history";
-import { groupBy } from "../../model/text";
+import { describeDuration, nameOf } from "../../model/text";
 
+const restartMs = 120_000;
 const maxSteadyMs = 300_000;
+const intervalMs = 10_000;
 
 /** What the signals have seen after a rollback that was a counter-test. */
 export interface Retest {
@@ -96,14 +97,22 @@ export async function awaitSteadyReplacements(
   run: RunState,
   crashed: readonly PodFacts[],
 ): Promise<UpgradeError | undefined> {
-  for (const [template, pods] of groupBy(crashed, templateKey)) {
-    const steadyMs = Math.min(maxSteadyMs, Math.max(...pods.map(steadyMsFor)));
-    const unproven = (await listTemplate(run, template)).find(
-      (pod) => pod.node !== "" && wasHealthy(run, pod) && workingMs(run, pod) < steadyMs,
-    );
-    const result = unproven && (await watchInPlace(run, unproven, steadyMs));
-    if (result?.outcome === "keeps-failing")
-      return checksFailedError({ what: "the restarted pods to keep running" }, result.detail, "");
-  }
-  return undefined;
+  if (crashed.length === 0) return undefined;
+  const steadyMs = Math.min(maxSteadyMs, Math.max(...crashed.map(steadyMsFor)));
+  const templates = new Set(crashed.map(templateKey));
+  const what = "the restarted pods to keep running";
+  const result = await waitFor(run.ports, {
+    what,
+    deadlineMs: steadyMs + restartMs,
+    intervalMs,
+    poll: async () => {
+      const unsteady = (await run.ports.kubernetes.listPods({}, "watch"))
+        .filter((pod) => isActive(pod) && pod.node !== "" && templates.has(templateKey(pod)))
+        .find((pod) => wasHealthy(run, pod) && workingMs(run, pod) < steadyMs);
+      if (unsteady === undefined) return { kind: "passed", value: undefined };
+      const reason = `pod ${nameOf(unsteady)} has not been ready for ${describeDuration(steadyMs)}`;
+      return { kind: "waiting", reason };
+    },
+  });
+  return result.kind === "passed" ? undefined : checksFailedError({ what }, result.lastReason, "");
 }
