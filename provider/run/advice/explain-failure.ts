@@ -1,6 +1,7 @@
 import { withAddresses } from "../../errors/commands";
 import { type Message, joinMessages, msg } from "../../errors/message";
 import { clusterWideChange } from "../../model/changes/kubernetes-change";
+import { hasNode } from "../../model/snapshot";
 import { listed } from "../../model/text";
 import { type BegunHop, type ChangedNode, changedNodes } from "../../model/unresolved";
 import { canReturnTo } from "../../plan/way-back";
@@ -115,7 +116,9 @@ function completeRollback(facts: FailureFacts, { kind, nodes }: BegunHop): Steps
   // A node whose rollback has cleared the change does not count as failed.
   const isBack = (changed: ChangedNode): boolean =>
     runsPreviousVersion(changed, facts) || runsPreviousConfiguration(changed, facts);
-  const passed = nodes.filter((each) => !each.hasFailed && !isBack(each)).map(({ node }) => node);
+  const passed = nodes
+    .filter((each) => hasNode(facts.snapshot, each.node) && !each.hasFailed && !isBack(each))
+    .map(({ node }) => node);
   const steps: (Message | undefined)[] = [];
   if (passed.length > 0)
     steps.push(`These nodes passed earlier, and keep the change: ${listed(passed)}.`);

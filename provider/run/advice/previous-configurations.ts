@@ -4,6 +4,7 @@ import { joinMessages, type Message, msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
 import type { Request } from "../../model/request";
 import { isEncrypted } from "../../backup/file-names";
+import { hasNode } from "../../model/snapshot";
 import { listed } from "../../model/text";
 import type { Placeholder } from "../../errors/message-parts";
 import { type FailureFacts, runsPreviousConfiguration } from "./failure-facts";
@@ -15,7 +16,9 @@ export function restoreConfigurations(
 ): Message | undefined {
   const { snapshot, before = snapshot, hop } = facts;
   const activated = hop?.nodes.filter(({ node, staged }) => staged && failed.includes(node)) ?? [];
-  const nodes = activated.filter((node) => !runsPreviousConfiguration(node, facts));
+  const nodes = activated.filter(
+    (each) => hasNode(snapshot, each.node) && !runsPreviousConfiguration(each, facts),
+  );
   if (nodes.length === 0) return undefined;
   const known = [...snapshot.nodes, ...snapshot.unreadable, ...before.nodes];
   const lines = [

@@ -5,9 +5,11 @@ import { restoreConfigurations } from "../../../../../provider/run/advice/previo
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 
-const node = "demo-worker-1";
-
-function adviseOnConfiguration(previous: string | undefined, passphrasePath?: string): string {
+function adviseOnConfiguration(
+  previous: string | undefined,
+  passphrasePath?: string,
+  node = "demo-worker-1",
+): string {
   const { backupStorage } = buildRequest();
   const encryption = { recipients: [], passphrasePath };
   const request = buildRequest({ backupStorage: { ...backupStorage, encryption } });
@@ -48,4 +50,8 @@ describe("restoreConfigurations", () => {
       assert.match(adviseOnConfiguration(previous, passphrasePath), command);
     });
   }
+
+  it("has no advice for a node that has left the cluster", () => {
+    assert.equal(adviseOnConfiguration("/a.yaml", undefined, "demo-worker-9"), "");
+  });
 });
