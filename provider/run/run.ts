@@ -6,7 +6,7 @@ import { diagnose, factsOfFailure, withFailedVersion, recordDiagnosis } from "./
 import { explainFailure, type Explanation } from "./advice/explain-failure";
 import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
 import { withUnevictedPods } from "./drain/pods";
-import { withoutOwnProtection } from "./drain/autoscalers";
+import { protectedWorkers, releaseWorkersOrWarn, withoutOwnProtection } from "./drain/autoscalers";
 import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
 import { factsOfEnd, runHooks, runCommandHooks } from "./hooks";
 import { isRepairing, recordSuspectRollouts, continuedHop } from "./begun-hop";
@@ -84,6 +84,8 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     await finishNotifications(run);
     return { kind: "done", ...factsOf(run, started) };
   } catch (error) {
+    // No further drain will fill these workers.
+    if (protectedWorkers(run).size > 0) await releaseWorkersOrWarn(run);
     const failure = blameOtherWriter(run, await verifyBeforeStop(run, toUpgradeError(error)));
     rememberAcceptingEntries(run, failure);
     const outcome = await rollBackAfter(run, failure).catch((reason: unknown) => {

@@ -1,9 +1,9 @@
 import { fieldsOf, parseJson } from "../../model/fields";
 import { autoscalerAnnotation, cordonAnnotation } from "../../model/node";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import type { KubernetesNodeFacts, Ports } from "../../ports";
+import type { KubernetesNodeFacts } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
-import type { RunState } from "../run-state";
+import { perRun, type RunState } from "../run-state";
 import { watched } from "../../ports/requests";
 
 type Annotations = Readonly<Record<string, string | null>>;
@@ -17,6 +17,9 @@ const optOuts = [
   "cluster-autoscaler.kubernetes.io/scale-down-disabled",
   "karpenter.sh/do-not-disrupt",
 ];
+
+/** The workers that this run has returned to service with their protection. */
+export const protectedWorkers = perRun(() => new Set<string>());
 
 /** The annotations that keep autoscalers from removing a worker. */
 export function scaleDownProtection({ role, annotations }: AnnotatedNode): Annotations {
@@ -43,7 +46,8 @@ export function withoutScaleDownProtection({ annotations }: AnnotatedNode): Anno
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST.
  */
-export async function releaseWorkers(ports: Ports): Promise<void> {
+export async function releaseWorkers(run: RunState): Promise<void> {
+  const { ports } = run;
   await withRetry(ports, {
     node: "cluster",
     what: "the autoscaler annotations of upgraded workers to be restored",
@@ -52,17 +56,19 @@ export async function releaseWorkers(ports: Ports): Promise<void> {
         const { [autoscalerAnnotation]: saved, [cordonAnnotation]: cordon } = node.annotations;
         if (saved !== undefined && cordon === undefined)
           await ports.kubernetes.annotateNode(node.name, withoutScaleDownProtection(node));
+        if (cordon === undefined) protectedWorkers(run).delete(node.name);
       }
     },
   });
 }
 
 /** Like `releaseWorkers`, after a failure whose error must not be replaced. */
-export async function releaseWorkersOrWarn(ports: Ports): Promise<void> {
+export async function releaseWorkersOrWarn(run: RunState): Promise<void> {
   try {
-    await releaseWorkers(ports);
+    await releaseWorkers(run);
   } catch {
-    ports.reporter.warn(
+    protectedWorkers(run).clear();
+    run.ports.reporter.warn(
       "An upgraded worker may still be protected from autoscalers. The next pulumi up restores its annotations.",
     );
   }

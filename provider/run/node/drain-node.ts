@@ -65,7 +65,7 @@ export async function drainUnlessSingle(run: RunState, target: Node): Promise<Re
   ports.reporter.emit({ kind: "status", node, text: "drained" });
   await awaitSwitchovers(run, node, () => stopError(run, beforeDown(node)));
   await awaitDetached(run, node);
-  await releaseWorkers(ports);
+  await releaseWorkers(run);
   await traffic.finish();
   return replaced;
 }

@@ -1,5 +1,6 @@
 import { coredns } from "../../verify/checks";
 import { waitForChecks } from "../checks";
+import { protectedWorkers } from "../drain/autoscalers";
 import { restoreCordon } from "../drain/cordon";
 import { factsOfNode, notifyWebhooks, runCommandHooks } from "../hooks";
 import { pendingTurns } from "../progress";
@@ -94,6 +95,7 @@ export async function uncordon(
   if (turn.cordon === undefined) return;
   const { wasCordoned } = turn.cordon;
   turn.cordon = undefined;
+  if (staysProtected && node.role === "worker") protectedWorkers(run).add(node.name);
   try {
     await restoreCordon(run.ports, node.name, { wasCordoned, staysProtected });
   } finally {

@@ -102,9 +102,9 @@ export const restoreAutoscalerAnnotations: Step = {
     planned.plan.changes.some(({ kind }) => kind === "restore-autoscaler-annotations"),
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
-  action: async ({ ports, progress }) => {
-    await releaseWorkers(ports);
-    progress.notes.push("restored the autoscaler annotations of an interrupted run");
+  action: async (run) => {
+    await releaseWorkers(run);
+    run.progress.notes.push("restored the autoscaler annotations of an interrupted run");
   },
   // Kubernetes has accepted each patch, and the loop plans again afterwards.
   verify: () => Promise.resolve(),

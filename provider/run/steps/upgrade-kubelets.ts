@@ -17,7 +17,6 @@ import { dueSoak, soak } from "../workers/soak";
 import { upgradeAllWorkers } from "./upgrade-nodes";
 import { apiServerVersionsOf } from "../../model/snapshot";
 import { minorDistance } from "../../model/version";
-import { releaseWorkersOrWarn } from "../drain/autoscalers";
 import { listPodsWithRetry } from "../retried-reads";
 
 /** One node first, then the workers by their settings, and then the control-plane nodes one at a time. */
@@ -134,15 +133,9 @@ async function findCanary(run: RunState): Promise<NodePatch | undefined> {
 }
 
 async function upgradeAlone(run: RunState, change: NodePatch, deadlineMs: number): Promise<void> {
-  try {
-    await upgradeNodeAlone(run, change, deadlineMs);
-    await replan(run);
-    requireAllowed(run.planned);
-  } catch (error) {
-    // The roll of the workers, which would end a drained worker's protection, does not start any more.
-    if (change.isDrained && isWorker(change)) await releaseWorkersOrWarn(run.ports);
-    throw error;
-  }
+  await upgradeNodeAlone(run, change, deadlineMs);
+  await replan(run);
+  requireAllowed(run.planned);
   // A kubelet that keeps returning to its old version must not keep the run going forever.
   recordAdded(
     run,

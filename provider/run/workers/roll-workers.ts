@@ -94,11 +94,11 @@ function upcomingWorkers({ run, done, gone }: Roll): readonly string[] {
 /** Removes the autoscaler protection from all workers, however the roll ended. */
 async function finish({ run, failures }: Roll): Promise<readonly RollFailure[]> {
   if (failures.length > 0) {
-    await releaseWorkersOrWarn(run.ports);
+    await releaseWorkersOrWarn(run);
     return failures;
   }
   try {
-    await releaseWorkers(run.ports);
+    await releaseWorkers(run);
     return [];
   } catch (error) {
     return [{ node: undefined, error }];

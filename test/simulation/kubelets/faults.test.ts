@@ -180,6 +180,19 @@ describe("the first kubelet's node, if an autoscaler removes it", () => {
     assertUnprotected(stack);
   });
 
+  it("loses that protection if the control plane fails after its kubelet was repaired", async () => {
+    const stack = await kubeletStack();
+    const drain = { kubelets: "always" };
+    const kubernetesVersion = "1.34.4";
+    stack.breakPods({ afterSeconds: 30 });
+    assert.notEqual((await stack.up({ ...upgrade, drain })).code, "done");
+    const component = "kube-scheduler";
+    injectDefect(stack.sim, { kind: "component-crashes", component, kubernetesVersion });
+    await assertEnds(stack, { kubernetesVersion, drain }, "COMPONENT_NOT_READY");
+    assert.match(stack.applied("kubelet", kubernetesVersion)[0]?.node ?? "", /worker/);
+    assertUnprotected(stack);
+  });
+
   function assertUnprotected({ sim }: KubeletStack): void {
     for (const { metadata } of sim.kubernetes.list("Node"))
       assert.doesNotMatch(JSON.stringify(metadata.annotations ?? {}), /do-not-disrupt|autoscaler/);
