@@ -90,6 +90,9 @@ const variants = [
   variant(["external.send"], {
     request: { hooks: { afterRun: [{ webhook: "https://chat.example/hook" }] } },
   }),
+  variant(["external.run"], {
+    request: { hooks: { beforeNode: [{ command: ["notify"] }] } },
+  }),
   variant(["talosctl.forfeitLeadership"], { sim: { controlPlanes: 3 } }),
 ];
 
