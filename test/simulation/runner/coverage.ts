@@ -62,6 +62,7 @@ export const rare: readonly string[] = [
   "small-boot-partition",
   // Failed checks.
   "cordons-restored",
+  "kubelet-versions",
   "kubelets-reported",
   "schematics-kept",
   "talos-versions",

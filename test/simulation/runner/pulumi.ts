@@ -118,7 +118,10 @@ function reasonsOf(error: unknown): readonly Reason[] {
   if (!(error instanceof UpgradeError)) throw error;
   const { code, values, message: text } = error;
   if (code !== "PLAN_REFUSED") return [{ code, values, text }];
-  const refusals = String(values["list"]).split(/\n(?=\[[\w-]+\])/);
+  // The failure of the previous run precedes the refusals, and is not one of them.
+  const refusals = String(values["list"])
+    .split(/\n(?=\[[\w-]+\])/)
+    .filter((line, index) => index > 0 || !line.startsWith("The previous run "));
   return refusals.map((line) => ({
     code: /^\[([\w-]+)\]/.exec(line)?.[1] ?? ("PLAN_REFUSED" satisfies ErrorCode),
     values: {},
