@@ -91,8 +91,10 @@ describe("engine: Ctrl-C during talosctl upgrade-k8s", () => {
 
   it("interrupts it, observes the cluster, and stores the partial state", async () => {
     const up = fixture.start("up");
+    // The dry run precedes this patch, and the trial of kube-proxy follows it.
     await whenLogged(fixture, isOf("kube-proxy"));
-    assert.ok(isRunning());
+    const { log } = fixture.simulator.sim;
+    await whenLogged(fixture, (entry) => entry === log.at(-1) && isRunning());
     up.signal("SIGINT");
     const output = fail(await up.ended);
     assert.match(output, /Stopping: Pulumi was interrupted/);

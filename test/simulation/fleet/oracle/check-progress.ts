@@ -99,12 +99,23 @@ function checkIdleJob(ring: RingTruth, job: Job): Finding | undefined {
   return { invariant: "outage-is-a-warning", detail: `an idle job ${describeEnd(job)}` };
 }
 
+/** Runs roll back only for a health check here, which leaves the version one more try. An operator's rollback does not. */
+function hasSecondTry({ jobs, changes, interventions }: RingTruth, job: Job, to: string): boolean {
+  if (interventions.some(({ at, action }) => action === "roll back" && at <= job.start))
+    return false;
+  const tries = jobs.filter(
+    (each) =>
+      each.end <= job.start &&
+      each.codes.includes("ROLLED_BACK") &&
+      during(changes, each).some((change) => change.to === to),
+  );
+  return tries.length === 1;
+}
+
 /** Whether a node was rolled back from the version of this change, or has failed with it and left. */
-function isRejected(
-  { rollbacks, interventions }: RingTruth,
-  job: Job,
-  { component, to }: Change,
-): boolean {
+function isRejected(ring: RingTruth, job: Job, { component, to }: Change): boolean {
+  const { rollbacks, interventions } = ring;
+  if (hasSecondTry(ring, job, to)) return false;
   if (interventions.some(({ at, retires }) => retires === to && at <= job.start)) return true;
   if (job.request["rollbackOnFailure"] !== true && interventions.length === 0) return false;
   return rollbacks.some(
