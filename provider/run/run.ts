@@ -4,6 +4,7 @@ import { type UpgradeError, withoutChanges } from "../errors/upgrade-error";
 import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
 import { diagnose, factsOfFailure, withFailedVersion, recordDiagnosis } from "./advice/diagnose";
 import { explainFailure, type Explanation } from "./advice/explain-failure";
+import { hasRolledBack } from "./advice/failure-facts";
 import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
 import { withUnevictedPods } from "./drain/pods";
 import { protectedWorkers, releaseWorkersOrWarn, withoutOwnProtection } from "./drain/autoscalers";
@@ -231,7 +232,7 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
 }
 
 async function failed(run: RunState, error: UpgradeError, started: number): Promise<RunResult> {
-  await abandonTaints(run);
+  await abandonTaints(run, { isRolledBack: hasRolledBack(error) });
   await cleanUp(run, "The afterRun hooks did not finish", finishHooks(run, error));
   const isObserved = await observeAfterFailure(run);
   const facts = factsOf(run, started);

@@ -31,7 +31,7 @@ export function findLiveNode(name: string, facts: FailureFacts): Node | undefine
   return isCurrent ? snapshot.nodes.find((node) => node.name === name) : undefined;
 }
 
-export function hasRolledBack({ code }: Diagnosis): boolean {
+export function hasRolledBack({ code }: Pick<Diagnosis, "code">): boolean {
   return code === "ROLLED_BACK" || code === "ROLLBACK_DID_NOT_HELP";
 }
 

@@ -47,8 +47,11 @@ export function withoutOwnTaints(
 
 /** A client that writes a Node's taints from an old copy can restore one that this run has removed. */
 export function observedTaints(run: RunState): readonly string[] {
-  if (!ownTaints(run).areOwned) return [];
-  return run.snapshot.nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);
+  return ownTaints(run).areOwned ? taintedNodes(run) : [];
+}
+
+function taintedNodes({ snapshot }: RunState): readonly string[] {
+  return snapshot.nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);
 }
 
 /**
@@ -135,9 +138,16 @@ async function inBatches<T>(items: readonly T[], act: (item: T) => Promise<void>
   if (errors.length > 0) throw errors[0];
 }
 
-/** Like `removeTaints`, at the end of a failed run. A taint that stays is a pending change of the next run. */
-export async function abandonTaints(run: RunState): Promise<void> {
-  if (!(await removeTaints(run))) ownTaints(run).areOwned = false;
+/**
+ * Like `removeTaints`, at the end of a failed run. A taint that stays is a pending change of the next run. After a
+ * rollback that run may be refused, so the taints of an interrupted run are removed too.
+ */
+export async function abandonTaints(
+  run: RunState,
+  { isRolledBack }: { readonly isRolledBack: boolean },
+): Promise<void> {
+  const leftOn = isRolledBack && !ownTaints(run).areOwned ? taintedNodes(run) : [];
+  if (!(await removeTaints(run, leftOn))) ownTaints(run).areOwned = false;
 }
 
 /**
