@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { operations } from "../../../simulator/cluster/operations";
 import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
 import type { SimulatedNode } from "../../../simulator/cluster/types";
@@ -48,11 +47,10 @@ export async function runOperatorSeed(seed: number): Promise<readonly string[]> 
   const isInstalled = (): boolean => nodesOf(stack, change.role).some(change.affects);
   const act = async (action: Action, when: string): Promise<void> => {
     if (events.some((event) => event.startsWith(action))) return;
+    const isRevert = action === "revert the request for one job" && change.kind === "version";
+    // The request also ends an upgrade that has its second try left.
     const mayRollBack =
-      action === "revert the request for one job" &&
-      change.kind === "version" &&
-      !request["rollbackOnFailure"] &&
-      isInstalled();
+      isRevert && (request["rollbackOnFailure"] ? arrivals.length === 1 : isInstalled());
     if (await actions[action](situation)) events.push(`${action} ${when}`);
     if (mayRollBack && !isInstalled()) attempts += 1;
   };
@@ -77,7 +75,7 @@ export async function runOperatorSeed(seed: number): Promise<readonly string[]> 
   assert.ok(arrivals.length >= 1 && arrivals.length <= attempts + Number(isUnseen), scenario());
 
   await removeCause(situation);
-  const { code, text } = await acceptAndFinish(stack, request);
+  const { code, text } = await acceptAndFinish(situation);
   const ending = `${scenario()}, ${code}\n${text}`;
   assert.ok(code === "done" || code === "same", ending);
   for (const node of nodesOf(stack, change.role)) {
@@ -169,10 +167,14 @@ async function removeCause({ stack, change }: Situation): Promise<void> {
 }
 
 /** The first job may only release a node or end a rollback. The last has the entries of `allow` that the second printed. */
-async function acceptAndFinish(stack: Stack, request: Properties): Promise<JobResult> {
+async function acceptAndFinish({ stack, request, change }: Situation): Promise<JobResult> {
   await stack.up(request);
   const { text } = await stack.up(request);
-  // A corrected configuration must need no entry.
-  const allow = [...new Set(text.match(/retry-fallback:[\w.-]*\w/g))];
+  // A corrected configuration must need no entry. One that was rolled back with a version is held with it.
+  const entry =
+    change.kind === "version"
+      ? /retry-(?:fallback|configuration):[\w.-]*\w/g
+      : /retry-fallback:[\w.-]*\w/g;
+  const allow = [...new Set(text.match(entry))];
   return stack.up({ ...request, allow });
 }
