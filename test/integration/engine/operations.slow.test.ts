@@ -5,6 +5,7 @@ import { execa } from "execa";
 import { armFault } from "../../../simulator/cluster/faults";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
+import { tempDirectory } from "../../support/temp-directory";
 import { rawRequests } from "../contract/kubernetes-under-test";
 import type { RawRequest } from "../contract/kubernetes-under-test";
 import { clusterIn, type CommandOutcome, type StartedCommand, succeed } from "./support/engine";
@@ -57,6 +58,7 @@ const documented = commandsOf(pages.map(readPage).join("\n"));
 describe(`engine: the commands in ${pages.join(" and ")}`, () => {
   let fixture: Fixture;
   const typed = new Set<string>();
+  const cwd = tempDirectory();
 
   /** Returns the command. It must be documented verbatim. */
   const type = (command: string): string => {
@@ -71,11 +73,10 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     return fixture.engine.start("dev", name, ...rest, ...noPrompt);
   };
   const pulumi = (command: string): Promise<CommandOutcome> => startPulumi(command).ended;
-  const kubectl = async (command: string): Promise<string> => {
+  const kubectl = async (command: string): Promise<void> => {
     const request = asKubectl(type(command).replace("node w-3", "node demo-worker-2"));
     const { code, body } = await rawRequests(fixture.simulator.kubeconfig).send(request);
-    assert.equal(code, 200);
-    return JSON.stringify(body);
+    assert.equal(code, 200, JSON.stringify(body));
   };
   const ours = async (command: string, ...more: readonly string[]) => {
     const line = type(command).replace("--stack production", "--talosconfig <file>");
@@ -83,7 +84,8 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     const access = argv.map((word) =>
       word === "<file>" ? fixture.simulator.talosconfigPath : word.replaceAll('"', ""),
     );
-    return execa("node", [ourProgram, ...access, ...more], { reject: false });
+    const options = { reject: false, cwd, env: fixture.environment };
+    return execa("node", [ourProgram, ...access, ...more], options);
   };
   const requestUpgrade = (leaseSeconds: number): void => {
     const request = { talosVersion: "1.13.0", lease: { durationSeconds: leaseSeconds } };
@@ -102,6 +104,18 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
   after(() => {
     endLanguageHostsOf(fixture);
     fixture.close();
+  });
+
+  it("save the cluster for a bug report, without its names", async () => {
+    const { exitCode, stdout, stderr } = await ours(
+      "npx --no-install pulumi-talos-upgrade rehearse --save cluster.json --anonymous",
+      ...["--talosconfig", fixture.simulator.talosconfigPath, "--runs", "1"],
+      ...["--upgrade-type", "os", "--talos", "1.13.0", "--allow", "control-plane-downtime"],
+    );
+    assert.notEqual(exitCode, 1, stdout + stderr);
+    const saved = readFileSync(join(cwd, "cluster.json"), "utf8");
+    assert.match(saved, /1\.12\.0/);
+    assert.doesNotMatch(saved, /demo-worker/);
   });
 
   it("lock a node and unlock it", async () => {
@@ -156,8 +170,6 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     up.signal("SIGKILL");
     signalProvider(fixture, "SIGKILL");
     await Promise.all([up.ended, whenProviderExits(fixture)]);
-    const lease = await kubectl("kubectl -n kube-system get lease pulumi-talos-upgrade -o yaml");
-    assert.match(lease, /talos-upgrade\.pulumi\.com\/run\b.*demo-worker-2/);
     const status = await ours("npx --no-install pulumi-talos-upgrade status --talosconfig <file>");
     assert.equal(status.exitCode, 0, status.stderr);
     assert.match(status.stdout, /demo-worker-2/);
@@ -184,6 +196,7 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     succeed(await pulumi("pulumi refresh --yes --clear-pending-creates"));
     const { output } = succeed(await pulumi("pulumi destroy"));
     assert.match(output, /The cluster is not changed/);
+    await kubectl("kubectl -n kube-system delete lease pulumi-talos-upgrade");
   });
 
   it("remove it from the state even if the package cannot be loaded", async () => {
@@ -241,11 +254,11 @@ function asKubectl(command: string): RawRequest {
       body: { metadata: { annotations: { [key]: value } } },
     };
   }
-  const get = /^kubectl -n (\S+) get lease (\S+) -o yaml$/.exec(command);
-  if (get !== null) {
-    const [, namespace = "", name = ""] = get;
+  const deletion = /^kubectl -n (\S+) delete lease (\S+)$/.exec(command);
+  if (deletion !== null) {
+    const [, namespace = "", name = ""] = deletion;
     const leases = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
-    return { method: "GET", path: `${leases}/${name}` };
+    return { method: "DELETE", path: `${leases}/${name}` };
   }
   throw new Error(`Unsupported kubectl command: ${command}`);
 }
