@@ -192,7 +192,8 @@ describe("the command rehearse", () => {
       assert.deepEqual([exitCode, verdict], [0, "ready"], codes.join());
       const { durationMs = 0, planEstimateMs = 0 } = upgrade ?? {};
       const { stdout } = await run("plan", ...flags);
-      assert.ok(stdout.includes(`reboots, ~${Number(planEstimateMs) / 60_000} min`), stdout);
+      const printedMs = 60_000 * Number(/reboots, ~(\d+) min/.exec(stdout)?.[1]);
+      assert.ok(Math.abs(printedMs - Number(planEstimateMs)) < 60_000, stdout);
       assert.ok(Math.abs(durationMs / Number(planEstimateMs) - 1) < 0.2, String(durationMs));
     });
 
