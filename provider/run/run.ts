@@ -7,7 +7,7 @@ import { explainFailure, type Explanation } from "./advice/explain-failure";
 import { hasRolledBack } from "./advice/failure-facts";
 import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
 import { withUnevictedPods } from "./drain/pods";
-import { protectedWorkers, releaseWorkersOrWarn, withoutOwnProtection } from "./drain/autoscalers";
+import { abandonProtection, withoutOwnProtection } from "./drain/autoscalers";
 import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
 import { factsOfEnd, runHooks, runCommandHooks } from "./hooks";
 import { isRepairing, recordSuspectRollouts, continuedHop } from "./begun-hop";
@@ -85,8 +85,6 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     await finishNotifications(run);
     return { kind: "done", ...factsOf(run, started) };
   } catch (error) {
-    // No further drain will fill these workers.
-    if (protectedWorkers(run).size > 0) await releaseWorkersOrWarn(run);
     const failure = blameOtherWriter(run, await verifyBeforeStop(run, toUpgradeError(error)));
     rememberAcceptingEntries(run, failure);
     const outcome = await rollBackAfter(run, failure).catch((reason: unknown) => {
@@ -232,7 +230,9 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
 }
 
 async function failed(run: RunState, error: UpgradeError, started: number): Promise<RunResult> {
-  await abandonTaints(run, { isRolledBack: hasRolledBack(error) });
+  const isRolledBack = hasRolledBack(error);
+  await abandonTaints(run, { isRolledBack });
+  await abandonProtection(run, { isRolledBack });
   await cleanUp(run, "The afterRun hooks did not finish", finishHooks(run, error));
   const isObserved = await observeAfterFailure(run);
   const facts = factsOf(run, started);

@@ -74,6 +74,19 @@ export async function releaseWorkersOrWarn(run: RunState): Promise<void> {
   }
 }
 
+/**
+ * Call at the end of a failed run, when no further drain will fill its workers. After a rollback the next run may be
+ * refused, so the workers of an interrupted run are released too.
+ */
+export async function abandonProtection(
+  run: RunState,
+  { isRolledBack }: { readonly isRolledBack: boolean },
+): Promise<void> {
+  const hasLeftovers = run.before.nodes.some((node) => node.isProtectedFromAutoscalers);
+  if (protectedWorkers(run).size > 0 || (isRolledBack && hasLeftovers))
+    await releaseWorkersOrWarn(run);
+}
+
 /** The snapshot to plan from. Leftovers are removed before the first node, so any later protection is this run's own. */
 export function withoutOwnProtection(
   snapshot: ClusterSnapshot,

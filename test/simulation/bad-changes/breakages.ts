@@ -5,6 +5,7 @@ import { internalsOf } from "../../../simulator/cluster/internals";
 import type { SimulatedNode } from "../../../simulator/cluster/types";
 import type { Stack } from "../cases/existing-stack";
 import { taintedNodes } from "../../../simulator/invariants/conduct";
+import { autoscalerAnnotation } from "../../../provider/model/node";
 
 export const badVersion = "1.13.4";
 
@@ -77,6 +78,11 @@ export function assertRestored(stack: Stack, { affects }: Breakage): void {
     assert.ok(node.isUp && node.ready, `${node.name} is not healthy`);
   }
   assert.deepEqual([...cordonedNodes(stack), ...taintedNodes(stack.sim)], []);
+  for (const { metadata } of internalsOf(stack.sim).store.peekAll("Node"))
+    assert.ok(
+      metadata.annotations?.[autoscalerAnnotation] === undefined,
+      `${metadata.name} is still protected from autoscalers`,
+    );
 }
 
 /** How often a change with this breakage is installed and rolled back before it is held. */

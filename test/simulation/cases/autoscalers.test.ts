@@ -7,6 +7,7 @@ import { sample } from "../../support/sample";
 import { simulate } from "../simulate";
 import { caseCluster } from "./case-cluster";
 import { runInVirtualTime } from "../../../simulator/in-process";
+import { kubeletStack, old, patch } from "../kubelets/kubelet-stack";
 
 const optOuts = [
   "cluster-autoscaler.kubernetes.io/scale-down-disabled",
@@ -16,6 +17,10 @@ const request = { upgradeType: "os" } as const;
 
 function annotationsOf({ kubernetes }: SimulatedCluster) {
   return kubernetes.list("Node").map(({ metadata }) => ({ ...metadata.annotations }));
+}
+
+function optOutsIn(sim: SimulatedCluster): readonly string[] {
+  return annotationsOf(sim).flatMap((all) => optOuts.filter((key) => key in all));
 }
 
 /** Calls `act` with the worker two seconds after each such log entry. */
@@ -93,10 +98,28 @@ describe("an autoscaler", () => {
     await runUntilKilled({ sim, clock, start }, "uncordon", "demo-worker-1");
     armFault(sim, { kind: "operator-removes-worker", node: "demo-worker-2" });
     clock.advance(600_000);
-    const left = () => annotationsOf(sim).flatMap((all) => optOuts.filter((key) => key in all));
-    assert.deepEqual(left(), optOuts);
+    assert.deepEqual(optOutsIn(sim), optOuts);
     assert.equal((await start().run()).kind, "done");
-    assert.deepEqual(left(), []);
+    assert.deepEqual(optOutsIn(sim), []);
+  });
+
+  it("gets its annotations back after a kill, even if the next job rolls back", async () => {
+    const stack = await kubeletStack({ controlPlanes: 1, workers: 3 });
+    const { sim } = stack;
+    const upgrade = {
+      kubernetesVersion: patch,
+      rollbackOnFailure: true,
+      drain: { kubelets: "always" },
+      allow: ["control-plane-downtime"],
+    };
+    stack.at("uncordon", 1, () => stack.kill());
+    await stack.up(upgrade);
+    assert.deepEqual(optOutsIn(sim), optOuts);
+    const node = stack.logged("uncordon")[0]?.node ?? assert.fail();
+    stack.onApplied("kubelet", old, 1, armFault(sim, { kind: "kubelet-not-ready", node }));
+    await stack.wait(900_000);
+    assert.equal((await stack.up(upgrade)).code, "ROLLED_BACK");
+    assert.deepEqual(optOutsIn(sim), []);
   });
 
   for (const action of sample(3, ["cordon", "down", "uncordon", "evict", "up", "ready"]))
