@@ -201,17 +201,18 @@ async function replacePod(
 
 interface ReplacedPod {
   readonly uid: string;
-  readonly hadHealthPort: boolean;
+  /** Its successor must open the health port. A closed port counts too: the replaced pod may be a failed new one. */
+  readonly needsHealthPort: boolean;
 }
 
 async function removePod(run: RunState, pod: PodFacts): Promise<ReplacedPod> {
   const { kubernetes } = run.ports;
-  const hadHealthPort = expectsHealthPort(run) && (await probeHealthPort(run, pod)) === "open";
+  const needsHealthPort = expectsHealthPort(run) && (await probeHealthPort(run, pod)) !== "unknown";
   await noteRollouts(run);
   const result = await unlessPortError(kubernetes.evict(pod), "not-permitted");
   // No PDB applies to the rollout of a DaemonSet, whose controller would delete the pod too.
   if (result?.kind !== "accepted") await kubernetes.deletePod(pod);
-  return { uid: pod.uid, hadHealthPort };
+  return { uid: pod.uid, needsHealthPort };
 }
 
 async function whyUnproven(
@@ -221,7 +222,7 @@ async function whyUnproven(
 ): Promise<string | undefined> {
   if (!hasSettled(pod, { workingMs: (each) => workingMs(run, each) }))
     return `pod ${pod.name} must stay ready`;
-  if (replaced.hadHealthPort && (await probeHealthPort(run, pod)) !== "open")
+  if (replaced.needsHealthPort && (await probeHealthPort(run, pod)) !== "open")
     return `pod ${pod.name} does not respond on its health port`;
   return undefined;
 }

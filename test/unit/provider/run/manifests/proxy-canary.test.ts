@@ -96,16 +96,20 @@ describe("the first pod of a new kube-proxy", () => {
       assertRolledOut(stack, version);
     });
 
-  it("keeps one that opens no health port on one node", async () => {
-    const stack = await kubeletStack({ workers: 0 });
-    injectDefect(stack.sim, { ...cannotSync, kind: "proxy-opens-no-port" });
-    const reached = trackNewProxies(stack);
-    assert.equal((await stack.up(request)).code, "ROLLED_BACK");
-    assert.equal(reached.size, 1);
-    const { metadata } =
-      stack.sim.kubernetes.get("DaemonSet", "kube-system", "kube-proxy") ?? assert.fail();
-    assert.doesNotMatch(JSON.stringify(metadata), /"talos","operation":"Update"/);
-  });
+  // With a slow API, a pod can become steady between two reads of one poll.
+  for (const ms of [0, 1_500, 3_000])
+    it(`keeps one that opens no health port on one node, if a request takes ${ms} ms`, async () => {
+      const stack = await kubeletStack({ workers: 0 });
+      injectDefect(stack.sim, { ...cannotSync, kind: "proxy-opens-no-port" });
+      const reached = trackNewProxies(stack, () =>
+        armFault(stack.sim, { kind: "kubernetes-api-slow", ms }),
+      );
+      assert.equal((await stack.up(request)).code, "ROLLED_BACK");
+      assert.equal(reached.size, 1);
+      const { metadata } =
+        stack.sim.kubernetes.get("DaemonSet", "kube-system", "kube-proxy") ?? assert.fail();
+      assert.doesNotMatch(JSON.stringify(metadata), /"talos","operation":"Update"/);
+    });
 
   it("needs no health port if the old one had none, and survives a stale manifest", async () => {
     const stack = await kubeletStack({ workers: 0 });
