@@ -39,6 +39,8 @@ export interface BegunHop {
   readonly afterKubernetes?: Version | undefined;
   /** The health checks that have been failing since before this hop began to repair the cluster. */
   readonly tolerated: readonly CheckRef[];
+  /** Present in a repair, except in the records of earlier releases. */
+  readonly earlierFailures?: EarlierFailures | undefined;
   /**
    * Present if a run failed on this hop, or on the one that it repairs. `checks` were failing then; earlier releases
    * did not record them.
@@ -61,6 +63,18 @@ export interface BegunHop {
   readonly isControlPlaneVerified?: true | undefined;
   /** The soak period that the next node must wait for. `since` is absent until it has started. */
   readonly soak?: { readonly node: string; readonly since?: number | undefined } | undefined;
+}
+
+/** What had failed when the first job of a repair began. */
+export interface EarlierFailures {
+  /** The nodes that were unhealthy. */
+  readonly nodes: readonly string[];
+  /** The subjects of the recorded regressions. */
+  readonly regressions: readonly string[];
+  /** In a Kubernetes hop, the keys of what was missing from the workload baselines. Absent if they are too many. */
+  readonly workloads?: readonly string[];
+  /** In a Kubernetes hop, how the data path worked then. */
+  readonly dataPath?: DataPathBaseline;
 }
 
 export function ifSameHop(
@@ -87,6 +101,8 @@ export interface WayBack {
 export interface KubernetesChange {
   readonly from: Version;
   readonly to: Version;
+  /** The failed version that it replaces. */
+  readonly replaces?: Version | undefined;
   /** When it began, in milliseconds since 1970. Absent in the records of earlier releases. */
   readonly at?: number | undefined;
   /** The patches of the control plane, oldest first. */
@@ -139,6 +155,8 @@ export interface DataPathBaseline {
   readonly workloads: readonly string[];
   /** The nodes on which they did not. */
   readonly isolatedNodes: readonly string[];
+  /** The nodes on which they did. Absent in the records of earlier releases. */
+  readonly reachedNodes?: readonly string[] | undefined;
 }
 
 /** Identifies a node, and the machine behind its name. */

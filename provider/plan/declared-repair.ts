@@ -85,7 +85,7 @@ export function repairFindings(hops: readonly Hop[]): readonly Finding[] {
       code: "repair-declared",
       severity: "warning",
       message: `This upgrade is a repair, because allow has ${versions.map(repairEntry).join(", ")}.`,
-      remedy: "It does not wait for what is broken, which must recover by its end.",
+      remedy: "What has failed already must recover only by its end. A new failure stops it.",
     },
   ];
 }

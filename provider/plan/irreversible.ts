@@ -13,6 +13,7 @@ import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import { groupBy, listed } from "../model/text";
 import { isOlder, minorOf, type Version } from "../model/version";
 import { acceptsKubernetes, talosMinorOf } from "../releases/matrix";
+import type { Repair } from "../state/repair";
 import { findAcceptance } from "./fallbacks";
 import { isEtcdReversible } from "../releases/etcd-versions";
 
@@ -76,12 +77,20 @@ export function whyIrreversible(
 }
 
 /** Names the hops for which `rollbackOnFailure` has no effect. */
-export function irreversibleFindings({ hops }: Plan, request: Request): readonly Finding[] {
+export function irreversibleFindings(
+  { hops }: Plan,
+  request: Request,
+  repair?: Repair,
+): readonly Finding[] {
   if (!request.rollbackOnFailure) return [];
   const messages: string[] = [];
-  for (const { kind, from, to, changes } of hops) {
-    if (kind === "kubernetes") messages.push(...describeKubernetes({ from, to }, request));
-    const nodes = changes.filter((change) => "node" in change);
+  for (const each of hops) {
+    const { kind, to } = each;
+    const broken = brokenVersionsOf(each, hops, repair);
+    if (kind === "kubernetes") messages.push(...describeKubernetes(each, request, broken));
+    const nodes = each.changes
+      .filter((change) => "node" in change)
+      .map((change) => withoutReturnTo(broken, change));
     const hop = kind === "reboot" ? "reboot" : `hop to Talos ${to}`;
     for (const [reason, group] of groupBy(nodes, ({ noRollback = "" }) => noRollback)) {
       const names = listed(group.map(({ node }) => node));
@@ -102,6 +111,19 @@ export function irreversibleFindings({ hops }: Plan, request: Request): readonly
   return [...irreversible, ...kexecFindings(hops, request)];
 }
 
+/** The versions that the hop replaces because they have failed, or are declared broken. */
+function brokenVersionsOf(hop: Hop, hops: readonly Hop[], repair?: Repair): readonly Version[] {
+  if (hop.repairs !== undefined) return hop.repairs;
+  if (hop !== hops.find(({ kind }) => kind === hop.kind)) return [];
+  const failed = hop === hops[0] ? repair?.replaces : repair?.precedes;
+  return failed === undefined ? [] : [failed];
+}
+
+function withoutReturnTo(broken: readonly Version[], change: UpgradeNode): UpgradeNode {
+  if (change.noRollback !== undefined || !broken.includes(change.from)) return change;
+  return { ...change, noRollback: `it is a repair, and nothing returns to Talos ${change.from}` };
+}
+
 /** Why `rollbackOnFailure` does not revert a kubelet or a control plane. Undefined if it does. */
 export function whyPatchIsIrreversible(
   { from, to }: Pick<Hop, "from" | "to">,
@@ -111,8 +133,13 @@ export function whyPatchIsIrreversible(
   return retryFallback.includes(to) ? `allow has "retry-fallback:${to}"` : undefined;
 }
 
-function describeKubernetes(hop: Pick<Hop, "from" | "to">, request: Request): readonly string[] {
-  const reason = whyPatchIsIrreversible(hop, request);
+function describeKubernetes(
+  hop: Hop,
+  request: Request,
+  broken: readonly Version[],
+): readonly string[] {
+  const ofRepair = `it is a repair, and nothing returns to Kubernetes ${listed(broken)}`;
+  const reason = whyPatchIsIrreversible(hop, request) ?? (broken.length > 0 ? ofRepair : undefined);
   if (reason !== undefined)
     return [`The hop to Kubernetes ${hop.to} is not rolled back: ${reason}.`];
   if (minorOf(hop.from) === minorOf(hop.to)) return [];

@@ -15,15 +15,7 @@ import {
 import { isOlder } from "../model/version";
 import { pendingHop } from "./progress";
 import { type RunState, perRun } from "./run-state";
-import {
-  checkId,
-  findRepair,
-  isFailureOfHop,
-  isRollback,
-  mayTolerate,
-  repairFields,
-  type RepairFacts,
-} from "../state/repair";
+import { checkId, isFailureOfHop, isRollback, mayTolerate, repairFields, type Repair } from "../state/repair";
 import { wayBackFields } from "../state/way-back";
 import type { HealthCheck } from "../model/request";
 import { nameOfCheck, runHealthChecks } from "../health-checks/run-health-checks";
@@ -39,6 +31,7 @@ import { type Origin, type Regression, withoutEvidence } from "../model/regressi
 import { isDeepStrictEqual } from "node:util";
 import { timeOfDay } from "../ports";
 import { isSameWorkload } from "../model/changes/kubernetes-change";
+import { hopPolicy, pendingRepair, repairFacts } from "./hop-policy";
 
 type Run = Pick<RunState, "planned" | "progress" | "unresolved">;
 
@@ -58,7 +51,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     .filter(({ node }) => !isOfOneNode(change) || node !== change.node)
     .map(({ hasFailed: _failed, isSuspect: _suspect, rollback: _rollback, ...node }) => node);
   const goal = targetOf(planned.plan)[kind];
-  const repair = findRepair(repairFacts(run));
+  const repair = pendingRepair(run);
   const tolerated = checkIds(run, (repair && tolerance(run).failing) ?? []);
   const leadsToRepair = repair !== undefined || planned.plan.hops.some(isRollback);
   const unsteady = [...(progress.unsteadyTemplates?.values() ?? [])];
@@ -79,9 +72,10 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     ...repairFields(planned.plan.hops),
     ...(kind === "talos" && followedKubernetes(progress.recordedHop, same)),
     tolerated,
+    earlierFailures: hopPolicy(run).excused,
     // Any other hop has got past the failure.
     failure: leadsToRepair ? progress.recordedHop?.failure && { checks: tolerated } : undefined,
-    kubernetes: kubernetesAfter(run, change),
+    kubernetes: kubernetesAfter(run, change, repair),
     nodes: [...(others ?? []), ...(isOfOneNode(change) ? [changedNode(run, change)] : [])],
     regressions: remainingRegressions(
       progress.recordedHop,
@@ -114,21 +108,22 @@ function isOfOneNode(change: UpgradeKubernetes | UpgradeNode): change is Upgrade
 function kubernetesAfter(
   run: RunState,
   change: UpgradeKubernetes | UpgradeNode,
+  repair: Repair | undefined,
 ): KubernetesChange | undefined {
   const { recordedHop: last } = run.progress;
   const earlier = last?.kubernetes;
   if ("node" in change && !isPatch(change)) {
     // After a second Talos hop, the nodes may no longer support the previous Kubernetes.
-    const isFirstHop = last?.kind === "kubernetes" || last?.to === change.to || isRepairing(run);
+    const isFirstHop = last?.kind === "kubernetes" || last?.to === change.to || repair !== undefined;
     return isFirstHop ? earlier : undefined;
   }
   const { from, to } = change;
   // A repair is compared with what worked before the failure.
   const { rollouts = [], dataPath = run.progress.dataPath } =
-    (isRepairing(run) ? earlier : undefined) ?? {};
+    (repair && earlier) ?? {};
   const at = Math.round(timeOfDay(run.ports.clock));
   const current =
-    earlier?.to === to ? earlier : { from, to, at, controlPlane: [], rollouts, dataPath };
+    earlier?.to === to ? earlier : { from, to, replaces: repair?.replaces, at, controlPlane: [], rollouts, dataPath };
   // The run has got past the earlier failure.
   const controlPlane = current.controlPlane.map(
     ({ hasFailed: _failed, rollback: _rollback, ...node }) => node,
@@ -351,18 +346,9 @@ export function begunRepair(run: Run): BegunHop | undefined {
   return continuedHop(run)?.isRepair === true ? run.progress.recordedHop : undefined;
 }
 
-/** Whether the next hop is a repair, which does not wait for what is broken already. */
-export function isRepairing(run: Run): boolean {
-  return findRepair(repairFacts(run)) !== undefined;
-}
-
-function repairFacts({ planned, progress, unresolved }: Run): RepairFacts {
-  return { hops: planned.plan.hops, last: progress.recordedHop, unresolved };
-}
-
 /** The checks that a repair does not require: those that it may tolerate, for as long as they keep failing. */
 export async function toleratedChecks(run: RunState): Promise<readonly HealthCheck[]> {
-  const repair = findRepair(repairFacts(run));
+  const repair = pendingRepair(run);
   if (repair === undefined) return [];
   const memory = tolerance(run);
   const { healthChecks } = run.request;

@@ -10,7 +10,7 @@ import { withUnevictedPods } from "./drain/pods";
 import { abandonProtection, withoutOwnProtection } from "./drain/autoscalers";
 import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
 import { factsOfEnd, runHooks, runCommandHooks } from "./hooks";
-import { isRepairing, recordSuspectRollouts, continuedHop } from "./begun-hop";
+import { recordSuspectRollouts, continuedHop } from "./begun-hop";
 import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./other-writers";
 import { replan } from "./replan";
 import { pendingHop, requireAllowed, requireProgress } from "./progress";
@@ -50,6 +50,7 @@ import {
 } from "./advice/accepting-entries";
 import { completeManualUndo } from "./manifests/restore-add-ons";
 import { resumeKubeletWatches } from "./node/watch-kubelet";
+import { hopPolicy } from "./hop-policy";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -131,7 +132,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
 /** Runs the first hop of the latest plan until none is left. */
 async function runHops(run: RunState): Promise<void> {
   // A hop whose last kubelet has changed is no longer in the plan, although its observation may be unfinished.
-  if (continuedHop(run) === undefined && !isRepairing(run)) await resumeKubeletWatches(run);
+  if (continuedHop(run) === undefined && hopPolicy(run).verifiesEarlierRunsFirst) await resumeKubeletWatches(run);
   let completed = 0;
   for (;;) {
     const hop = pendingHop(run.planned.plan);
@@ -152,10 +153,10 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   run.plannedHop = hop;
   run.progress.patched.clear();
   reportHop(run, hop, completed);
-  const isRepair = isRepairing(run);
+  const { verifiesEarlierRunsFirst } = hopPolicy(run);
   for (const step of hopSteps(hop)) await runStep(run, step);
   rememberRollouts(run);
-  for (const step of isRepair ? steps.afterRepair : []) await runStep(run, step);
+  for (const step of verifiesEarlierRunsFirst ? [] : steps.afterRepair) await runStep(run, step);
   // A configuration that is staged between two kubelets can put a reboot first.
   if (hop.kind === "kubernetes" && pendingHop(run.planned.plan)?.kind === "reboot") return;
   requireProgress("hop", plan, run.planned.plan);

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { components } from "../model/gate";
 import { origins, type UnsteadyTemplate } from "../model/regression";
-import { type BegunHop, endpointNames, lossSignals, ipFamilies } from "../model/unresolved";
+import { type BegunHop, type EarlierFailures, endpointNames, lossSignals, ipFamilies } from "../model/unresolved";
 import { parseVersion } from "../model/version";
 import { inventorySchema } from "./inventory-schema";
 import { orAbsent, validItems } from "./lenient-schemas";
@@ -106,20 +106,29 @@ const patchedNode = changedNode.extend({
   }),
 });
 
+const dataPath = z.object({
+  unsynced: validItems(z.enum(ipFamilies)),
+  workloads: names,
+  isolatedNodes: names,
+  reachedNodes: orAbsent(names),
+  hasHealthPort: orAbsent(z.boolean()),
+});
+
+const earlierFailures = z.object({
+  nodes: validItems(word),
+  regressions: validItems(template),
+  workloads: validItems(template).exactOptional(),
+  dataPath: dataPath.exactOptional(),
+});
+
 const kubernetesChange = z.object({
   from: version,
   to: version,
+  replaces: orAbsent(version),
   at: orAbsent(z.int()),
   controlPlane: validItems(patchedNode),
   rollouts: workloadRolloutsSchema,
-  dataPath: orAbsent(
-    z.object({
-      unsynced: validItems(z.enum(ipFamilies)),
-      workloads: names,
-      isolatedNodes: names,
-      hasHealthPort: orAbsent(z.boolean()),
-    }),
-  ),
+  dataPath: orAbsent(dataPath),
   wasRetried: orAbsent(z.literal(true)),
 });
 
@@ -139,6 +148,7 @@ export const hopSchema = z.object({
   misconfigured: orAbsent(z.array(word).transform((nodes) => nodes.slice(0, maxNodes))),
   plannedTalos: orAbsent(version),
   tolerated: checks,
+  earlierFailures: orAbsent(earlierFailures),
   failure: orAbsent(z.object({ checks: checks.optional() }).nullable()),
   nodes: validItems(changedNode).transform((nodes) => nodes.slice(-maxNodes)),
   regressions: regressionsSchema.optional(),
@@ -213,6 +223,7 @@ export function fitHop(hop: BegunHop): StoredHop {
   if (JSON.stringify(hop.failingTemplates ?? []).length > maxTemplatesLength)
     delete fitted.failingTemplates;
   if (hop.unsteadyTemplates) fitted.unsteadyTemplates = fitUnsteady(hop.unsteadyTemplates);
+  if (hop.earlierFailures) fitted.earlierFailures = fitEarlierFailures(hop.earlierFailures);
   const failing = new Set(fitted.regressions?.flatMap(({ nodes }) => nodes));
   let excess = JSON.stringify(fitted).length - maxLength;
   for (const [index, { before, ...node }] of fitted.nodes.slice(0, -keptBaselines).entries()) {
@@ -227,6 +238,12 @@ export function fitHop(hop: BegunHop): StoredHop {
   }
   const isPatched = fitted.nodes.some(({ patched }) => patched !== undefined);
   return isPatched ? { ...fitted, nodes: [], patchedNodes: fitted.nodes } : fitted;
+}
+
+/** An incomplete list would make old failures look new, and block the repair. What is left out, the next job measures again. */
+function fitEarlierFailures(all: EarlierFailures): EarlierFailures | undefined {
+  const { workloads: _workloads, ...others } = all;
+  return [all, others].find((each) => JSON.stringify(each).length <= 2 * maxTemplatesLength);
 }
 
 /** Those that only flap are dropped first, because they cannot keep an upgrade from finishing. */

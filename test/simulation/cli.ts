@@ -21,7 +21,7 @@ import { generateScenario } from "./scenario/generate-scenario";
 import type { Scenario } from "./scenario/scenario";
 import { runDrawnSeed } from "./bad-changes/run-drawn-seed";
 import { replayRow, scoreSeeds } from "./bad-changes/promises/report";
-import { drawRow, type Row, writeRow } from "./bad-changes/promises/row";
+import { drawRow, type OptionalDimension, parseOptionalDimensions, type Row, writeRow } from "./bad-changes/promises/row";
 
 const usage = `Simulates cluster upgrades, generated from seeds.
 
@@ -41,6 +41,8 @@ const usage = `Simulates cluster upgrades, generated from seeds.
   npm run simulate -- --promise-seed N         replay one of those and print its log
   npm run simulate -- --promise-row '{"culprit": "CNI", "next": "reverted commit"}'
                                                the same for a written row; omitted dimensions have their default
+  npm run simulate -- --promises N --with repair
+                                               also draw this optional dimension, here or for --promise-seed
 
   npm run simulate -- --interrupt "3+2 legacy both one hop" --by "kill -9" [--event N]
                                                interrupt this run at every event, or print the timeline for one
@@ -63,6 +65,7 @@ const options = {
   "late-faults": { type: "string" },
   promises: { type: "string" },
   "promise-seed": { type: "string" },
+  with: { type: "string", multiple: true },
   "promise-row": { type: "string" },
   runs: { type: "string" },
   minutes: { type: "string" },
@@ -104,9 +107,10 @@ async function main(): Promise<number> {
   if (values["fleet-seed"] !== undefined) return replayFleet(Number(values["fleet-seed"]));
   if (values["late-faults"] !== undefined)
     return lateFaults(Number(values.from), Number(values["late-faults"]));
-  if (values.promises !== undefined) return promises(Number(values.from), Number(values.promises));
+  const optional = parseOptionalDimensions(values.with ?? []);
+  if (values.promises !== undefined) return promises(Number(values.from), Number(values.promises), optional);
   if (values["promise-seed"] !== undefined)
-    return replayPromises(drawRow(Number(values["promise-seed"])));
+    return replayPromises(drawRow(Number(values["promise-seed"]), optional));
   if (values["promise-row"] !== undefined)
     return replayPromises(writeRow(JSON.parse(values["promise-row"]) as Partial<Row>));
   const scenario = values.scenario ?? values.story;
@@ -253,9 +257,9 @@ async function lateFaults(first: number, count: number): Promise<number> {
   return counts.has("wrong") ? 1 : 0;
 }
 
-async function promises(first: number, count: number): Promise<number> {
+async function promises(first: number, count: number, optional: readonly OptionalDimension[]): Promise<number> {
   const seeds = Array.from({ length: count }, (_, index) => first + index);
-  return (await scoreSeeds(seeds, print)) ? 0 : 1;
+  return (await scoreSeeds(seeds, print, optional)) ? 0 : 1;
 }
 
 async function replayPromises(row: Row): Promise<number> {

@@ -124,7 +124,7 @@ async function previewOn(
     ...holdFindings(snapshot, request),
     ...stagingFindings(snapshot, request),
     ...installationFindings(plan),
-    ...irreversibleFindings(plan, request),
+    ...irreversibleFindings(plan, request, repair),
     ...keptKubernetesFindings(plan),
     ...outageFindings(planned, snapshot),
     ...(lastFailure ? [lastFailure] : []),

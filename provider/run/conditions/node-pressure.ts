@@ -1,7 +1,7 @@
 import { describePressure } from "../../model/pressure";
 import type { Condition } from "../../verify/await-conditions";
-import { isRepairing } from "../begun-hop";
 import { perRun, type RunState } from "../run-state";
+import { hopPolicy } from "../hop-policy";
 
 /** By default 15 minutes. The kubelet collects images every five, and keeps a condition for five after its cause. */
 export function pressureLimitMs({ request }: RunState): number {
@@ -15,8 +15,9 @@ const tolerated = perRun(() => new Set<string>());
  * A node under pressure takes no evicted pods. If that lasts, the guards of the drain decide without that node, since the
  * upgrade may be its cure. Changed nodes are left to their observation.
  */
-export function pressureHasEnded(run: RunState): Condition | undefined {
-  if (isRepairing(run)) return undefined;
+export function pressureHasEnded(run: RunState): Condition {
+  if (!hopPolicy(run).requiresHealthyStart)
+    for (const { name, pressure } of run.before.nodes) if (pressure) tolerated(run).add(name);
   const upToMs = pressureLimitMs(run);
   return {
     what: "the pressure on the nodes to end",

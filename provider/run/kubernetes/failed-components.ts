@@ -3,13 +3,13 @@ import { type Node, controlPlaneNames } from "../../model/node";
 import { perRun, type RunState } from "../run-state";
 import { openRollbacks } from "../../state/rollbacks";
 import { concludedRegressions } from "../failure/regressions";
-import { isRepairing } from "../begun-hop";
 import { unlessPortError, type ServiceFacts } from "../../ports";
 import { describeDuration } from "../../model/text";
 import { type Wait, type Waiting, type Failed, asWaiting } from "../../verify/wait-for";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { isCrashed, isContainerOf } from "./component-containers";
 import { checkApiServer } from "./serving-api-servers";
+import { nodesAwaitingRepair } from "../damage";
 
 /** Kubernetes evicts the pods of a node that has not been Ready for five minutes. A rollback must come before that. */
 export const failedComponentMs = 120_000;
@@ -60,12 +60,8 @@ export async function findFailedComponent(run: RunState): Promise<string | undef
   const state = memory(run);
   const now = run.ports.clock.now();
   if (run.progress.begun.length === 0 || now - state.probedAt < probeIntervalMs) return undefined;
-  // A rollback and a repair begin with components that have failed.
-  if (
-    openRollbacks(run.progress.recordedHop).length > 0 ||
-    concludedRegressions(run).length > 0 ||
-    isRepairing(run)
-  )
+  // A rollback begins with components that have failed.
+  if (openRollbacks(run.progress.recordedHop).length > 0 || concludedRegressions(run).length > 0)
     return undefined;
   state.probedAt = now;
   // Components exit during any reboot or restart, so the exits of two changes are no loop.
@@ -106,11 +102,12 @@ export function hasFailedOn(run: RunState, node: string, components: readonly st
 }
 
 /** The nodes that were changed last. Their number is fixed, so that the load does not grow with the cluster. */
-function suspectNodes({ progress, snapshot }: RunState): readonly Node[] {
-  const names = progress.begun
+function suspectNodes(run: RunState): readonly Node[] {
+  const unrepaired = nodesAwaitingRepair(run);
+  const names = run.progress.begun
     .flatMap((change) => ("node" in change ? change.node : []))
     .slice(-maxNodes);
-  return snapshot.nodes.filter(({ name }) => names.includes(name));
+  return run.snapshot.nodes.filter(({ name }) => names.includes(name) && !unrepaired.has(name));
 }
 
 /** Talos restarts a kubelet forever, and reports it as waiting in between (v1.13.0 system/runner/restart). */

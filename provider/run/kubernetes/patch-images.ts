@@ -16,6 +16,7 @@ import { type ChangedNode, type RecordedPatch, changedNodes } from "../../model/
 import { guardedPatch } from "./guarded-patch";
 import { countServingApiServers } from "./serving-api-servers";
 import { requirePatchKept } from "../other-writers";
+import { isBrokenVersion } from "../hop-policy";
 
 interface PatchFailure {
   readonly outcome: string;
@@ -142,11 +143,12 @@ export async function setImages(
 
 /** Why `rollbackOnFailure` does not revert the node's part of the current hop, as a clause. Undefined if it does. */
 export function whyPatchStays(
-  { request, progress, snapshot }: RunState,
+  run: RunState,
   { node, from }: Pick<ChangedNode, "node" | "from">,
 ): string | undefined {
+  const { request, progress, snapshot } = run;
   const { to = from } = progress.recordedHop?.kubernetes ?? progress.recordedHop ?? {};
-  if (progress.recordedHop?.replaces === from) return "its previous version had failed too";
+  if (isBrokenVersion(run, from)) return "its previous version had failed too";
   if (snapshot.nodes.some(({ name, lock }) => name === node && lock !== undefined))
     return "it is locked";
   return whyPatchIsIrreversible({ from, to }, request);

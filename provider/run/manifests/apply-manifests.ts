@@ -10,7 +10,7 @@ import type { UpgradeKubernetes } from "../../model/plan";
 import type { Version } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
-import { updateKubernetesChange, isRepairing } from "../begun-hop";
+import { updateKubernetesChange } from "../begun-hop";
 import { guardEtcd } from "../etcd/quorum";
 import { keepingEdits, checkManifests } from "../kubernetes/keep-edits";
 import { readConfigured } from "../kubernetes/patch-images";
@@ -47,6 +47,7 @@ import { tryNewProxy } from "./proxy-canary";
 import { undoUnfinishedTrial } from "./trial-template";
 import { restartForNewSettings, saveAddOnSettings } from "./add-on-settings";
 import { controlPlaneOf } from "../../model/snapshot";
+import { hopPolicy } from "../hop-policy";
 
 const maxAttempts = 3;
 const retryDelayMs = 5_000;
@@ -76,7 +77,7 @@ export async function prepareManifests(
     .find((each) => isKubeProxy(each) && each.isSuspect);
   if (proxy?.after !== undefined && hasImageVersion(proxy.after, change.to))
     await requireNotUndone(run, proxy, change);
-  else if (proxy !== undefined && isRepairing(run)) await restoreIfPossible(run, proxy);
+  else if (proxy !== undefined && hopPolicy(run).startsWithFailedParts) await restoreIfPossible(run, proxy);
   const isHeld = await holdFailedTemplates(run, await readShippedWorkloads(run));
   if (!isHeld) await checkManifests(run);
   return { change, isHeld };

@@ -4,7 +4,7 @@ import { type Probe, summarizeProbes } from "../../verify/pod-network";
 import { withRetry, waitFor } from "../../verify/wait-for";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
-import { hasChangedKubernetes, isRepairing } from "../begun-hop";
+import { hasChangedKubernetes } from "../begun-hop";
 import { probeAcrossNodes } from "../observation/network-paths";
 import { describeProbe, isLossAllowed } from "../observation/node-losses";
 import type { RunState } from "../run-state";
@@ -17,6 +17,8 @@ import { checksFailedError } from "../checks";
 import { concludeRegression } from "../failure/regressions";
 import { overruleCommand } from "../overruling";
 import { measureHealthPort, hasLostHealthPort } from "./proxy-health-port";
+import { hopPolicy } from "../hop-policy";
+import { nodesAwaitingRepair } from "../damage";
 
 /**
  * Measures how kube-proxy and the pod network work before a Kubernetes hop.
@@ -36,7 +38,8 @@ export function measureDataPath(run: RunState): Promise<DataPathBaseline> {
     const workloads = [...new Set(reached.map(({ pod }) => workloadName(pod)))];
     const ofReached = probes.filter(({ pod }) => workloads.includes(workloadName(pod)));
     const isolatedNodes = failuresByNode(ofReached).map(({ pod }) => pod.node);
-    return { unsynced, hasHealthPort, workloads, isolatedNodes };
+    const reachedNodes = [...new Set(reached.map(({ pod }) => pod.node))];
+    return { unsynced, hasHealthPort, workloads, isolatedNodes, reachedNodes };
   };
   return withRetry(run.ports, { what: "the pod network to be measured", request });
 }
@@ -70,9 +73,18 @@ export async function findNetworkFailure(
   return failed && describeProbe(failed);
 }
 
+/** What must work now. In a repair, that is what worked when it began, and only its end requires the rest. */
+function expectedPaths(run: RunState): Pick<DataPathBaseline, "workloads" | "isolatedNodes"> {
+  const { excused } = hopPolicy(run);
+  const baseline = (excused ?? run.progress.recordedHop?.kubernetes)?.dataPath;
+  const { workloads = [], isolatedNodes = [], reachedNodes = [] } = baseline ?? {};
+  // The broken version may have cut off a node that had no pod to probe.
+  const untested = [...nodesAwaitingRepair(run)].filter((node) => !reachedNodes.includes(node));
+  return { workloads, isolatedNodes: [...isolatedNodes, ...untested] };
+}
+
 async function findFailedProbes(run: RunState, node?: string): Promise<readonly Probe[]> {
-  const { workloads = [], isolatedNodes = [] } =
-    run.progress.recordedHop?.kubernetes?.dataPath ?? {};
+  const { workloads, isolatedNodes } = expectedPaths(run);
   if (workloads.length === 0 || isLossAllowed(run, "pod-network")) return [];
   // A rollout replaces the pods and their template, so they are recognized by their workload.
   const probes = await probeAcrossNodes(
@@ -121,7 +133,7 @@ export async function awaitPodNetwork(
 
 /** In a Kubernetes hop, requires the pod network of all nodes, or of one with a new kubelet. Throws UpgradeError CHECKS_FAILED. */
 export async function requirePodNetwork(run: RunState, node?: string): Promise<void> {
-  if (run.progress.recordedHop?.kind !== "kubernetes" || isRepairing(run)) return;
+  if (run.progress.recordedHop?.kind !== "kubernetes") return;
   const error = await awaitPodNetwork(run, node);
   if (error === undefined) return;
   // What an earlier run has changed may have worked for days.

@@ -8,13 +8,13 @@ import type { WorkloadRollout } from "../../model/unresolved";
 import { templateRejection } from "../../state/held-kubernetes";
 import { withRetry } from "../../verify/wait-for";
 import { describeWorkload } from "../../workloads/workload";
-import { isRepairing } from "../begun-hop";
 import { perRun, requireControlPlaneNode, type RunState } from "../run-state";
 import { readObject, recordedRollouts } from "./record-rollouts";
 import { isRestorable, restoreIfPossible } from "./restore-add-ons";
 import { revisionOf, templateOf } from "../../workloads/templates";
 import { areShipped, type ShippedWorkload } from "../../workloads/shipped-workloads";
 import { isRollback } from "../../state/repair";
+import { hopPolicy } from "../hop-policy";
 
 /** The holds that this run has added, which its later hops must respect too. */
 const added = perRun((): Rejection[] => []);
@@ -47,7 +47,7 @@ export async function holdFailedTemplates(
 
 async function holdSuspects(run: RunState, suspects: readonly WorkloadRollout[]): Promise<void> {
   const failed = run.unresolved.hopAtStart?.kubernetes;
-  const restorable = isRepairing(run) ? suspects.filter(isRestorable) : [];
+  const restorable = hopPolicy(run).startsWithFailedParts ? suspects.filter(isRestorable) : [];
   if (failed === undefined) return;
   if (restorable.length === 0 && (await findUndone(run, suspects)) === undefined) return;
   const rejection = templateRejection(requireControlPlaneNode(run).name, failed, suspects);

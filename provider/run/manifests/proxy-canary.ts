@@ -14,7 +14,6 @@ import { type PollResult, waitFor } from "../../verify/wait-for";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { templateOf, revisionOf, hasImageVersion } from "../../workloads/templates";
 import { workloadOf } from "../../workloads/workload";
-import { isRepairing } from "../begun-hop";
 import { whyPatchStays } from "../kubernetes/patch-images";
 import { workingMs } from "../observation/pod-history";
 import { minSteadyMs } from "../observation/pod-symptoms";
@@ -44,6 +43,7 @@ import { expectsHealthPort, probeHealthPort } from "./proxy-health-port";
 import { pauseNote } from "./paused-rollout";
 import { requireNoPodDown } from "./pods-down";
 import { requireChecksOfChange } from "../checks";
+import { hopPolicy } from "../hop-policy";
 
 /** For a crash loop to show, and to last. */
 const minDeadlineMs = 180_000;
@@ -65,7 +65,7 @@ export async function tryNewProxy(
   { isHeld }: Pick<TrialTemplate, "isHeld">,
 ): Promise<void> {
   if (isLossAccepted(run.request, kubeProxyWorkload)) return undoUnfinishedTrial(run);
-  if (!wouldBeRolledBack(run, change) && (await findPausedProxy(run)) === undefined) return;
+  if (!needsTrial(run, change) && (await findPausedProxy(run)) === undefined) return;
   const node = await startTrial(run, change, { version: change.to, isHeld });
   if (node === undefined) return undoUnfinishedTrial(run);
   run.progress.notes.push(pauseNote);
@@ -127,12 +127,17 @@ async function findFailure(run: RunState, node: string): Promise<RolloutFailure 
   return first?.kind === "failing" ? replacePod(run, node, lastingFailureFinder(run)) : first;
 }
 
-/** Otherwise a failure would leave the DaemonSet paused, and `kubectl rollout undo` would replace no pod. */
-function wouldBeRolledBack(run: RunState, { from, to }: UpgradeKubernetes): boolean {
-  if (!run.request.rollbackOnFailure || !isOlder(from, to) || isRepairing(run)) return false;
+/**
+ * Without a rollback, a failure leaves the DaemonSet paused, and `kubectl rollout undo` replaces no pod. A repair has no way
+ * back in any case, so the trial is all that protects a kube-proxy that works.
+ */
+function needsTrial(run: RunState, { from, to }: UpgradeKubernetes): boolean {
+  if (!run.request.rollbackOnFailure || !isOlder(from, to)) return false;
   const rollout = recordedRollouts(run).find(isKubeProxy);
   if (!rollout?.isOfTalos) return false;
-  return whyPatchStays(run, { node: "Kubernetes", from }) === undefined;
+  const { excused } = hopPolicy(run);
+  if (excused === undefined) return whyPatchStays(run, { node: "Kubernetes", from }) === undefined;
+  return run.snapshot.kubeProxy.every(({ ready }) => ready) && !excused.dataPath?.unsynced.length;
 }
 
 /** A node that is no Service's last target, if there is one. Undefined if there is nothing to protect. Throws PortError. */

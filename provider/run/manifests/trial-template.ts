@@ -28,9 +28,9 @@ import {
 } from "./restore-add-ons";
 import { callFailedError, withRetry } from "../../verify/wait-for";
 import { fieldsOf, type Fields } from "../../model/fields";
-import { isRepairing } from "../begun-hop";
 import { requireRollouts } from "./verify-rollouts";
 import { lowestVersion } from "../../model/version";
+import { hopPolicy } from "../hop-policy";
 
 /** talosctl adds it to what it applies. An apply without it would remove it. */
 const inventoryAnnotation = "config.k8s.io/owning-inventory";
@@ -109,7 +109,7 @@ export async function undoUnfinishedTrial(run: RunState, continued?: Version): P
   if (rollout === undefined || !(await restoreIfPossible(run, rollout)))
     await restoreOldestImage(run);
   // A repair may have to fix the control plane first.
-  if (rollout !== undefined && !isRepairing(run)) await requireRollouts(run, [rollout]);
+  if (rollout !== undefined && hopPolicy(run).verifiesEarlierRunsFirst) await requireRollouts(run, [rollout]);
 }
 
 /** Without a record, only the other nodes' pods show what ran before. */

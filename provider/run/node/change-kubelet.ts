@@ -6,7 +6,6 @@ import { applyPatch, preparePatch } from "../kubernetes/patch-images";
 import { startObservation } from "../observation/detect-regressions";
 import { watchKubelet } from "./watch-kubelet";
 import { requireRecovery } from "../workloads/workload-baseline";
-import { isRepairing } from "../begun-hop";
 import type { NodeTurn } from "./node-turn";
 import { requireImage } from "../images/pull-image";
 import { awaitStaticPods } from "../kubernetes/await-components";
@@ -50,8 +49,6 @@ export async function verifyRemainingPods(
   runningMs: number,
 ): Promise<void> {
   if (isOlder(change.from, change.to)) await watchKubelet(run, change.node, runningMs);
-  // What a repair does not bring back at once is required at its end.
-  if (isRepairing(run)) return;
   await requirePodNetwork(run, change.node);
   // Every device plugin has to register again.
   const isSteady = (): Promise<boolean> => Promise.resolve(true);

@@ -6,9 +6,9 @@ import { isOlder } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { isServing } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
-import { isRepairing } from "../begun-hop";
 import type { RunState } from "../run-state";
 import { controlPlaneOf } from "../../model/snapshot";
+import { hopPolicy } from "../hop-policy";
 
 type Candidates = readonly [UpgradeNode, ...UpgradeNode[]];
 
@@ -20,7 +20,7 @@ export async function rankFirstNodes(run: RunState, pending: Candidates): Promis
       cordonState !== undefined || run.progress.upgraded.get(name)?.to === pending[0].to,
   );
   // A rollback starts with the node that has failed.
-  const isRollback = isRepairing(run) || pending.some(({ from, to }) => isOlder(to, from));
+  const isRollback = hopPolicy(run).startsWithFailedParts || pending.some(({ from, to }) => isOlder(to, from));
   if (hasBegun || isRollback) return pending;
   return sortByLastReplicas(run, await withoutEndpointNode(run, pending));
 }

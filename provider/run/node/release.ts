@@ -1,6 +1,5 @@
 import { runsWrongSystem } from "../../model/containment";
 import type { Node } from "../../model/node";
-import { isRepairing } from "../begun-hop";
 import { restoreCordon } from "../drain/cordon";
 import { runHooks } from "../hooks";
 import type { RunState } from "../run-state";
@@ -13,6 +12,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { requireNoLoss, requirePodsHealthy } from "../observation/detect-regressions";
 import { hasKind } from "../failure/error-kinds";
 import { recordedRegressions } from "../failure/regressions";
+import { hopPolicy } from "../hop-policy";
 
 /**
  * Returns the nodes that earlier runs have contained to service, once their own pods are ready. The run's health check
@@ -42,7 +42,7 @@ export async function releaseNodes(run: RunState, nodes: readonly Node[]): Promi
 }
 
 function awaitsRepair(run: RunState, { name, fallback }: Node): boolean {
-  if (isRepairing(run)) return true;
+  if (!hopPolicy(run).verifiesEarlierRunsFirst) return true;
   const isChanged = run.planned.plan.changes.some((each) => "image" in each && each.node === name);
   return isChanged && fallback !== undefined;
 }

@@ -9,7 +9,7 @@ import { isApplicationPod } from "../kubernetes/choose-canary";
 import { perRun, type RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { requireChangedNodesHealthy } from "../observation/detect-regressions";
-import { updatePatch } from "../kubernetes/patch-images";
+import { updatePatch, whyPatchStays } from "../kubernetes/patch-images";
 import { findMachine } from "../../model/unresolved";
 
 const intervalMs = 2_000;
@@ -78,13 +78,12 @@ export async function resumeKubeletWatches(run: RunState): Promise<void> {
 }
 
 /** The first kubelet and the first worker go alone. So do all others if no rollback would undo a fault that has spread. */
-function mayOverlap({ request, progress }: RunState, node: string): boolean {
-  const changed = progress.recordedHop?.nodes ?? [];
+function mayOverlap(run: RunState, node: string): boolean {
+  const changed = run.progress.recordedHop?.nodes ?? [];
+  if (!run.request.rollbackOnFailure || changed.some((each) => whyPatchStays(run, each))) return false;
   const isWorker = changed.some((each) => each.node === node && !each.isControlPlane);
   const watched = changed.filter(({ patched }) => patched?.isWatched);
-  return (
-    request.rollbackOnFailure === true && watched.some((each) => !isWorker || !each.isControlPlane)
-  );
+  return watched.some((each) => !isWorker || !each.isControlPlane);
 }
 
 /** Returns when the period ends. */

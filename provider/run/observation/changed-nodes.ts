@@ -1,5 +1,5 @@
 import { type ChangedNode, ifSameHop, type Verified } from "../../model/unresolved";
-import { continuedHop, isRepairing } from "../begun-hop";
+import { continuedHop } from "../begun-hop";
 import { pendingNodeNames } from "../progress";
 import { type RunState, isReverting, isRolledBack } from "../run-state";
 import { isSameMachine, type Node } from "../../model/node";
@@ -8,6 +8,7 @@ import { type NodeChange, recordedParts } from "../../model/changes/parts";
 import { describeParts, isRunningOn } from "../../model/changes/part-traits";
 import { rebootedNames } from "../../model/plan";
 import { clusterWideChange } from "../../model/changes/kubernetes-change";
+import { hopPolicy, isBrokenVersion } from "../hop-policy";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
@@ -43,8 +44,10 @@ export function observedNodes(run: RunState, stage: HopStage): readonly Observed
  * on each other, like the members of a quorum.
  */
 export function awaitingRepair(run: RunState): ReadonlySet<string> {
-  const { regressions = [] } = run.unresolved.hopAtStart ?? {};
-  if (regressions.length === 0 || !isRepairing(run)) return new Set();
+  const excused = hopPolicy(run).excused?.regressions ?? [];
+  const regressions =
+    run.unresolved.hopAtStart?.regressions?.filter(({ subject }) => excused.includes(subject)) ?? [];
+  if (regressions.length === 0) return new Set();
   const pending = [...rebootedNames(run.planned.plan.changes), ...pendingNodeNames(run)];
   const awaitsControlPlane =
     run.planned.plan.hops[0]?.kind === "kubernetes" && !continuedHop(run)?.isControlPlaneVerified;
@@ -60,7 +63,9 @@ export function awaitingRepair(run: RunState): ReadonlySet<string> {
 export function isClusterObserved(run: RunState): boolean {
   const { recordedHop: hop } = run.progress;
   if (hop?.kind !== "kubernetes" || clusterWideChange(hop) === undefined) return false;
-  return !isRepairing(run) || continuedHop(run)?.isControlPlaneVerified === true;
+  if (hopPolicy(run).excused === undefined) return true;
+  // Until then, a repair has not replaced what all pods depend on.
+  return run.progress.hasUnverifiedKubernetes || continuedHop(run)?.isControlPlaneVerified === true;
 }
 
 /** The parallel workers whose change has begun, and that are not under observation yet. */
@@ -130,7 +135,7 @@ export function unchangedNodes(run: RunState): readonly string[] {
     if (isRolledBack(run, name)) return true;
     const version = hop?.kind === "kubernetes" ? kubeletVersion : talosVersion;
     // The version that a repair replaces has failed too.
-    if (begun.has(name) || version === hop?.replaces) return false;
+    if (begun.has(name) || isBrokenVersion(run, version)) return false;
     return pending.has(name) || (hop?.kind === "talos" && talosVersion !== hop.to);
   };
   return run.snapshot.nodes.filter(isUnchanged).map(({ name }) => name);

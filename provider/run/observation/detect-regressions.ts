@@ -2,7 +2,7 @@ import type { UpgradeError } from "../../errors/upgrade-error";
 import type { Regression } from "../../model/regression";
 import { createQueue } from "../../ports/waiting";
 import { withRetry } from "../../verify/wait-for";
-import { continuedHop, isRepairing, updateChangedNode } from "../begun-hop";
+import { continuedHop, updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
 import { isCleared, isConfirmed, judge } from "../failure/judge";
 import { concludeRegression, reportRegression } from "../failure/regressions";
@@ -21,6 +21,7 @@ import { pressureSignal } from "./pressure-signal";
 import { acceptRestarts } from "./pod-history";
 import { changedNodes } from "../../model/unresolved";
 import { listPodsWithRetry } from "../retried-reads";
+import { hopPolicy } from "../hop-policy";
 
 /** A signal whose failure would also fail another is listed before it. */
 const signals: readonly Signal[] = [
@@ -83,7 +84,7 @@ export function requirePodsHealthy(run: RunState, selection: Selection): Promise
 
 /** An earlier run may have ended before its hop's last comparison passed. The next hop would overwrite the way back. */
 export async function endEarlierObservation(run: RunState): Promise<void> {
-  const isOtherHop = continuedHop(run) === undefined && !isRepairing(run);
+  const isOtherHop = continuedHop(run) === undefined && hopPolicy(run).verifiesEarlierRunsFirst;
   if (!isOtherHop || changedNodes(run.progress.recordedHop).length === 0) return;
   // An operator may have power-cycled the nodes before requesting a fixed release.
   await observeSignals(run, { stage: "ending" }, (signal) => signal !== bootSignal);

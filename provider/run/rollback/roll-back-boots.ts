@@ -56,6 +56,7 @@ import { needsEviction } from "../../workloads/pod";
 import { findPart, hasPart } from "../../model/changes/parts";
 import { findEtcdObstacle } from "../etcd/minor-rollback";
 import { removeTerminatedPods } from "../workloads/terminated-pods";
+import { isBrokenVersion } from "../hop-policy";
 
 /** Saves the logs of the suspected nodes, and contains each or records its rollback. */
 export async function applyRemedies(
@@ -197,7 +198,8 @@ function findObstacle(turn: NodeTurn): string | undefined {
   const { run, node, change } = turn;
   if (change.noRollback !== undefined) return change.noRollback;
   if (turn.parts.length === 0) return "its reboot changed nothing";
-  if (runsWrongSystem(node) || run.progress.recordedHop?.replaces === change.from)
+  const hasBrokenVersion = hasPart(turn.parts, "system") && isBrokenVersion(run, change.from);
+  if (runsWrongSystem(node) || hasBrokenVersion)
     return "its previous system had failed too";
   if (node.staged !== undefined && turn.previousConfiguration === undefined)
     return "its previous machine configuration is not known";

@@ -1,5 +1,5 @@
 import { isOlder } from "../../model/version";
-import { begunRepair, isRepairing } from "../begun-hop";
+import { begunRepair } from "../begun-hop";
 import { clearBaselines, hasStoredBaseline } from "../workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
 import { requireNothing, type RunState, type Step } from "../run-state";
@@ -8,6 +8,7 @@ import { isRebootOnly } from "../../model/plan";
 import { hasUnverifiedAttempt } from "../../state/fallbacks";
 import { requirePodsHealthy } from "../observation/detect-regressions";
 import { changedNodes } from "../../model/unresolved";
+import { hopPolicy } from "../hop-policy";
 
 /** What an unfinished run has broken must recover before another node goes down, and before a run succeeds. */
 export const awaitRecovery: Step = {
@@ -33,7 +34,7 @@ async function requireAll(run: RunState): Promise<void> {
   const nodes = unverifiedNodes(run);
   if (nodes.length === 0) return;
   // The pods that an interrupted run has moved may fail on a changed node, where waiting does not help them.
-  const wasInterrupted = run.unresolved.failure === undefined && !isRepairing(run);
+  const wasInterrupted = run.unresolved.failure === undefined && hopPolicy(run).verifiesEarlierRunsFirst;
   if (wasInterrupted && changedNodes(run.progress.recordedHop).length > 0)
     await requirePodsHealthy(run, { stage: "ending" });
   const code = run.unresolved.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
@@ -57,7 +58,7 @@ function unverifiedNodes(run: RunState): readonly string[] {
         : [],
     ),
   );
-  const repaired = isRepairing(run) ? (begunRepair(run)?.nodes ?? []) : undefined;
+  const repaired = hopPolicy(run).verifiesEarlierRunsFirst ? undefined : (begunRepair(run)?.nodes ?? []);
   return snapshot.nodes
     .filter((node) => hasUnverifiedAttempt(node) || hasStoredBaseline(run, node.name))
     .filter(({ name, fallback }) => fallback === undefined && !rolledBack.has(name))

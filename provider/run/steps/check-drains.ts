@@ -12,10 +12,10 @@ import { pressureHasEnded } from "../conditions/node-pressure";
 import { kubeletDrainNames } from "../../model/changes/node-patches";
 import { leavingStrandedPods } from "../drain/stranded-pods";
 import { isFailing } from "../../model/regression";
-import { isRepairing } from "../begun-hop";
 import { recordedRegressions } from "../failure/regressions";
 import { pendingDamage } from "../damage";
 import { recordExcusedPdbs } from "../drain/excused-pdbs";
+import { hopPolicy } from "../hop-policy";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
 export const checkDrains: Step = {
@@ -69,7 +69,7 @@ async function checkAll(run: RunState): Promise<void> {
 /** Failing pods block their PDBs until this run has rescued them, or repaired their node. Each drain is still checked. */
 function mayEndRegression(run: RunState): boolean {
   if (!recordedRegressions(run).some(isFailing)) return false;
-  return isRepairing(run) || run.unresolved.failure === undefined;
+  return hopPolicy(run).startsWithFailedParts || run.unresolved.failure === undefined;
 }
 
 /** Records what is broken before the run's first change, and is therefore not waited for. */

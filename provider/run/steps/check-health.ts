@@ -25,10 +25,10 @@ import {
 } from "../run-state";
 import { throwIfStopped, stopError } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
-import { isRepairing } from "../begun-hop";
 import { withRepairAdvice } from "../../plan/declared-repair";
 import { overruledIn } from "../overruling";
 import { checkOverruling } from "../../model/overrulable";
+import { hopPolicy } from "../hop-policy";
 
 // With a cordoned node, `talosctl health` always runs into its timeout. The earlier checks have finished by this time.
 const cordonedMs = 60_000;
@@ -74,7 +74,7 @@ export const checkHealth: Step = {
 
 async function checkWithTalosctl(run: RunState, deadlineMs: number): Promise<void> {
   // talosctl cannot leave out what the failed version has broken, or a single check.
-  if (isRepairing(run) || overruledIn(run).some((name) => name in checkOverruling)) {
+  if (!hopPolicy(run).requiresHealthyStart || overruledIn(run).some((name) => name in checkOverruling)) {
     await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
     return;
   }

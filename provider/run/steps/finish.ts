@@ -17,14 +17,7 @@ import {
   type UpdateProfile,
 } from "../../model/plan";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
-import {
-  isRepairing,
-  forgetChangedNodes,
-  continuedHop,
-  recordVerifiedControlPlane,
-  recordSuspectRollouts,
-  hasChangedKubernetes,
-} from "../begun-hop";
+import { forgetChangedNodes, continuedHop, recordVerifiedControlPlane, recordSuspectRollouts, hasChangedKubernetes } from "../begun-hop";
 import { requireHealthChecks, waitForChecks } from "../checks";
 import { clearBaselines } from "../workloads/stored-baselines";
 import { requireRecovery, probeRecovery } from "../workloads/workload-baseline";
@@ -38,6 +31,7 @@ import { requirePodNetwork } from "../manifests/data-path";
 import { requireExcusedPdbs } from "../drain/excused-pdbs";
 import { forgetAddOnSettings } from "../manifests/add-on-settings";
 import { undoUnfinishedTrial } from "../manifests/trial-template";
+import { hopPolicy } from "../hop-policy";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
@@ -76,7 +70,7 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
 export async function requireEarlierDataPath(run: RunState): Promise<void> {
   await undoUnfinishedTrial(run);
   if (!hasChangedKubernetes(run)) await requirePodNetwork(run);
-  if (!isRepairing(run)) await requireSuspectRollouts(run);
+  if (hopPolicy(run).verifiesEarlierRunsFirst) await requireSuspectRollouts(run);
 }
 
 function requireNothingPending(run: RunState): void {
@@ -100,11 +94,8 @@ export const verifyControlPlane: Step = {
   action: () => Promise.resolve(),
   // The health checks are a condition of the first kubelet's turn.
   verify: async (run) => {
-    // What a repair does not bring back at once is required at its end.
-    if (!isRepairing(run)) {
-      await requirePodsHealthy(run, { stage: "under-way" });
-      await requireRecovery(run, [...run.progress.workloadBaselines.keys()]);
-    }
+    await requirePodsHealthy(run, { stage: "under-way" });
+    await requireRecovery(run, [...run.progress.workloadBaselines.keys()]);
     recordVerifiedControlPlane(run);
   },
 };
@@ -148,17 +139,16 @@ export const verifyKubernetes: Step = {
     });
     await requireHealthChecks(run, "after the upgrade of Kubernetes, before the next change");
     // The kubelets have restarted, so every device plugin has to register again.
-    // If a repair follows, the baselines stay stored and are required after it.
-    if (!isRepairing(run)) {
-      await requireRecovery(run, nodes, "NODE_HAS_LESS", { recoveredAt });
-      await clearBaselines(run, nodes);
-    }
+    await requireRecovery(run, nodes, "NODE_HAS_LESS", { recoveredAt });
+    // If a repair follows, the baselines stay stored, and what it excuses is required after it.
+    const isComplete = hopPolicy(run).excused === undefined;
+    if (isComplete) await clearBaselines(run, nodes);
     // A pod may have crashed during those waits.
     await requirePodsHealthy(run, { stage: "ending" });
     // From now on, the kubelets can go back only together with the control plane.
     if (isReached)
       forgetChangedNodes(run, progress.recordedHop?.nodes.map(({ node }) => node) ?? []);
-    if (!isRepairing(run)) recordSuspectRollouts(run, []);
+    if (isComplete) recordSuspectRollouts(run, []);
     progress.hasUnverifiedKubernetes = false;
   },
 };

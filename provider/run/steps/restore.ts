@@ -5,7 +5,6 @@ import { UpgradeError, hasCode } from "../../errors/upgrade-error";
 import { releaseWorkers } from "../drain/autoscalers";
 import { restoreCordon } from "../drain/cordon";
 import { removeTaints } from "../drain/taints";
-import { isRepairing } from "../begun-hop";
 import { runHooks } from "../hooks";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { waitForChecks } from "../checks";
@@ -15,6 +14,7 @@ import { isContained } from "../../model/containment";
 import type { Node } from "../../model/node";
 import { releaseNodes } from "../node/release";
 import { awaitRecovery } from "./await-recovery";
+import { hopPolicy } from "../hop-policy";
 
 /** After the backup, because it is a change, and before any drain, which needs these nodes to be schedulable. */
 export const restoreCordons: Step = {
@@ -117,7 +117,7 @@ export const clearFallbacks: Step = {
   repeats: "once",
   changesCluster: true,
   // The baseline of a node that has not recovered must outlast the repair of another.
-  isDue: (run) => pendingClears(run).length > 0 && !isRepairing(run),
+  isDue: (run) => pendingClears(run).length > 0 && hopPolicy(run).verifiesEarlierRunsFirst,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: clearAll,

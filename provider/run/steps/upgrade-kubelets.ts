@@ -4,7 +4,7 @@ import { hasCode } from "../../errors/upgrade-error";
 import type { NodePatch } from "../../model/changes/parts";
 import { type ChangedNode, findMachine } from "../../model/unresolved";
 import { groupReader } from "../../plan/requested";
-import { continuedHop, recordSoak, isRepairing } from "../begun-hop";
+import { continuedHop, recordSoak } from "../begun-hop";
 import { throwIfDeleted } from "../drain/cordon";
 import { chooseCanary } from "../kubernetes/choose-canary";
 import { upgradeNodeAlone } from "../node/upgrade-node";
@@ -18,6 +18,7 @@ import { upgradeAllWorkers } from "./upgrade-nodes";
 import { apiServerVersionsOf } from "../../model/snapshot";
 import { minorDistance } from "../../model/version";
 import { listPodsWithRetry } from "../retried-reads";
+import { hopPolicy } from "../hop-policy";
 
 /** One node first, then the workers by their settings, and then the control-plane nodes one at a time. */
 export const upgradeKubelets: Step = {
@@ -56,7 +57,7 @@ async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
 
 /** Call before the control plane changes. A rollout cannot finish on a node whose kubelet does not work. */
 export async function repairFailedKubelets(run: RunState): Promise<void> {
-  if (!isRepairing(run)) return;
+  if (!hopPolicy(run).startsWithFailedParts) return;
   const failed =
     run.unresolved.hopAtStart?.nodes.filter(({ patched, hasFailed }) => patched && hasFailed) ?? [];
   const unready = run.snapshot.nodes.filter(({ kubernetesReady }) => !kubernetesReady);

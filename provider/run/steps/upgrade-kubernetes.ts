@@ -1,12 +1,6 @@
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../model/snapshot";
 import { minorDistance, type Version } from "../../model/version";
-import {
-  isRepairing,
-  recordChange,
-  continuedHop,
-  forgetChangedNodes,
-  recordCheckedControlPlane,
-} from "../begun-hop";
+import { recordChange, continuedHop, forgetChangedNodes, recordCheckedControlPlane } from "../begun-hop";
 import { merge, storeBaselines } from "../workloads/stored-baselines";
 import { renewBackup } from "../etcd/backup";
 import { guardEtcd, awaitEtcdHealth } from "../etcd/quorum";
@@ -21,7 +15,7 @@ import {
 import { throwIfStopped } from "../stopping";
 import { patchControlPlane } from "../kubernetes/patch-control-plane";
 import { recordEarlierProblems } from "./check-drains";
-import { recordBaseline } from "../workloads/workload-baseline";
+import { recordBaseline, listMissingKeys } from "../workloads/workload-baseline";
 import { backUpEtcd } from "./back-up";
 import { requireChangedNodesHealthy, acceptStaticPods } from "../observation/detect-regressions";
 import { runsChange } from "../observation/changed-nodes";
@@ -34,6 +28,7 @@ import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
 import { recordedRollouts } from "../manifests/record-rollouts";
 import { pullAll } from "../images/pull-image";
 import { requireNoPodDown } from "../manifests/pods-down";
+import { hopPolicy, noteEarlierFailures } from "../hop-policy";
 
 // talosctl waits for kube-proxy and the network plugin, which are replaced one node at a time.
 const minTimeoutMs = 3_600_000;
@@ -60,8 +55,9 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   await guardEtcd(run);
   await recordWorkloads(run);
   run.progress.kubernetesVersion = undefined;
+  await measureEarlierFailures(run, change.to);
   if (hasOnlyKubeletsLeft(run, change.to)) return requirePodNetwork(run);
-  run.progress.dataPath = await measureDataPath(run);
+  run.progress.dataPath = hopPolicy(run).excused?.dataPath ?? (await measureDataPath(run));
   forgetOverwrittenNodes(run);
   // A missing image must stop the hop before its control plane changes.
   await pullAll(run, pendingKubelets(run), run.request.timeouts.nodeMs);
@@ -110,6 +106,14 @@ async function recordWorkloads(run: RunState): Promise<void> {
   await storeBaselines(run, nodes);
 }
 
+/** The baselines of a repair are from before the failure, and only its end can meet them. */
+async function measureEarlierFailures(run: RunState, version: Version): Promise<void> {
+  const { excused } = hopPolicy(run);
+  if (excused === undefined || excused.workloads !== undefined) return;
+  const workloads = await listMissingKeys(run);
+  noteEarlierFailures(run, version, { workloads, dataPath: await measureDataPath(run) });
+}
+
 /** Once the control plane is ahead again, what an outdated configuration has reverted would look like a rollback. */
 function forgetOverwrittenNodes(run: RunState): void {
   const overwritten = (continuedHop(run)?.nodes ?? []).filter((each) => !runsChange(run, each));
@@ -122,7 +126,8 @@ function forgetOverwrittenNodes(run: RunState): void {
 
 /** No version shows whether the manifests were applied. The repair of an add-on needs them again. */
 function hasOnlyKubeletsLeft(run: RunState, version: Version): boolean {
-  if (isRepairing(run) && recordedRollouts(run).some(({ isSuspect }) => isSuspect)) return false;
+  const hasSuspectAddOn = recordedRollouts(run).some(({ isSuspect }) => isSuspect);
+  if (hasSuspectAddOn && hopPolicy(run).startsWithFailedParts) return false;
   return (
     continuedHop(run)?.isControlPlaneVerified === true && countLagging(run.snapshot, version) === 0
   );

@@ -10,10 +10,11 @@ import { upgradeNodeAlone } from "../node/upgrade-node";
 import { dueSoak, hasUnsoakedPods, soak } from "../workers/soak";
 import { isStop } from "../stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
-import { isRepairing, recordSoak } from "../begun-hop";
+import { recordSoak } from "../begun-hop";
 import { rankFirstNodes } from "../node/first-node";
 import type { Version } from "../../model/version";
 import { isHealthyNode } from "../../model/damage";
+import { hopPolicy } from "../hop-policy";
 
 /** One node at a time. The loop plans again before the next. */
 export const upgradeControlPlaneNodes: Step = {
@@ -55,7 +56,7 @@ async function chooseNext(
   const isBroken = run.snapshot.nodes.some(
     (node) => node.name === first.node && !isHealthyNode(node),
   );
-  if (first.hasFailedMember ?? (isBroken && isRepairing(run))) return first;
+  if (first.hasFailedMember ?? (isBroken && hopPolicy(run).startsWithFailedParts)) return first;
   const contained = changes.find(({ node }) => run.progress.nodes.outOfService.has(node));
   if (contained !== undefined) return contained;
   const [failed, ...others] = changes.filter((change) => leavesFailedVersion(run, change));

@@ -1,6 +1,5 @@
 import type { RunState } from "../run-state";
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { isRepairing } from "../begun-hop";
 import { ignoringGracefulStops } from "../stopping";
 import { toUpgradeError } from "../run-result";
 import { requireChangedNodesHealthy } from "../observation/detect-regressions";
@@ -15,8 +14,7 @@ import { requireChecksOfChange } from "../checks";
  */
 export async function verifyBeforeStop(run: RunState, error: UpgradeError): Promise<UpgradeError> {
   const isGraceful = error.code === "RUN_STOPPED" && !run.stopping.signal.aborted;
-  // Half a repair is not expected to be healthy.
-  if (!isGraceful || run.progress.begun.length === 0 || isRepairing(run)) return error;
+  if (!isGraceful || run.progress.begun.length === 0) return error;
   try {
     await verifyLastChange(ignoringGracefulStops(run));
     return error;

@@ -2,7 +2,7 @@ import { describeDuration, listed, nameOf } from "../../model/text";
 import type { BegunHop } from "../../model/unresolved";
 import { timeOfDay } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
-import { continuedHop, isRepairing, recordSoak } from "../begun-hop";
+import { continuedHop, recordSoak } from "../begun-hop";
 import { requireHealthChecks } from "../checks";
 import { removeTaints } from "../drain/taints";
 import { clearBaselines, storeBaselines } from "../workloads/stored-baselines";
@@ -18,6 +18,7 @@ import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import { isCrashLooping } from "../../workloads/failing-pods";
 import { observedNodes } from "../observation/changed-nodes";
 import { listPodsWithRetry } from "../retried-reads";
+import { hopPolicy } from "../hop-policy";
 
 /**
  * The soak period that an earlier run of this hop did not complete. One that was interrupted continues, so that it may
@@ -70,7 +71,7 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   const { ports, request, snapshot } = run;
   const { clock, reporter } = ports;
   // What is broken on the nodes that a repair has not reached yet is known already.
-  const skipped = isRepairing(run) ? pendingNodeNames(run) : new Set<string>();
+  const skipped = hopPolicy(run).excused === undefined ? new Set<string>() : pendingNodeNames(run);
   const nodes = snapshot.nodes.map(({ name }) => name).filter((name) => !skipped.has(name));
   // Otherwise every pod that is created during the soak would go to the node that is not yet trusted.
   await removeTaints(run);

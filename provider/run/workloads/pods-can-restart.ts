@@ -2,12 +2,12 @@ import { isLossAccepted, nodesToRepair, startAdvice } from "../../disruption/sta
 import { findStartObstacles, type StartObstacle } from "../../disruption/startup/start-obstacles";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { timeOfDay } from "../../ports";
-import { findRepair } from "../../state/repair";
 import type { RunState } from "../run-state";
 import type { Condition } from "../../verify/await-conditions";
 import { isServing } from "../../workloads/pod";
 import { describeWorkload } from "../../workloads/workload";
 import { type CachedReads, isBroken } from "./cached-reads";
+import { pendingRepair } from "../hop-policy";
 
 /** Every ready pod of the node could start again. It is waited for, since a release may be under way. */
 export function podsCanRestart(run: RunState, node: string): Condition<CachedReads> | undefined {
@@ -47,9 +47,7 @@ export function refuseObstacles(
 }
 
 function suspectsInRun(run: RunState): ReadonlySet<string> {
-  const { snapshot, planned, progress, unresolved } = run;
-  const repair = findRepair({ hops: planned.plan.hops, last: progress.recordedHop, unresolved });
-  return nodesToRepair(snapshot.nodes, repair);
+  return nodesToRepair(run.snapshot.nodes, pendingRepair(run));
 }
 
 function restartError(

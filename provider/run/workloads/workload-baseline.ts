@@ -5,23 +5,20 @@ import { type Fields, fieldsOf } from "../../model/fields";
 import type { Request } from "../../model/request";
 import { unlessPortError } from "../../ports";
 import { withRetry, waitFor, type Waiting } from "../../verify/wait-for";
-import { isRepairing } from "../begun-hop";
 import { pendingHop } from "../progress";
 import type { RunState } from "../run-state";
 import { abortError } from "../stopping";
-import { hasExpired, isAsUnsteadyAsBefore, noteEarlierProblems } from "./earlier-problems";
+import { hasExpired, noteEarlierProblems } from "./earlier-problems";
 import { emptyBaseline, holdsCopies, loadBaseline, merge, parseAmounts } from "./stored-baselines";
 import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
 import { findUnhealthyResources, readResourceHealth, warnUnreadable } from "./workload-health";
-import {
-  daemonSetShortfall,
+import { daemonSetShortfall,
   describeMissing,
   type Loss,
   podShortfall,
   recoveryWatch,
   replicaShortfall,
-  type Shortfall,
-} from "./workload-recovery";
+  type Shortfall, missingKeys } from "./workload-recovery";
 import { countSteadyReplicas, isStillCrashing } from "./crashing-pods";
 import { isLossAccepted } from "../../disruption/startup/exemptions";
 import { metadataOf } from "../../model/kubernetes-objects";
@@ -41,6 +38,8 @@ import { doubleTimeoutCommand } from "../../errors/commands";
 import { reportRecovery, reportUnrecovered } from "./recovery-regressions";
 import { isOnSchedule, recordStartTime } from "./start-times";
 import { unlessComponentFailed } from "../kubernetes/failed-components";
+import { hopPolicy } from "../hop-policy";
+import { repairExcuses, withoutExcusedLosses } from "./excused-losses";
 
 const intervalMs = 5_000;
 // A container that dies soon after each start is ready until then.
@@ -99,11 +98,12 @@ export async function recordBaseline(
     },
   });
   const withFallback = run.snapshot.nodes.filter(({ fallback }) => fallback !== undefined);
+  const hasExcuses = hopPolicy(run).excused !== undefined;
   // The missing replicas may be on nodes that the repair has not reached yet.
-  const isPartRepair = isRepairing(run) && (pendingHop(run.planned.plan)?.changes.length ?? 0) > 1;
+  const isPartRepair = hasExcuses && (pendingHop(run.planned.plan)?.changes.length ?? 0) > 1;
   // Likewise, a custom resource may be unhealthy until the repair's last change. A soak always precedes one.
   const changesLeft = run.planned.plan.hops.flatMap(({ changes }) => changes).length;
-  const awaitsRepair = withReplicas && isRepairing(run) && (!isRetry || changesLeft > 1);
+  const awaitsRepair = withReplicas && hasExcuses && (!isRetry || changesLeft > 1);
   for (const { name, ready, resources, health, stored } of baselines) {
     // What a fallback removed only comes back with the node's next upgrade.
     const applies = isRetry || withFallback.every((node) => node.name !== name);
@@ -333,19 +333,39 @@ function describeLoss(loss: Loss): string {
   return `${loss.node}: ${describeMissing(loss)}`;
 }
 
-/** What the nodes are missing, compared with their baselines. Throws PortError. */
+/**
+ * The keys of the workloads, custom resources and node resources that are missing from any baseline.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED.
+ */
+export async function listMissingKeys(run: RunState): Promise<readonly string[]> {
+  const losses = await withRetry(run.ports, {
+    node: "cluster",
+    what: "Kubernetes to report what is ready",
+    request: () => compareWithBaselines(run, [...run.progress.workloadBaselines.keys()], {}),
+  });
+  return [...new Set(losses.flatMap(missingKeys))];
+}
+
+/** What the nodes are missing, compared with their baselines, unless that is no fault of the change. Throws PortError. */
 export async function findLosses(
+  run: RunState,
+  names: readonly string[],
+  scope: RecoveryOptions,
+): Promise<readonly Loss[]> {
+  const losses = await compareWithBaselines(run, names, scope);
+  return withoutExcusedLosses(run, losses).filter((loss) => missingKeys(loss).length > 0);
+}
+
+async function compareWithBaselines(
   run: RunState,
   names: readonly string[],
   { only, isNodeOnly }: RecoveryOptions,
 ): Promise<readonly Loss[]> {
   const reads = newCachedReads(run, scopeFor(names));
   const found = await readNodes(reads, names);
-  const changes = isRepairing(run) ? (pendingHop(run.planned.plan)?.changes ?? []) : [];
-  const unrepaired = changes
-    .flatMap((change) => ("node" in change ? change.node : []))
-    .filter((name) => !names.includes(name));
-  const losses = await Promise.all(
+  const unrepaired = [...repairExcuses(run, names).nodes];
+  return Promise.all(
     names.map(async (name): Promise<Loss> => {
       const node = found.find((each) => each.name === name);
       const all = run.progress.workloadBaselines.get(name) ?? emptyBaseline;
@@ -361,23 +381,12 @@ export async function findLosses(
       return {
         node: name,
         isDeleted: node === undefined,
-        workloads: shortfalls.filter((shortfall) => !isUsual(run, shortfall)),
+        workloads: shortfalls,
         unhealthy: await findUnhealthyResources(reads, health, unrepaired),
         resources: node === undefined ? [] : lostResources(run.request, resources, node),
       };
     }),
   );
-  return losses.filter(
-    ({ workloads, unhealthy, resources }) =>
-      workloads.length + unhealthy.length + resources.length > 0,
-  );
-}
-
-/** A stateful pod is waited for nevertheless, because its peers may need it for their quorum. */
-function isUsual(run: RunState, { unreadyPods }: Shortfall): boolean {
-  const isTolerated = (pod: PodFacts): boolean =>
-    isAsUnsteadyAsBefore(run, pod) && !isStateful(workloadOf(pod));
-  return unreadyPods.length > 0 && unreadyPods.every(isTolerated);
 }
 
 function withoutAcceptedLosses(request: Request, baseline: Amounts): Amounts {

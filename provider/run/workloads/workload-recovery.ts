@@ -5,19 +5,18 @@ import { getOrCreate } from "../../model/memoize";
 import { listed } from "../../model/text";
 import { crashLoopRestarts, describeUnreadyPod, isStarting } from "../../workloads/failing-pods";
 import { hasFinished, isActive, isServing, type PodFacts, restartCount } from "../../workloads/pod";
-import {
-  controllerOf,
+import { controllerOf,
   describeWorkload,
   isKind,
   isReplicated,
-  type WorkloadRef,
-} from "../../workloads/workload";
+  type WorkloadRef, workloadKey } from "../../workloads/workload";
 import type { PodKeys } from "../../workloads/workload-cache";
 import { type CachedReads, isBroken } from "./cached-reads";
 import { readOutageCauses } from "./outage-causes";
 
 /** A workload that has fewer ready pods than it had. */
 export interface Shortfall {
+  readonly owner: WorkloadRef;
   readonly text: string;
   readonly unreadyPods: readonly PodFacts[];
   /** None of its replicas is ready. */
@@ -43,6 +42,12 @@ export interface Loss {
 
 export function describeMissing({ workloads, unhealthy, resources }: Loss): string {
   return [...workloads, ...unhealthy, ...resources].map(({ text }) => text).join(", ");
+}
+
+/** The `workloadKey` of each workload and custom resource, and the name of each resource of the node. */
+export function missingKeys({ workloads, unhealthy, resources }: Loss): readonly string[] {
+  const owners = [...workloads, ...unhealthy].map(({ owner }) => workloadKey(owner));
+  return [...owners, ...resources.map(({ name }) => name)];
 }
 
 /**
@@ -72,7 +77,7 @@ export async function replicaShortfall(
   const jobPods = isReplicated(owner)
     ? []
     : await reads.workloads.podsBy(jobKeys, owner.namespace, describeWorkload(owner));
-  return { text, unreadyPods, isDown, jobPods };
+  return { owner, text, unreadyPods, isDown, jobPods };
 }
 
 const jobKeys: PodKeys = async (pod, workloads) => {
@@ -168,7 +173,7 @@ export async function daemonSetShortfall(
   const { currentNumberScheduled, desiredNumberScheduled } = fieldsOf(set["status"]);
   const isMissing = Number(currentNumberScheduled) < Number(desiredNumberScheduled);
   const text = `${describeWorkload(owner)}: it has no pod on the node`;
-  return isMissing ? { text, unreadyPods: [], isDown: false } : undefined;
+  return isMissing ? { owner, text, unreadyPods: [], isDown: false } : undefined;
 }
 
 function isRollingWithinLimit({ spec, status }: Fields, { desired, ready }: Replicas): boolean {
@@ -188,7 +193,7 @@ function unreadyOnNode(
   const unreadyPods = pods.filter((pod) => !isBroken(reads, pod));
   if (unreadyPods.length === 0) return undefined;
   const text = `${describeWorkload(owner)}: ${listed(unreadyPods.map(describeUnreadyPod))}`;
-  return { text, unreadyPods, isDown: false };
+  return { owner, text, unreadyPods, isDown: false };
 }
 
 /**

@@ -10,7 +10,6 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import type { WorkloadBaseline } from "../../model/fallback";
 import { describeDuration, listed } from "../../model/text";
 import { withRetry } from "../../verify/wait-for";
-import { isRepairing } from "../begun-hop";
 import type { Condition, Verdict } from "../../verify/await-conditions";
 import { perRun, type RunState } from "../run-state";
 import { emptyBaseline, inheritedBaseline, storeAwaited } from "./stored-baselines";
@@ -33,6 +32,7 @@ import {
 } from "../../workloads/workload";
 import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
 import { doubleTimeoutCommand } from "../../errors/commands";
+import { hopPolicy } from "../hop-policy";
 
 const intervalMs = 10_000;
 
@@ -67,7 +67,7 @@ export async function addOnsAreSafeAtStart(
   for (const resource of unsafe)
     if (resource.rule.toleratedAtStart === true) tolerated.add(workloadKey(resource));
   // A repair decides for each node, since the unsafe member may be on the one that it repairs.
-  if (isRepairing(run) || unsafe.every((each) => tolerated.has(workloadKey(each))))
+  if (!hopPolicy(run).requiresHealthyStart || unsafe.every((each) => tolerated.has(workloadKey(each))))
     return undefined;
   return addOnsAreSafe(run, nodes);
 }
@@ -131,7 +131,7 @@ async function readOn(
   nodes: readonly string[],
 ): Promise<AddOnResources> {
   const pods = (await reads.workloads.podsOn(nodes)).filter(
-    isRepairing(run) ? isServing : isActive,
+    hopPolicy(run).requiresHealthyStart ? isActive : isServing,
   );
   return readAddOnResources(reads.kubernetes, reads.addOns, pods);
 }
@@ -182,7 +182,7 @@ export function resourcesAreHealthy(run: RunState, node: string): Condition<Cach
 
 /** Any other run has waited for this before its first node. */
 function expectedByRepair(run: RunState): WorkloadBaseline {
-  return isRepairing(run) ? inheritedBaseline(run) : emptyBaseline;
+  return hopPolicy(run).verifiesEarlierRunsFirst ? emptyBaseline : inheritedBaseline(run);
 }
 
 /** Whether the node's own failed upgrade may be why an application is degraded, so that waiting would not help. */
@@ -191,7 +191,7 @@ function mayBeCause(run: RunState, node: string): boolean {
   const failedSoak = failure === "SOAK_FAILED" && hop?.soak?.node === node;
   const hasFallback = run.before.nodes.some(({ name, fallback }) => name === node && fallback);
   if (run.progress.upgraded.has(node)) return false;
-  return hasFallback || (isRepairing(run) && (failedSoak || isUnverified(run, node)));
+  return hasFallback || (hopPolicy(run).startsWithFailedParts && (failedSoak || isUnverified(run, node)));
 }
 
 function verdictFor({ request }: RunState, problems: readonly string[]): Verdict {

@@ -1,6 +1,6 @@
 import type { ControlPlaneComponentName, SimulatedCluster, SimulatedNode } from "../types";
 
-interface ComponentStart {
+export interface ComponentStart {
   readonly node: SimulatedNode;
   readonly component: ControlPlaneComponentName | "kubelet";
   readonly image: string;

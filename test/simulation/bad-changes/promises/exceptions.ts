@@ -5,7 +5,7 @@ import { versions } from "../../cases/existing-stack";
 import { type Image, readImages, tagOf } from "./images";
 import type { OpenRow } from "./open-row";
 import type { Verdict } from "./verdicts";
-import { requestedVersions } from "./requests";
+import { brokenVersion, requestedVersions } from "./requests";
 import { isCoincidence } from "./row";
 
 interface Exception {
@@ -82,6 +82,9 @@ const exceptions: readonly Exception[] = [
 ];
 
 export function findException(open: OpenRow, promise: Verdict["promise"]): string | undefined {
+  const isWayBack = promise === "way out" && open.row.next !== "fixed release";
+  if (isWayBack && brokenVersion(open.row) !== undefined)
+    return "The way back from a repair leads to the version that is declared broken.";
   // Where there is no remedy, the error must say so.
   const isAdmitted = open.jobs.some(({ text }) => text.includes("There is no way back"));
   if (promise === "way out" && open.row.next === "printed remedy" && !isAdmitted) return undefined;

@@ -1,4 +1,5 @@
 import { type Row, isFailureOfSystem } from "./row";
+import { brokenVersion } from "./requests";
 import { shapes } from "../applications";
 import { controlPlaneComponents } from "../../../../simulator/cluster/types";
 
@@ -10,6 +11,10 @@ interface Cell {
 
 /** The guilty cells in which a run stops without a rollback, despite `rollbackOnFailure`. None of them may succeed. */
 const cells: readonly Cell[] = [
+  {
+    reason: "Nothing returns to a version that is declared broken.",
+    includes: (row) => brokenVersion(row) !== undefined,
+  },
   {
     reason: "A user's own manifest is never downgraded.",
     includes: ({ culprit }) => culprit === "bootstrap manifest",

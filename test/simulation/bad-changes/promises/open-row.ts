@@ -10,6 +10,7 @@ import {
   stackWithApplications,
 } from "../applications";
 import { cordonedNodes } from "../breakages";
+import { breakRunningVersion } from "./broken-versions";
 import { culprits } from "./culprits";
 import { changedImages, type Image, readImages } from "./images";
 import { initialVersions, settingsOf } from "./requests";
@@ -65,6 +66,7 @@ export async function openRow(row: Row, log?: Log): Promise<OpenRow> {
   if (!row.hasKubeProxy && row.culprit !== "kube-proxy") disableKubeProxy(stack.sim);
   addApplication(stack, row);
   const scene = { stack, row, culprit: culprits[row.culprit](stack, row) };
+  await breakRunningVersion(stack, row);
   const isShowing = symptoms[row.symptom](scene);
   failsCheck = () => isShowing() && (row.symptom === "fails a health check" || stack.ready() === 0);
   await stack.wait(30 * minuteMs);

@@ -1,15 +1,15 @@
 import type { Log } from "./open-row";
-import { drawRow, type Row } from "./row";
+import { describeOptionalDimensions, drawRow, type OptionalDimension, type Row } from "./row";
 import { type RowResult, runRow } from "./run-row";
 import { isBroken, promises, type Verdict } from "./verdicts";
 
 type SeedVerdict = Verdict & { readonly seed: number };
 
 /** Prints each failure as it occurs, and then the counts. Returns whether every promise was kept. */
-export async function scoreSeeds(seeds: readonly number[], print: Log): Promise<boolean> {
+export async function scoreSeeds(seeds: readonly number[], print: Log, optional: readonly OptionalDimension[] = []): Promise<boolean> {
   const all: SeedVerdict[] = [];
   for (const [index, seed] of seeds.entries()) {
-    const row = drawRow(seed);
+    const row = drawRow(seed, optional);
     const result = await runRow(row).catch(asCrash);
     all.push(...result.verdicts.map((verdict) => ({ ...verdict, seed })));
     if (result.verdicts.some(isBroken))
@@ -47,6 +47,7 @@ function describeRow(row: Row): string {
     row.healthChecks && "checks",
     !row.hasKubeProxy && "no kube-proxy",
     row.obstacle !== "none" && `${row.obstacle} at ${row.obstacleMinutes} min`,
+    ...describeOptionalDimensions(row),
   ];
   return [row.culprit, row.symptom, steps, row.shape, ...options.filter(Boolean), row.next].join(
     ", ",

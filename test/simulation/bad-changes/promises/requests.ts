@@ -30,9 +30,22 @@ export function settingsOf(row: Row): Properties {
     ...(row.settings === "template" && template),
     ...(row.healthChecks && { healthChecks: [{ command: ["smoke-test"] }] }),
     ...(row.culprit === "staged configuration" && { rebootIfStaged: true }),
-    allow: ["control-plane-downtime", "etcd-minor-crossing"],
+    allow: ["control-plane-downtime", "etcd-minor-crossing", ...repairEntries(row)],
     rollbackOnFailure: row.rollbackOnFailure,
   };
+}
+
+/** The version that a declared repair leaves: that of the component whose upgrade delivers the culprit. */
+export function brokenVersion(row: Row): string | undefined {
+  const isOfTalos = row.culprit.endsWith("Talos") || row.culprit === "staged configuration";
+  const setting = isOfTalos ? "talosVersion" : "kubernetesVersion";
+  const running = initialVersions(row)[setting];
+  return row.repair === "none" || running === requestedVersions(row)[setting] ? undefined : running;
+}
+
+function repairEntries(row: Row): readonly string[] {
+  const version = brokenVersion(row);
+  return version === undefined ? [] : [`repair-from:${version}`];
 }
 
 function versionsIn(releases: Releases, { culprit, step, otherStep }: Row): Versions {

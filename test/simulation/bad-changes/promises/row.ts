@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { seededRandom } from "../../../../simulator/cluster/seeded-random";
 import { type Shape, shapes } from "../applications";
 
@@ -65,24 +66,56 @@ const dimensions = {
   obstacleMinutes: [2, 1, 3, 4, 5, 6, 8, 12],
 } as const;
 
-type Dimensions = typeof dimensions;
+/**
+ * A seed draws one of these only on request, from a sequence of its own, so that it keeps its meaning in all other
+ * dimensions. The first value turns the dimension off, and is never drawn.
+ */
+const optionalDimensions = {
+  /** What the running versions have broken, for which `allow` has `repair-from`. */
+  repair: ["none", "nothing", "schedulers", "an application", "new pods"],
+} as const;
+
+export type OptionalDimension = keyof typeof optionalDimensions;
+
+const allDimensions = { ...dimensions, ...optionalDimensions };
+
+type Dimensions = typeof allDimensions;
 
 /** One scenario of the table of promises. */
 export type Row = { readonly [Name in keyof Dimensions]: Dimensions[Name][number] };
 
-function rowOf(choose: (values: readonly unknown[]) => unknown): Row {
-  const entries = Object.entries(dimensions).map(([name, values]) => [name, choose(values)]);
+function rowOf(choose: (values: readonly unknown[], name: string) => unknown): Row {
+  const entries = Object.entries(allDimensions).map(([name, all]) => [name, choose(all, name)]);
   return Object.fromEntries(entries) as Row;
 }
 
-export function drawRow(seed: number): Row {
+export function drawRow(seed: number, optional: readonly OptionalDimension[] = []): Row {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
-  return rowOf((values) => values[random.integer(values.length)]);
+  return rowOf((values, name) => {
+    if (name in dimensions) return values[random.integer(values.length)];
+    if (!optional.some((each) => each === name)) return values[0];
+    const own = createHash("sha256").update(`${name} ${seed}`).digest().readUInt32BE();
+    return values[1 + (own % (values.length - 1))];
+  });
+}
+
+export function parseOptionalDimensions(names: readonly string[]): readonly OptionalDimension[] {
+  const known = Object.keys(optionalDimensions);
+  for (const name of names) assert.ok(known.includes(name), `Use one of: ${known.join(", ")}.`);
+  return names as readonly OptionalDimension[];
+}
+
+/** Such as `repair: schedulers`, for each optional dimension that is on. */
+export function describeOptionalDimensions(row: Row): readonly string[] {
+  const names = Object.keys(optionalDimensions) as OptionalDimension[];
+  return names
+    .filter((name) => row[name] !== optionalDimensions[name][0])
+    .map((name) => `${name}: ${row[name]}`);
 }
 
 /** Refuses unknown names and values, with which a row from the command line would pass for the wrong reason. */
 export function writeRow(given: Partial<Row>): Row {
-  const known = new Map<string, readonly unknown[]>(Object.entries(dimensions));
+  const known = new Map<string, readonly unknown[]>(Object.entries(allDimensions));
   for (const [name, value] of Object.entries(given)) {
     const values =
       known.get(name) ?? assert.fail(`Use these keys: ${[...known.keys()].join(", ")}.`);

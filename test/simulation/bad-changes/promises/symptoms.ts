@@ -11,6 +11,7 @@ import { programComponents } from "../../../../simulator/cluster/node/component-
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { type ApplicationStack, crash } from "../applications";
+import { isBrokenScheduler } from "./broken-versions";
 import type { Culprit } from "./culprits";
 import { requestedVersions } from "./requests";
 import type { Row } from "./row";
@@ -68,9 +69,10 @@ function failProcess(scene: Scene, how: "never starts" | "crashes"): IsShowing {
     return failPods(scene, { selects: process.selects, affects: () => true, how });
   const { name, isFaultyOn } = process;
   const seconds = how === "crashes" ? scene.row.seconds : 0;
-  programComponents(scene.stack.sim, ({ node, component }) =>
-    component === name && isFaultyOn(node) ? seconds : Infinity,
-  );
+  programComponents(scene.stack.sim, (start) => {
+    if (isBrokenScheduler(scene.row, start)) return 0;
+    return start.component === name && isFaultyOn(start.node) ? seconds : Infinity;
+  });
   const hasFailed = ({ services, staticPods }: SimulatedNode): boolean => {
     if (name === "kubelet") return services.get(name)?.state === "Failed";
     const pod = staticPods.get(name);

@@ -1,0 +1,77 @@
+import { isHealthyNode } from "../model/damage";
+import { type EarlierFailures, ifSameHop } from "../model/unresolved";
+import type { Version } from "../model/version";
+import { findRepair, type Repair, type RepairFacts } from "../state/repair";
+import { perRun, type RunState } from "./run-state";
+
+/** How a hop treats what is broken already. Whatever works when it begins is checked in any hop. */
+export interface HopPolicy {
+  /** The cluster must be healthy before the first change. */
+  readonly requiresHealthyStart: boolean;
+  /** What earlier runs have left unverified must recover before the hop, as opposed to after it. */
+  readonly verifiesEarlierRunsFirst: boolean;
+  /** The nodes and add-ons that have failed are changed first. */
+  readonly startsWithFailedParts: boolean;
+  /** What may keep failing until the hop's last change. Undefined if nothing may. */
+  readonly excused: EarlierFailures | undefined;
+}
+
+const ordinaryPolicy: HopPolicy = {
+  requiresHealthyStart: true,
+  verifiesEarlierRunsFirst: true,
+  startsWithFailedParts: false,
+  excused: undefined,
+};
+
+function repairPolicy(excused: EarlierFailures): HopPolicy {
+  return {
+    requiresHealthyStart: false,
+    verifiesEarlierRunsFirst: false,
+    startsWithFailedParts: true,
+    excused,
+  };
+}
+
+/** What this run has measured at the start of a Kubernetes repair, by its version, until the hop records it. */
+const measured = perRun(() => new Map<Version, Measured>());
+
+type Measured = Required<Pick<EarlierFailures, "workloads" | "dataPath">>;
+
+/** The policy of the next hop. Once a repair has made its last change, that is the ordinary one, which requires everything. */
+export function hopPolicy(run: RunState): HopPolicy {
+  return pendingRepair(run) === undefined ? ordinaryPolicy : repairPolicy(earlierFailures(run));
+}
+
+/** Undefined unless the next hop is a repair. */
+export function pendingRepair(run: RunState): Repair | undefined {
+  return findRepair(repairFacts(run));
+}
+
+export function repairFacts({ planned, progress, unresolved }: RunState): RepairFacts {
+  return { hops: planned.plan.hops, last: progress.recordedHop, unresolved };
+}
+
+/** The repair's first job decides. A later one would also excuse what the repair itself has broken. */
+function earlierFailures(run: RunState): EarlierFailures {
+  const { planned, progress, before, unresolved, plannedHop } = run;
+  const [next] = planned.plan.hops;
+  // A Kubernetes hop is verified when it has left the plan already.
+  const current = progress.hasUnverifiedKubernetes ? plannedHop : next;
+  return {
+    nodes: before.nodes.filter((node) => !isHealthyNode(node)).map(({ name }) => name),
+    regressions: unresolved.hopAtStart?.regressions?.map(({ subject }) => subject) ?? [],
+    ...(current?.kind === "kubernetes" && measured(run).get(current.to)),
+    ...ifSameHop(progress.recordedHop, current)?.earlierFailures,
+  };
+}
+
+/** Call before the first change of a repair with this version of Kubernetes. */
+export function noteEarlierFailures(run: RunState, version: Version, failures: Measured): void {
+  measured(run).set(version, failures);
+}
+
+/** Whether the version has failed, or `repair-from` declares it broken. No rollback returns to such a version. */
+export function isBrokenVersion({ progress, request }: RunState, version: Version): boolean {
+  const { replaces, kubernetes } = progress.recordedHop ?? {};
+  return [replaces, kubernetes?.replaces, ...(request.repairFrom ?? [])].includes(version);
+}
