@@ -15,7 +15,14 @@ import {
 import { isOlder } from "../model/version";
 import { pendingHop } from "./progress";
 import { type RunState, perRun } from "./run-state";
-import { checkId, isFailureOfHop, isRollback, mayTolerate, repairFields, type Repair } from "../state/repair";
+import {
+  checkId,
+  isFailureOfHop,
+  isRollback,
+  mayTolerate,
+  repairFields,
+  type Repair,
+} from "../state/repair";
 import { wayBackFields } from "../state/way-back";
 import type { HealthCheck } from "../model/request";
 import { nameOfCheck, runHealthChecks } from "../health-checks/run-health-checks";
@@ -114,16 +121,18 @@ function kubernetesAfter(
   const earlier = last?.kubernetes;
   if ("node" in change && !isPatch(change)) {
     // After a second Talos hop, the nodes may no longer support the previous Kubernetes.
-    const isFirstHop = last?.kind === "kubernetes" || last?.to === change.to || repair !== undefined;
+    const isFirstHop =
+      last?.kind === "kubernetes" || last?.to === change.to || repair !== undefined;
     return isFirstHop ? earlier : undefined;
   }
   const { from, to } = change;
   // A repair is compared with what worked before the failure.
-  const { rollouts = [], dataPath = run.progress.dataPath } =
-    (repair && earlier) ?? {};
+  const { rollouts = [], dataPath = run.progress.dataPath } = (repair && earlier) ?? {};
   const at = Math.round(timeOfDay(run.ports.clock));
   const current =
-    earlier?.to === to ? earlier : { from, to, replaces: repair?.replaces, at, controlPlane: [], rollouts, dataPath };
+    earlier?.to === to
+      ? earlier
+      : { from, to, replaces: repair?.replaces, at, controlPlane: [], rollouts, dataPath };
   // The run has got past the earlier failure.
   const controlPlane = current.controlPlane.map(
     ({ hasFailed: _failed, rollback: _rollback, ...node }) => node,

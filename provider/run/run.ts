@@ -132,7 +132,8 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
 /** Runs the first hop of the latest plan until none is left. */
 async function runHops(run: RunState): Promise<void> {
   // A hop whose last kubelet has changed is no longer in the plan, although its observation may be unfinished.
-  if (continuedHop(run) === undefined && hopPolicy(run).verifiesEarlierRunsFirst) await resumeKubeletWatches(run);
+  if (continuedHop(run) === undefined && hopPolicy(run).verifiesEarlierRunsFirst)
+    await resumeKubeletWatches(run);
   let completed = 0;
   for (;;) {
     const hop = pendingHop(run.planned.plan);

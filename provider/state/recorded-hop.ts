@@ -1,7 +1,13 @@
 import { z } from "zod";
 import { components } from "../model/gate";
 import { origins, type UnsteadyTemplate } from "../model/regression";
-import { type BegunHop, type EarlierFailures, endpointNames, lossSignals, ipFamilies } from "../model/unresolved";
+import {
+  type BegunHop,
+  type EarlierFailures,
+  endpointNames,
+  lossSignals,
+  ipFamilies,
+} from "../model/unresolved";
 import { parseVersion } from "../model/version";
 import { inventorySchema } from "./inventory-schema";
 import { orAbsent, validItems } from "./lenient-schemas";

@@ -21,7 +21,13 @@ import { generateScenario } from "./scenario/generate-scenario";
 import type { Scenario } from "./scenario/scenario";
 import { runDrawnSeed } from "./bad-changes/run-drawn-seed";
 import { replayRow, scoreSeeds } from "./bad-changes/promises/report";
-import { drawRow, type OptionalDimension, parseOptionalDimensions, type Row, writeRow } from "./bad-changes/promises/row";
+import {
+  drawRow,
+  type OptionalDimension,
+  parseOptionalDimensions,
+  type Row,
+  writeRow,
+} from "./bad-changes/promises/row";
 
 const usage = `Simulates cluster upgrades, generated from seeds.
 
@@ -108,7 +114,8 @@ async function main(): Promise<number> {
   if (values["late-faults"] !== undefined)
     return lateFaults(Number(values.from), Number(values["late-faults"]));
   const optional = parseOptionalDimensions(values.with ?? []);
-  if (values.promises !== undefined) return promises(Number(values.from), Number(values.promises), optional);
+  if (values.promises !== undefined)
+    return promises(Number(values.from), Number(values.promises), optional);
   if (values["promise-seed"] !== undefined)
     return replayPromises(drawRow(Number(values["promise-seed"]), optional));
   if (values["promise-row"] !== undefined)
@@ -257,7 +264,11 @@ async function lateFaults(first: number, count: number): Promise<number> {
   return counts.has("wrong") ? 1 : 0;
 }
 
-async function promises(first: number, count: number, optional: readonly OptionalDimension[]): Promise<number> {
+async function promises(
+  first: number,
+  count: number,
+  optional: readonly OptionalDimension[],
+): Promise<number> {
   const seeds = Array.from({ length: count }, (_, index) => first + index);
   return (await scoreSeeds(seeds, print, optional)) ? 0 : 1;
 }

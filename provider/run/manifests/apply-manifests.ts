@@ -77,7 +77,8 @@ export async function prepareManifests(
     .find((each) => isKubeProxy(each) && each.isSuspect);
   if (proxy?.after !== undefined && hasImageVersion(proxy.after, change.to))
     await requireNotUndone(run, proxy, change);
-  else if (proxy !== undefined && hopPolicy(run).startsWithFailedParts) await restoreIfPossible(run, proxy);
+  else if (proxy !== undefined && hopPolicy(run).startsWithFailedParts)
+    await restoreIfPossible(run, proxy);
   const isHeld = await holdFailedTemplates(run, await readShippedWorkloads(run));
   if (!isHeld) await checkManifests(run);
   return { change, isHeld };

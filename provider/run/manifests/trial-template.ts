@@ -109,7 +109,8 @@ export async function undoUnfinishedTrial(run: RunState, continued?: Version): P
   if (rollout === undefined || !(await restoreIfPossible(run, rollout)))
     await restoreOldestImage(run);
   // A repair may have to fix the control plane first.
-  if (rollout !== undefined && hopPolicy(run).verifiesEarlierRunsFirst) await requireRollouts(run, [rollout]);
+  if (rollout !== undefined && hopPolicy(run).verifiesEarlierRunsFirst)
+    await requireRollouts(run, [rollout]);
 }
 
 /** Without a record, only the other nodes' pods show what ran before. */

@@ -20,7 +20,8 @@ export async function rankFirstNodes(run: RunState, pending: Candidates): Promis
       cordonState !== undefined || run.progress.upgraded.get(name)?.to === pending[0].to,
   );
   // A rollback starts with the node that has failed.
-  const isRollback = hopPolicy(run).startsWithFailedParts || pending.some(({ from, to }) => isOlder(to, from));
+  const isRollback =
+    hopPolicy(run).startsWithFailedParts || pending.some(({ from, to }) => isOlder(to, from));
   if (hasBegun || isRollback) return pending;
   return sortByLastReplicas(run, await withoutEndpointNode(run, pending));
 }

@@ -80,7 +80,8 @@ export async function resumeKubeletWatches(run: RunState): Promise<void> {
 /** The first kubelet and the first worker go alone. So do all others if no rollback would undo a fault that has spread. */
 function mayOverlap(run: RunState, node: string): boolean {
   const changed = run.progress.recordedHop?.nodes ?? [];
-  if (!run.request.rollbackOnFailure || changed.some((each) => whyPatchStays(run, each))) return false;
+  if (!run.request.rollbackOnFailure || changed.some((each) => whyPatchStays(run, each)))
+    return false;
   const isWorker = changed.some((each) => each.node === node && !each.isControlPlane);
   const watched = changed.filter(({ patched }) => patched?.isWatched);
   return watched.some((each) => !isWorker || !each.isControlPlane);

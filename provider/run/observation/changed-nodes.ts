@@ -46,7 +46,8 @@ export function observedNodes(run: RunState, stage: HopStage): readonly Observed
 export function awaitingRepair(run: RunState): ReadonlySet<string> {
   const excused = hopPolicy(run).excused?.regressions ?? [];
   const regressions =
-    run.unresolved.hopAtStart?.regressions?.filter(({ subject }) => excused.includes(subject)) ?? [];
+    run.unresolved.hopAtStart?.regressions?.filter(({ subject }) => excused.includes(subject)) ??
+    [];
   if (regressions.length === 0) return new Set();
   const pending = [...rebootedNames(run.planned.plan.changes), ...pendingNodeNames(run)];
   const awaitsControlPlane =

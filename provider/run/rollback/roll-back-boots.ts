@@ -199,8 +199,7 @@ function findObstacle(turn: NodeTurn): string | undefined {
   if (change.noRollback !== undefined) return change.noRollback;
   if (turn.parts.length === 0) return "its reboot changed nothing";
   const hasBrokenVersion = hasPart(turn.parts, "system") && isBrokenVersion(run, change.from);
-  if (runsWrongSystem(node) || hasBrokenVersion)
-    return "its previous system had failed too";
+  if (runsWrongSystem(node) || hasBrokenVersion) return "its previous system had failed too";
   if (node.staged !== undefined && turn.previousConfiguration === undefined)
     return "its previous machine configuration is not known";
   return undefined;

@@ -34,7 +34,8 @@ async function requireAll(run: RunState): Promise<void> {
   const nodes = unverifiedNodes(run);
   if (nodes.length === 0) return;
   // The pods that an interrupted run has moved may fail on a changed node, where waiting does not help them.
-  const wasInterrupted = run.unresolved.failure === undefined && hopPolicy(run).verifiesEarlierRunsFirst;
+  const wasInterrupted =
+    run.unresolved.failure === undefined && hopPolicy(run).verifiesEarlierRunsFirst;
   if (wasInterrupted && changedNodes(run.progress.recordedHop).length > 0)
     await requirePodsHealthy(run, { stage: "ending" });
   const code = run.unresolved.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
@@ -58,7 +59,9 @@ function unverifiedNodes(run: RunState): readonly string[] {
         : [],
     ),
   );
-  const repaired = hopPolicy(run).verifiesEarlierRunsFirst ? undefined : (begunRepair(run)?.nodes ?? []);
+  const repaired = hopPolicy(run).verifiesEarlierRunsFirst
+    ? undefined
+    : (begunRepair(run)?.nodes ?? []);
   return snapshot.nodes
     .filter((node) => hasUnverifiedAttempt(node) || hasStoredBaseline(run, node.name))
     .filter(({ name, fallback }) => fallback === undefined && !rolledBack.has(name))

@@ -74,7 +74,10 @@ export const checkHealth: Step = {
 
 async function checkWithTalosctl(run: RunState, deadlineMs: number): Promise<void> {
   // talosctl cannot leave out what the failed version has broken, or a single check.
-  if (!hopPolicy(run).requiresHealthyStart || overruledIn(run).some((name) => name in checkOverruling)) {
+  if (
+    !hopPolicy(run).requiresHealthyStart ||
+    overruledIn(run).some((name) => name in checkOverruling)
+  ) {
     await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
     return;
   }

@@ -17,7 +17,13 @@ import {
   type UpdateProfile,
 } from "../../model/plan";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
-import { forgetChangedNodes, continuedHop, recordVerifiedControlPlane, recordSuspectRollouts, hasChangedKubernetes } from "../begun-hop";
+import {
+  forgetChangedNodes,
+  continuedHop,
+  recordVerifiedControlPlane,
+  recordSuspectRollouts,
+  hasChangedKubernetes,
+} from "../begun-hop";
 import { requireHealthChecks, waitForChecks } from "../checks";
 import { clearBaselines } from "../workloads/stored-baselines";
 import { requireRecovery, probeRecovery } from "../workloads/workload-baseline";

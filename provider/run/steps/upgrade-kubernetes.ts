@@ -1,6 +1,11 @@
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../model/snapshot";
 import { minorDistance, type Version } from "../../model/version";
-import { recordChange, continuedHop, forgetChangedNodes, recordCheckedControlPlane } from "../begun-hop";
+import {
+  recordChange,
+  continuedHop,
+  forgetChangedNodes,
+  recordCheckedControlPlane,
+} from "../begun-hop";
 import { merge, storeBaselines } from "../workloads/stored-baselines";
 import { renewBackup } from "../etcd/backup";
 import { guardEtcd, awaitEtcdHealth } from "../etcd/quorum";

@@ -12,13 +12,16 @@ import { hasExpired, noteEarlierProblems } from "./earlier-problems";
 import { emptyBaseline, holdsCopies, loadBaseline, merge, parseAmounts } from "./stored-baselines";
 import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
 import { findUnhealthyResources, readResourceHealth, warnUnreadable } from "./workload-health";
-import { daemonSetShortfall,
+import {
+  daemonSetShortfall,
   describeMissing,
   type Loss,
   podShortfall,
   recoveryWatch,
   replicaShortfall,
-  type Shortfall, missingKeys } from "./workload-recovery";
+  type Shortfall,
+  missingKeys,
+} from "./workload-recovery";
 import { countSteadyReplicas, isStillCrashing } from "./crashing-pods";
 import { isLossAccepted } from "../../disruption/startup/exemptions";
 import { metadataOf } from "../../model/kubernetes-objects";

@@ -5,11 +5,14 @@ import { getOrCreate } from "../../model/memoize";
 import { listed } from "../../model/text";
 import { crashLoopRestarts, describeUnreadyPod, isStarting } from "../../workloads/failing-pods";
 import { hasFinished, isActive, isServing, type PodFacts, restartCount } from "../../workloads/pod";
-import { controllerOf,
+import {
+  controllerOf,
   describeWorkload,
   isKind,
   isReplicated,
-  type WorkloadRef, workloadKey } from "../../workloads/workload";
+  type WorkloadRef,
+  workloadKey,
+} from "../../workloads/workload";
 import type { PodKeys } from "../../workloads/workload-cache";
 import { type CachedReads, isBroken } from "./cached-reads";
 import { readOutageCauses } from "./outage-causes";

@@ -67,7 +67,10 @@ export async function addOnsAreSafeAtStart(
   for (const resource of unsafe)
     if (resource.rule.toleratedAtStart === true) tolerated.add(workloadKey(resource));
   // A repair decides for each node, since the unsafe member may be on the one that it repairs.
-  if (!hopPolicy(run).requiresHealthyStart || unsafe.every((each) => tolerated.has(workloadKey(each))))
+  if (
+    !hopPolicy(run).requiresHealthyStart ||
+    unsafe.every((each) => tolerated.has(workloadKey(each)))
+  )
     return undefined;
   return addOnsAreSafe(run, nodes);
 }
@@ -191,7 +194,9 @@ function mayBeCause(run: RunState, node: string): boolean {
   const failedSoak = failure === "SOAK_FAILED" && hop?.soak?.node === node;
   const hasFallback = run.before.nodes.some(({ name, fallback }) => name === node && fallback);
   if (run.progress.upgraded.has(node)) return false;
-  return hasFallback || (hopPolicy(run).startsWithFailedParts && (failedSoak || isUnverified(run, node)));
+  return (
+    hasFallback || (hopPolicy(run).startsWithFailedParts && (failedSoak || isUnverified(run, node)))
+  );
 }
 
 function verdictFor({ request }: RunState, problems: readonly string[]): Verdict {

@@ -6,7 +6,11 @@ import { isBroken, promises, type Verdict } from "./verdicts";
 type SeedVerdict = Verdict & { readonly seed: number };
 
 /** Prints each failure as it occurs, and then the counts. Returns whether every promise was kept. */
-export async function scoreSeeds(seeds: readonly number[], print: Log, optional: readonly OptionalDimension[] = []): Promise<boolean> {
+export async function scoreSeeds(
+  seeds: readonly number[],
+  print: Log,
+  optional: readonly OptionalDimension[] = [],
+): Promise<boolean> {
   const all: SeedVerdict[] = [];
   for (const [index, seed] of seeds.entries()) {
     const row = drawRow(seed, optional);
