@@ -1,6 +1,9 @@
 import type { Inventory } from "../model/inventory";
 
 export interface InventoryReader {
-  /** Omits what cannot be read, instead of throwing PortError. Its cost does not depend on the size of the cluster. */
-  inventory(node: string): Promise<Inventory>;
+  /**
+   * Omits what cannot be read, instead of throwing PortError. Its cost does not depend on the size of the cluster. `now` is
+   * the node's time of day, by default that of this machine.
+   */
+  inventory(node: string, now?: number): Promise<Inventory>;
 }

@@ -36,9 +36,9 @@ import { plannedParts, isPatch, type NodePatch } from "../model/changes/parts";
 import { scopeOf } from "../model/changes/patch-traits";
 import { type Origin, type Regression, withoutEvidence } from "../model/regression";
 import { isDeepStrictEqual } from "node:util";
-import { timeOfDay } from "../ports";
 import { isSameWorkload } from "../model/changes/kubernetes-change";
 import { hopPolicy, pendingRepair, repairFacts } from "./hop-policy";
+import { clusterNow } from "./cluster-time";
 
 type Run = Pick<RunState, "planned" | "progress" | "unresolved">;
 
@@ -128,7 +128,7 @@ function kubernetesAfter(
   const { from, to } = change;
   // A repair is compared with what worked before the failure.
   const { rollouts = [], dataPath = run.progress.dataPath } = (repair && earlier) ?? {};
-  const at = Math.round(timeOfDay(run.ports.clock));
+  const at = Math.round(clusterNow(run));
   const current =
     earlier?.to === to
       ? earlier

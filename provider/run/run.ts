@@ -51,6 +51,7 @@ import {
 import { completeManualUndo } from "./manifests/restore-add-ons";
 import { resumeKubeletWatches } from "./node/watch-kubelet";
 import { hopPolicy } from "./hop-policy";
+import { measureClusterTime } from "./cluster-time";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -67,6 +68,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     ? maintainSilence(run, () => areAlertsExpected(run))
     : undefined;
   try {
+    await measureClusterTime(run);
     announceOverruled(run);
     await finishRollbacks(run);
     await restoreEdits(run);

@@ -52,8 +52,8 @@ export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosAp
       const text = unwrapMachineConfiguration(spec?.yamlSpec ?? "");
       return { text, version: Number(metadata?.version) };
     },
-    inventory: async (node) =>
-      inventoryFacts(await requestInventory(client, node), timeOfDay(options.clock)),
+    inventory: async (node, now) =>
+      inventoryFacts(await requestInventory(client, node), now ?? timeOfDay(options.clock)),
     otherEndpoints: otherEndpointsFinder(access.endpoints, resources),
     close,
   };

@@ -1,8 +1,9 @@
-import { timeOfDay, unlessPortError } from "../../ports";
+import { unlessPortError } from "../../ports";
 import { isPullFailing, isStalled } from "../../workloads/failing-pods";
 import { isActive, needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadKey, workloadOf } from "../../workloads/workload";
 import type { RunState } from "../run-state";
+import { clusterNow } from "../cluster-time";
 
 /** A pod that has been unready for less time may only be starting. */
 const startMs = 120_000;
@@ -31,10 +32,11 @@ export async function failsOnUnchangedNodes(run: RunState): Promise<boolean> {
     .some((pod) => failsToStart(run, pod));
 }
 
-function failsToStart({ ports, progress }: RunState, pod: PodFacts): boolean {
+function failsToStart(run: RunState, pod: PodFacts): boolean {
+  const { progress } = run;
   if (pod.ready || !isActive(pod) || !needsEviction(pod) || isPullFailing(pod)) return false;
   // A retry finds the victims of the first run among the pods that were unready at its start.
   if (progress.kubernetesVersion !== undefined && progress.baseline?.unreadyPods.has(pod.uid))
     return false;
-  return isStalled(pod) || timeOfDay(ports.clock) - (pod.readyChangedAt ?? Infinity) >= startMs;
+  return isStalled(pod) || clusterNow(run) - (pod.readyChangedAt ?? Infinity) >= startMs;
 }

@@ -9,6 +9,7 @@ import { withRetry } from "../../verify/wait-for";
 import { readNode, isDeleted } from "../drain/cordon";
 import { namesImage } from "../../model/images";
 import { runPool, pullsAtOnce } from "./pool";
+import { pullWithRetries } from "./retry-pull";
 
 /** An image, and the node that pulls it. */
 export interface ImagePull extends Pick<UpgradeNode, "node" | "address" | "image"> {
@@ -59,7 +60,7 @@ export async function pullIntoMemory(
   deadlineMs: number,
 ): Promise<void> {
   const options = { deadlineMs, namespace: "inmem" } as const;
-  const result = await run.ports.talosctl.pullImage(change.address, change.image, options);
+  const result = await pullWithRetries(run.ports, change, options);
   if (result.exitCode !== 0) throw notPulled([[change, describeOutcome(result)]]);
 }
 
@@ -72,11 +73,15 @@ export async function pullImage(
   ports.reporter.emit({ kind: "status", node, text: "pulling its image" });
   const result = await endWhenStalled(ports.clock, { deadlineMs, stalledMs }, (options) => {
     const signal = AbortSignal.any([stopping.signal, ...(options.signal ? [options.signal] : [])]);
-    return ports.talosctl.pullImage(address, image, {
-      ...options,
-      signal,
-      ...(namespace && { namespace }),
-    });
+    return pullWithRetries(
+      ports,
+      { address, image },
+      {
+        ...options,
+        signal,
+        ...(namespace && { namespace }),
+      },
+    );
   });
   if (result.kind === "stalled") {
     return `talosctl made no progress for ${describeDuration(stalledMs)} and was stopped`;

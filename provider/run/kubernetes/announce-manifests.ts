@@ -11,6 +11,7 @@ import { throwIfStopped } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 import type { LiveRun } from "./saved-edits";
 import { isOverruled, overruleCommand } from "../overruling";
+import { pullWithRetries } from "../images/retry-pull";
 
 /**
  * Checks and logs the workloads that the manifests are about to change. After a Talos hop, no preview has seen them.
@@ -46,7 +47,7 @@ async function requireUsable(run: LiveRun, found: ManifestImage): Promise<void> 
   if (lookup.kind !== "unknown" || !isBuiltIn(workload.manifest)) return;
   const options = { deadlineMs: run.request.timeouts.nodeMs, signal: run.stopping.signal };
   for (const { name: node, address } of nodesByArchitecture(workload, nodes).values()) {
-    const result = await run.ports.talosctl.pullImage(address, image, options);
+    const result = await pullWithRetries(run.ports, { address, image }, options);
     throwIfStopped(run, "before the manifests were applied");
     if (result.exitCode === 0) continue;
     const values = { node, address, image, oneImage: image, outcome: describeOutcome(result) };

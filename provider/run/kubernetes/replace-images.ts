@@ -5,6 +5,7 @@ import { setImages } from "./patch-images";
 import { namesImage } from "../../model/images";
 import type { RunState } from "../run-state";
 import { describeOutcome } from "../talosctl-command";
+import { pullWithRetries } from "../images/retry-pull";
 
 const commandMs = 300_000;
 
@@ -48,7 +49,7 @@ async function requireKubeletImage(
   options: CommandOptions,
 ): Promise<void> {
   if (namesImage((await unlessPortError(ports.talos.systemImages(address))) ?? [], image)) return;
-  const result = await ports.talosctl.pullImage(address, image, options);
+  const result = await pullWithRetries(ports, { address, image }, options);
   if (result.exitCode !== 0)
     throw callFailedError(`${name} could not pull ${image}: ${describeOutcome(result)}`);
 }

@@ -11,13 +11,14 @@ import { readManifests } from "../kubernetes/keep-edits";
 import type { RunState } from "../run-state";
 import { isLive, readSaved, writeSaved, type SavedObject } from "../kubernetes/saved-edits";
 import { withRetry } from "../../verify/wait-for";
-import { unlessPortError, timeOfDay } from "../../ports";
+import { unlessPortError } from "../../ports";
 import type { WorkloadRollout } from "../../model/unresolved";
 import type { Fields } from "../../model/fields";
 import { metadataOf } from "../../model/kubernetes-objects";
 import { withAddedAnnotations, templateOf, withTemplate } from "../../workloads/templates";
 import { describeWorkload } from "../../workloads/workload";
 import { foreignManagers, ownsPath } from "../../model/managed-fields";
+import { clusterNow } from "../cluster-time";
 
 /** They share the 256 KiB of the Lease's annotations with the edits and the run record. */
 const maxBytes = 16 * 1_024;
@@ -93,7 +94,7 @@ export async function restartForNewSettings(run: RunState): Promise<void> {
     if ((await findChangedSettings(run, rollout)).length === 0) continue;
     const live = await readObject(run, rollout);
     if (live === undefined) continue;
-    const now = new Date(timeOfDay(run.ports.clock)).toISOString();
+    const now = new Date(clusterNow(run)).toISOString();
     const template = withAddedAnnotations(templateOf(live), {
       "kubectl.kubernetes.io/restartedAt": now,
     });

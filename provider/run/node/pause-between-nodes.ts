@@ -1,9 +1,9 @@
 import { fieldsOf, listOf } from "../../model/fields";
 import { describeDuration } from "../../model/text";
-import { timeOfDay } from "../../ports";
 import { waitFor, withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import { stopError } from "../stopping";
+import { clusterNow } from "../cluster-time";
 
 const intervalMs = 10_000;
 
@@ -11,7 +11,7 @@ const intervalMs = 10_000;
 const pause = perRun((): { since?: number } => ({}));
 
 export function startPause(run: RunState): void {
-  pause(run).since = timeOfDay(run.ports.clock);
+  pause(run).since = clusterNow(run);
 }
 
 /**
@@ -23,7 +23,7 @@ export async function pauseBefore(run: RunState, node: string): Promise<void> {
   const { ports, request } = run;
   if (request.nodePauseMs === undefined) return;
   const since = pause(run).since ?? (await lastReadyTransition(run, node));
-  const leftMs = request.nodePauseMs - Math.max(0, timeOfDay(ports.clock) - since);
+  const leftMs = request.nodePauseMs - Math.max(0, clusterNow(run) - since);
   if (leftMs <= 0) return;
   const until = ports.clock.now() + leftMs;
   await waitFor(ports, {

@@ -2,7 +2,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { isSameMachine } from "../../model/node";
 import type { Evidence, Regression } from "../../model/regression";
 import { describeDuration } from "../../model/text";
-import { type KubernetesNodeFacts, timeOfDay } from "../../ports";
+import { type KubernetesNodeFacts } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
@@ -19,6 +19,7 @@ import {
 } from "./changed-nodes";
 import type { Selection, Signal, SignalReport } from "./signal";
 import { isOverruled, overruleCommand, warnOverruled } from "../overruling";
+import { clusterNow } from "../cluster-time";
 
 /** A changed node must not reboot by itself. */
 export const bootSignal: Signal = { observe };
@@ -88,7 +89,7 @@ function requiredUptimeMs(run: RunState, { node, before }: ObservedNode): number
   if (recorded !== undefined) return recorded;
   if (before === undefined) return maxStableMs;
   // The clock of the machine that recorded the change may be ahead.
-  const sinceChangeMs = Math.abs(timeOfDay(run.ports.clock) - before.at);
+  const sinceChangeMs = Math.abs(clusterNow(run) - before.at);
   return Math.round(Math.min(maxStableMs, 2 * sinceChangeMs));
 }
 
@@ -99,7 +100,7 @@ async function awaitStableBoot(
   bootId: string,
 ): Promise<Regression> {
   const { node, verified } = observed;
-  const { kubernetes, clock, reporter } = run.ports;
+  const { kubernetes, reporter } = run.ports;
   const steadyMs = requiredUptimeMs(run, observed);
   const seen = (withChange: Evidence["withChange"]): Regression => ({
     signal,
@@ -116,7 +117,7 @@ async function awaitStableBoot(
     if (live === undefined || !isSameMachine(live, verified))
       return { kind: "passed", value: seen("works") };
     if (live.bootId !== bootId) return { kind: "passed", value: seen("keeps-failing") };
-    const upMs = live.ready && live.times ? timeOfDay(clock) - live.times.readyChanged : 0;
+    const upMs = live.ready && live.times ? clusterNow(run) - live.times.readyChanged : 0;
     if (upMs < steadyMs) {
       reportRegression(run, seen("fails"));
       return { kind: "waiting", reason: "it has rebooted without a request" };

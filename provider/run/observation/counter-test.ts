@@ -1,6 +1,5 @@
 import type { Evidence } from "../../model/regression";
 import { nameOf } from "../../model/text";
-import { timeOfDay } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import {
   crashLoopRestarts,
@@ -26,6 +25,7 @@ import { type Placement, setTaints, steerPodsAway, whyProtected } from "./move-p
 import { isOnItsWay, isTestedByRevert, type PodFault, usualStartMs } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
 import { expectedStartMs, knownStartMs } from "../workloads/start-times";
+import { clusterNow } from "../cluster-time";
 
 const intervalMs = 2_000;
 
@@ -46,7 +46,7 @@ export interface CounterTest extends Placement {
 export function compareSiblings(run: RunState, test: CounterTest): TestResult {
   const { fault, siblings, steadyMs, targets } = test;
   const unchanged = unchangedNodes(run);
-  const now = timeOfDay(run.ports.clock);
+  const now = clusterNow(run);
   const controls = siblings.filter((pod) => isActive(pod) && unchanged.includes(pod.node));
   const failing = controls.find(
     (pod) =>

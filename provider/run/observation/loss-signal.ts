@@ -19,7 +19,7 @@ import {
   type NodeLoss,
   recordedLoss,
 } from "./node-losses";
-import { timeOfDay, unlessPortError } from "../../ports";
+import { unlessPortError } from "../../ports";
 import { listKnownTargets } from "./network-paths";
 import type { Evidence, Regression } from "../../model/regression";
 import { isCleared, isConfirmed } from "../failure/judge";
@@ -28,6 +28,7 @@ import { readLossControl } from "./loss-controls";
 import type { Selection, Signal, SignalReport } from "./signal";
 import { getOrCreate } from "../../model/memoize";
 import { lossError } from "./loss-error";
+import { clusterNow } from "../cluster-time";
 
 /** A changed node must keep its pod network and its inventory. */
 export const lossSignal: Signal = { observe };
@@ -267,7 +268,7 @@ async function findExposed(run: RunState, confirmed: readonly Case[]): Promise<r
   const broken = confirmed.map(({ subject }) => subject.node);
   const signals = new Set(confirmed.map(({ loss }) => loss.signal));
   const firstAt = Math.min(...confirmed.map(({ subject }) => subject.before.at));
-  const isRecent = timeOfDay(run.ports.clock) - firstAt < recentMs;
+  const isRecent = clusterNow(run) - firstAt < recentMs;
   const rebooting = changingNodes(run);
   const exposed = [...new Set([...broken, ...(signals.has("pod-network") ? rebooting : [])])];
   const others = subjectsOf(run, observedNodes(run, "ending")).filter(

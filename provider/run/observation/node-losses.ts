@@ -8,7 +8,7 @@ import {
   lossSignals,
   type NodeBaseline,
 } from "../../model/unresolved";
-import { timeOfDay, unlessPortError } from "../../ports";
+import { unlessPortError } from "../../ports";
 import { compareInventory, describeLoss, type Loss } from "../../verify/compare-inventory";
 import { type Direction, type Probe, summarizeProbes } from "../../verify/pod-network";
 import { perRun, type RunState } from "../run-state";
@@ -16,6 +16,7 @@ import { isProxyForbidden, measureNetwork, probeNetwork } from "./network-paths"
 import type { Regression } from "../../model/regression";
 import { findRegression } from "../failure/regressions";
 import { isOverruled } from "../overruling";
+import { clusterNow } from "../cluster-time";
 
 /** Something that a node had before its change, and lacks now. */
 export interface NodeLoss {
@@ -64,9 +65,9 @@ export async function recordNodeBaseline(run: RunState, node: Node): Promise<voi
   const before = (isKept ? earlier?.before : undefined) ?? {
     pressure: hasCausedPressure ? undefined : node.pressure,
     endpoints: run.endpoints?.filter(({ workedAtStart }) => workedAtStart).map(({ name }) => name),
-    at: Math.round(timeOfDay(ports.clock)),
+    at: Math.round(clusterNow(run)),
     network: await unlessPortError(measureNetwork(run, node)),
-    inventory: await ports.talos.inventory(node.address),
+    inventory: await ports.talos.inventory(node.address, clusterNow(run)),
   };
   progress.nodeBaselines.set(node.name, { ...before, bootId: node.bootId });
 }
@@ -95,7 +96,7 @@ export async function compareNode(
 ): Promise<Comparison> {
   const [network, inventory] = await Promise.all([
     compareNetwork(run, name, before),
-    run.ports.talos.inventory(address),
+    run.ports.talos.inventory(address, clusterNow(run)),
   ]);
   const { failures, warnings, unchecked } = compareInventory(before.inventory ?? {}, inventory);
   const losses = failures

@@ -5,7 +5,6 @@ import { isSelected } from "../../model/kubernetes-objects";
 import { getOrCreate } from "../../model/memoize";
 import { hasClusterChanges } from "../../model/plan";
 import { groupBy, nameOf } from "../../model/text";
-import { timeOfDay } from "../../ports";
 import { isRollback } from "../../state/repair";
 import { describeUnreadyPod, isStalled } from "../../workloads/failing-pods";
 import { isActive, lastRunMsOf, type PodFacts, restartCount } from "../../workloads/pod";
@@ -41,6 +40,7 @@ import { whyPatchStays } from "../kubernetes/patch-images";
 import { minorDistance } from "../../model/version";
 import { pendingKubernetes } from "../progress";
 import { pendingDamage } from "../damage";
+import { clusterNow } from "../cluster-time";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
@@ -113,7 +113,7 @@ function findFaults(
   return exposed.flatMap((pod): PodFault | [] => {
     if (isAsUnsteadyAsBefore(run, pod) || hasPodExpired(run, pod)) return [];
     const { verifiedRestarts, wasReadyMs } = historyOf(run, pod);
-    const symptom = symptomOf(pod, verifiedRestarts, timeOfDay(run.ports.clock));
+    const symptom = symptomOf(pod, verifiedRestarts, clusterNow(run));
     if (symptom === "none") {
       // Without a reboot, a sibling's uptime may be from before the change.
       const upMs =
@@ -250,7 +250,7 @@ async function listConfirmed(
   const isObserved = (pod: PodFacts): boolean => isActive(pod) && !willFinish(addOns, pod);
   const isSuspect = (pod: PodFacts): boolean => {
     if (!hosts.has(pod.node)) return false;
-    const symptom = symptomOf(pod, historyOf(run, pod).verifiedRestarts, timeOfDay(clock));
+    const symptom = symptomOf(pod, historyOf(run, pod).verifiedRestarts, clusterNow(run));
     if (symptom === "none" || isExempt(run, pod) || !wasHealthy(run, pod)) return false;
     if (hasCrashed({ pod, symptom })) return true;
     const ageMs = clock.now() - getOrCreate(suspectSince(run), pod.uid, () => clock.now());

@@ -1,7 +1,7 @@
-import { timeOfDay } from "../../ports";
 import { lastStartedAt, type PodFacts, restartCount } from "../../workloads/pod";
 import { perRun, type RunState } from "../run-state";
 import { templateKey } from "../../workloads/workload";
+import { clusterNow } from "../cluster-time";
 
 /** What the run has seen of a pod. Times are from the run's clock, since the node's may differ. */
 export interface PodHistory {
@@ -93,5 +93,5 @@ export function unchangedMs(run: RunState, pod: PodFacts): number {
 export function workingMs(run: RunState, pod: PodFacts): number {
   if (!pod.ready) return 0;
   const since = Math.max(lastStartedAt(pod) ?? -Infinity, pod.readyChangedAt ?? -Infinity);
-  return Math.max(unchangedMs(run, pod), timeOfDay(run.ports.clock) - since);
+  return Math.max(unchangedMs(run, pod), clusterNow(run) - since);
 }

@@ -1,6 +1,5 @@
 import { fieldsOf } from "../../model/fields";
 import { groupBy } from "../../model/text";
-import { timeOfDay } from "../../ports";
 import { failureReason, isCrashLooping } from "../../workloads/failing-pods";
 import { isServing, lastStartedAt, needsEviction, type PodFacts } from "../../workloads/pod";
 import { controllerOf, templateKey, workloadKey, workloadOf } from "../../workloads/workload";
@@ -17,6 +16,7 @@ import {
   isSameWorkload,
 } from "../../model/changes/kubernetes-change";
 import { hasChangedKubernetes } from "../begun-hop";
+import { clusterNow } from "../cluster-time";
 
 /** By `templateKey`. */
 const memory = perRun(() => ({
@@ -38,7 +38,7 @@ export async function trackTemplates(
 ): Promise<void> {
   const { progress } = run;
   const { readyCounts, unhealthy, presumed, initial } = memory(run);
-  const now = timeOfDay(run.ports.clock);
+  const now = clusterNow(run);
   // These are not observed while they are contained, or while a repair is about to replace their version.
   const changed = new Set([...hosts, ...(progress.begun.length === 0 ? nodesWithChange(run) : [])]);
   // A fault of the control plane or an add-on may have shown only after the last run had stopped.

@@ -1,6 +1,5 @@
 import { describeDuration, listed, nameOf } from "../../model/text";
 import type { BegunHop } from "../../model/unresolved";
-import { timeOfDay } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import { continuedHop, recordSoak } from "../begun-hop";
 import { requireHealthChecks } from "../checks";
@@ -19,6 +18,7 @@ import { isCrashLooping } from "../../workloads/failing-pods";
 import { observedNodes } from "../observation/changed-nodes";
 import { listPodsWithRetry } from "../retried-reads";
 import { hopPolicy } from "../hop-policy";
+import { clusterNow } from "../cluster-time";
 
 /**
  * The soak period that an earlier run of this hop did not complete. One that was interrupted continues, so that it may
@@ -79,7 +79,7 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   const pods = await listApplicationPods(run);
   if (pods.length === 0 || isAnyOnChangedNode(run, pods)) emptySoaks(run).delete(run.plannedHop);
   else emptySoaks(run).add(run.plannedHop);
-  const now = Math.round(timeOfDay(clock));
+  const now = Math.round(clusterNow(run));
   const passedMs = Math.max(0, now - (since ?? now));
   recordSoak(run, { node: after, since: now - passedMs });
   const until = clock.now() + request.soakMs - passedMs;
@@ -96,7 +96,7 @@ export async function soak(run: RunState, after: string, since?: number): Promis
       });
       await clock.sleep(Math.min(soakIntervalMs, left));
       // A pod that is merely unready has until the end of the soak.
-      const includes = (pod: PodFacts): boolean => isCrashLooping(pod, timeOfDay(clock));
+      const includes = (pod: PodFacts): boolean => isCrashLooping(pod, clusterNow(run));
       await requireChangedNodesHealthy(run, { stage: "ending", includes });
       await requireHealthChecks(run, `during the soak period after ${after}`);
     }

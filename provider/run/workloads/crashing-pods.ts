@@ -1,9 +1,9 @@
-import { timeOfDay } from "../../ports";
 import { perRun, type RunState } from "../run-state";
 import { isCrashLooping } from "../../workloads/failing-pods";
 import { isServing, type PodFacts, restartCount } from "../../workloads/pod";
 import { controllerOf, workloadKey, workloadOf } from "../../workloads/workload";
 import type { CachedReads } from "./cached-reads";
+import { clusterNow } from "../cluster-time";
 
 /** The controllers that had a pod in a crash loop when the run began; undefined if the run has not read them. */
 const atStart = perRun((): { controllers?: ReadonlySet<string> } => ({}));
@@ -15,7 +15,7 @@ function controllerKey(pod: PodFacts): string {
 
 /** Call with all pods, before the run's first change. */
 export function recordCrashingPods(run: RunState, pods: readonly PodFacts[]): void {
-  const now = timeOfDay(run.ports.clock);
+  const now = clusterNow(run);
   const crashing = pods.filter((pod) => isCrashLooping(pod, now));
   atStart(run).controllers = new Set(crashing.map(controllerKey));
 }
@@ -33,7 +33,7 @@ export function isStillCrashing(run: RunState, pod: PodFacts): boolean {
   if (replaced(run).has(controllerKey(pod)) && restartCount(pod) > 0) return true;
   const predatesRun =
     atStart(run).controllers?.has(controllerKey(pod)) ?? run.progress.begun.length === 0;
-  return predatesRun && isCrashLooping(pod, timeOfDay(run.ports.clock));
+  return predatesRun && isCrashLooping(pod, clusterNow(run));
 }
 
 /** The number of ready pods in this pod's workload, without those that are still crashing. Infinity if none was. */

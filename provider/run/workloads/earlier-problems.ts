@@ -1,13 +1,13 @@
 // What was wrong with the workloads before a change, and therefore says nothing about it.
 import type { UnsteadyTemplate } from "../../model/regression";
 import { groupBy } from "../../model/text";
-import { timeOfDay } from "../../ports";
 import { isCrashLooping } from "../../workloads/failing-pods";
 import { exitsAsBefore, findUnsteadiness, hasFailedLongAfter } from "../../workloads/past-failures";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { isSystemTemplate, templateKey, workloadKey, workloadOf } from "../../workloads/workload";
 import { recordHopFacts } from "../begun-hop";
 import { perRun, type RunState } from "../run-state";
+import { clusterNow, toClusterTime } from "../cluster-time";
 
 const memory = perRun(() => ({
   isRead: false,
@@ -24,7 +24,7 @@ export function noteEarlierProblems(run: RunState, all: readonly PodFacts[]): vo
   const pods = all.filter(isActive);
   noteExpiredEvidence(run, pods);
   const { recordedHop: hop } = run.progress;
-  const now = timeOfDay(run.ports.clock);
+  const now = clusterNow(run);
   const found = new Map(hop?.unsteadyTemplates?.map((each) => [each.template, each]));
   // Once a run has changed something, that may be what the pods' status shows.
   const unaffected = hop === undefined ? pods : [];
@@ -40,9 +40,10 @@ export function noteEarlierProblems(run: RunState, all: readonly PodFacts[]): vo
 }
 
 function noteExpiredEvidence(run: RunState, pods: readonly PodFacts[]): void {
-  const { startedAt, failure } = run.unresolved;
-  if (startedAt === undefined) return;
-  const now = timeOfDay(run.ports.clock);
+  const { startedAt: localStart, failure } = run.unresolved;
+  if (localStart === undefined) return;
+  const startedAt = toClusterTime(run, localStart);
+  const now = clusterNow(run);
   // After a failure, someone may have replaced a pod that has never recovered.
   const since = ({ createdAt = 0 }: PodFacts): number =>
     failure === undefined ? startedAt : Math.max(startedAt, createdAt);
@@ -74,7 +75,7 @@ export function unsteadinessOf(
 /** Whether the pod kept exiting before the upgrade, and does no worse now. */
 export function isAsUnsteadyAsBefore(run: RunState, pod: PodFacts): boolean {
   const { runMs } = unsteadinessOf(run, pod) ?? {};
-  return runMs !== undefined && exitsAsBefore(pod, runMs, timeOfDay(run.ports.clock));
+  return runMs !== undefined && exitsAsBefore(pod, runMs, clusterNow(run));
 }
 
 /** Records that a counter-test has seen the pod's template fail on an unchanged node. No later job tests it again. */

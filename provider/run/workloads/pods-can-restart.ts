@@ -1,13 +1,13 @@
 import { isLossAccepted, nodesToRepair, startAdvice } from "../../disruption/startup/exemptions";
 import { findStartObstacles, type StartObstacle } from "../../disruption/startup/start-obstacles";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { timeOfDay } from "../../ports";
 import type { RunState } from "../run-state";
 import type { Condition } from "../../verify/await-conditions";
 import { isServing } from "../../workloads/pod";
 import { describeWorkload } from "../../workloads/workload";
 import { type CachedReads, isBroken } from "./cached-reads";
 import { pendingRepair } from "../hop-policy";
+import { clusterNow } from "../cluster-time";
 
 /** Every ready pod of the node could start again. It is waited for, since a release may be under way. */
 export function podsCanRestart(run: RunState, node: string): Condition<CachedReads> | undefined {
@@ -23,7 +23,7 @@ export function podsCanRestart(run: RunState, node: string): Condition<CachedRea
       const pods = (await reads.workloads.podsOn([node])).filter(
         (pod) => isServing(pod) && !isBroken(reads, pod),
       );
-      const now = timeOfDay(run.ports.clock);
+      const now = clusterNow(run);
       const kubernetes = { ...run.ports.kubernetes, ...reads.kubernetes };
       const found = await findStartObstacles({ ...reads, kubernetes, now, suspects }, pods);
       obstacles = found.filter(({ workload }) => !isLossAccepted(run.request, workload));

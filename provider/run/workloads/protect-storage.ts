@@ -7,7 +7,7 @@ import {
 import type { RunState } from "../run-state";
 import { describeRisks, isRebuilding, outcomeOf, storageRisks } from "../../storage/storage-risks";
 import { readUncheckedStorage } from "../../storage/unchecked-storage";
-import { PortError, timeOfDay, unlessPortError } from "../../ports";
+import { PortError, unlessPortError } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { withRetry, firstLineOf, waitFor } from "../../verify/wait-for";
 import type { Condition, Verdict } from "../../verify/await-conditions";
@@ -16,6 +16,7 @@ import { doubleTimeoutCommand } from "../../errors/commands";
 import { groupBy } from "../../model/text";
 import { listingOnce } from "../../ports/requests";
 import type { CachedReads } from "./cached-reads";
+import { clusterNow } from "../cluster-time";
 
 const storageIntervalMs = 10_000;
 // Rook refreshes the status of Ceph once a minute, and reopens its PDBs sooner.
@@ -103,7 +104,7 @@ async function warnOfRisks(
 export async function awaitRebuilds(run: RunState, nodes: readonly string[]): Promise<void> {
   if (run.request.storage === "off") return;
   const once = listingOnce(run.ports.kubernetes);
-  const now = timeOfDay(run.ports.clock);
+  const now = clusterNow(run);
   for (const node of nodes) {
     // A read error is reported, or waited for, when it is the node's turn.
     const found = (await unlessPortError(storageRisks(once, { node, down: [], now }))) ?? [];
@@ -151,7 +152,7 @@ function readRisks(
   kubernetes: StorageReads,
   { node, down }: { readonly node: string; readonly down: readonly string[] },
 ): Promise<readonly StorageRisk[]> {
-  const outage = { node, down, now: timeOfDay(run.ports.clock) };
+  const outage = { node, down, now: clusterNow(run) };
   return storageRisks(kubernetes, outage).catch((error: unknown) => asRisk(run, error));
 }
 

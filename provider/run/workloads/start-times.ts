@@ -3,8 +3,8 @@ import { findAdvice } from "../../add-ons/match";
 import { lastStartedAt, type PodFacts } from "../../workloads/pod";
 import { isStateful, workloadName, workloadOf } from "../../workloads/workload";
 import { perRun, type RunState } from "../run-state";
-import { timeOfDay } from "../../ports";
 import { isStarting } from "../../workloads/failing-pods";
+import { clusterNow } from "../cluster-time";
 
 /** The shortest time that a pod of each workload took from its start until it was ready. */
 const startTimes = perRun(() => new Map<string, number>());
@@ -60,6 +60,6 @@ const startSlack = 0.9;
 export function mayBeSlow(run: RunState, pod: PodFacts): boolean {
   if (!isFirstStart(pod)) return false;
   const limitMs = Math.max(run.request.timeouts.recoveryMs, expectedStartMs(run, pod));
-  const unreadyMs = timeOfDay(run.ports.clock) - (pod.readyChangedAt ?? Infinity);
+  const unreadyMs = clusterNow(run) - (pod.readyChangedAt ?? Infinity);
   return needsOperator(run, pod) || unreadyMs < startSlack * limitMs;
 }

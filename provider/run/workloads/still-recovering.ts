@@ -1,9 +1,10 @@
-import { timeOfDay, unlessPortError } from "../../ports";
+import { unlessPortError } from "../../ports";
 import { storageRisks } from "../../storage/storage-risks";
 import { scopeFor } from "../../workloads/workload-cache";
 import type { RunState } from "../run-state";
 import { newCachedReads } from "./cached-reads";
 import { addOnsAreSafe } from "./workload-safety";
+import { clusterNow } from "../cluster-time";
 
 /** Whether storage or an operator is still recovering after this run has rebooted a node. False if that cannot be read. */
 export async function isRecoveringFromReboot(run: RunState): Promise<boolean> {
@@ -14,7 +15,7 @@ export async function isRecoveringFromReboot(run: RunState): Promise<boolean> {
 async function readRecovery(run: RunState): Promise<boolean> {
   const nodes = run.snapshot.nodes.map(({ name }) => name);
   const reads = newCachedReads(run, scopeFor(nodes));
-  const now = timeOfDay(run.ports.clock);
+  const now = clusterNow(run);
   for (const node of run.request.storage === "off" ? [] : nodes) {
     const risks = await storageRisks(reads.kubernetes, { node, down: [], now });
     if (risks.some(({ kind }) => kind === "last-copy")) return true;

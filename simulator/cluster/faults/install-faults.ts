@@ -50,7 +50,6 @@ export const installFaults: readonly FaultEntry[] = [
   // internal/app/maintenance/server.go).
   nodeFault("maintenance-mode", "A node comes back without its configuration", { arm }),
   nodeFault("pull-stalls", "An image pull stops making progress"),
-  // v1.13.0 internal/pkg/containers/image/image.go: an error from the registry ends the pull.
   nodeFault("pull-fails", "The registry rejects the node's image pulls"),
   // The reference depends on the upgrade request, so this fault cannot be generated from the cluster alone.
   {

@@ -223,11 +223,7 @@ function* download(
       `error pulling image: 1 error(s) occurred:\n\tfailed to pull image "${image}": failed to resolve reference "${image}": ${image}: not found`,
     );
   }
-  if (triggerFaultOn(sim, "pull-fails", node.name) !== undefined)
-    throw new ClusterError(
-      "unknown",
-      `failed to pull image "${image}": unexpected status from HEAD request: 503 Service Unavailable`,
-    );
+  yield* awaitRegistry(sim, node, image);
   for (const { layer, total } of layers)
     for (const part of [1, 2, 3, 4]) {
       yield* stall(sim, node, image);
@@ -235,6 +231,23 @@ function* download(
       onProgress({ layer, offset: (total * part) / 4, total, isComplete: part === 4 });
     }
   if (!node.isUp) requireUp(node);
+}
+
+/**
+ * Up to 1.13, Talos repeats a failed pull until its timeout (v1.13.9 internal/pkg/containers/image/image.go). From 1.14, it
+ * returns the first error (v1.14.0-rc.1 internal/pkg/containers/image/pull.go).
+ */
+function* awaitRegistry(sim: SimulatedCluster, node: SimulatedNode, image: string): Procedure {
+  if (triggerFaultOn(sim, "pull-fails", node.name) === undefined) return;
+  const retriesFor = isAtLeastMinor(node.running.talosVersion, 14) ? 0 : pullTimeout;
+  for (let waited = 0; waited < retriesFor; waited += stallStep) {
+    yield stallStep;
+    if (armedOn(sim, "pull-fails", node.name) === undefined) return;
+  }
+  throw new ClusterError(
+    "unknown",
+    `failed to pull image "${image}": unexpected status from HEAD request: 503 Service Unavailable`,
+  );
 }
 
 /** How often a stalled pull checks whether it can continue, in milliseconds. */
