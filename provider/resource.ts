@@ -587,22 +587,21 @@ export interface TalosClusterVersionArgs {
   /** The Lease that prevents concurrent upgrades. */
   lease?: pulumi.Input<LeaseArgs>;
   /**
-   * Hazards that you accept: `control-plane-downtime`, `skip-talos-minor`, `downgrade`, `etcd-minor-crossing`,
+   * Risks that you accept. A refusal or a failure prints the entry that it needs, and [the reference](reference.md#entries-of-allow)
+   * says what each one permits, what it risks and when it ends. `@<version>` limits an entry to the upgrade that installs this
+   * requested version, as in `force-drain:apps/db@1.13.9`. Without a version, it applies to every upgrade.
+   * The hazards are `control-plane-downtime`, `skip-talos-minor`, `downgrade`, `etcd-minor-crossing`,
    * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`,
-   * `manual-step`, `small-boot-partition`. A plan with any other hazard is refused, and the error shows the command that
-   * allows it. `downgrade-from:<version>` permits only the downgrade of nodes that run this Talos version.
-   * `overrule:<name>@<version>` turns a blocker, a check or a signal into a warning, in the upgrade to this requested version.
-   * `repair-from:<version>` upgrades a cluster that this running version of Talos or Kubernetes has broken.
-   * `retry-fallback:<node>` accepts the image that failed on this node, and `retry-fallback:<version>` a Talos version that failed on any node.
-   * `lose-workload:<namespace>/<name>` lets a workload go down that cannot start again, and does not wait for it.
-   * `accept-loss:<signal>@<version>` lets nodes on this Talos version lose their `pod-network`, `link`, `bond-member`,
-   * `default-route`, `resolvers`, `extension-service` or the Kubernetes `endpoint`, or have `node-pressure`.
-   * `reset-manifest:<kind>/<namespace>/<name>` gives up your edits of an object that Talos ships.
-   * `retry-configuration:<id>` activates staged configurations that were held back after a failure. Default: none.
+   * `manual-step` and `small-boot-partition`. These entries name an object: `force-drain:<namespace>/<pdb>`,
+   * `lose-workload:<namespace>/<name>`, `reset-manifest:<kind>/<namespace>/<name>`, `retry-fallback:<node>` and
+   * `retry-configuration:<id>`. These always have a version: `overrule:<name>@<version>`, `accept-loss:<signal>@<version>`,
+   * `repair-from:<version>`, `downgrade-from:<version>` and `retry-fallback:<version>`. Default: none.
    */
   allow?: pulumi.Input<
     pulumi.Input<
       | Hazard
+      | `${Hazard}@${string}`
+      | `force-drain:${string}`
       | `downgrade-from:${string}`
       | `retry-fallback:${string}`
       | `retry-configuration:${string}`

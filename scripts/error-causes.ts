@@ -114,7 +114,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
       "The PDB requires every replica.",
       {
         remedy:
-          'Run more replicas, relax the PDB, or add "force-drain" to allow to accept downtime of these pods.',
+          'Run more replicas, relax the PDB, or add "force-drain:<namespace>/<pdb>@<version>" to allow, which deletes its pods.',
       },
     ],
     [

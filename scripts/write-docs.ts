@@ -18,8 +18,7 @@ import { catalogue, explain, type ErrorCode } from "../provider/errors/catalogue
 import { type CurrentStack, render } from "../provider/errors/render";
 import type { ErrorValues } from "../provider/errors/error-entry";
 import { safetyArguments } from "../provider/inputs/argument-traits";
-import { type Hazard, hazards } from "../provider/model/request";
-import { hazardMeanings } from "../provider/plan/refusal";
+import { hazards } from "../provider/model/request";
 import { builtInMatrix } from "../provider/releases/matrix";
 import { steps } from "../provider/run/steps";
 import { checks } from "../provider/verify/checks";
@@ -37,6 +36,13 @@ import {
   signalOverruling,
 } from "../provider/model/overrulable";
 import { groupBy } from "../provider/model/text";
+import {
+  type EntryKind,
+  entryKinds,
+  lacksVersion,
+  lifetimes,
+  withVersion,
+} from "../provider/errors/allow-entries";
 
 /** Writes the generated pages, the Renovate preset and the plugin's schema into the repository. */
 async function writeDocs(root: string): Promise<void> {
@@ -364,8 +370,14 @@ function referencePage(): string {
     bulleted(describeOverruling(signalOverruling)),
     "Blockers:",
     bulleted(describeOverruling(findingOverruling)),
-    "## Hazards\n\nA step with a hazard runs only if the argument `allow` lists that hazard.",
-    bulleted(hazards.map(describeHazard)),
+    "## Entries of allow\n\nAn entry with `@<version>` covers the upgrade that installs this requested version, with all its hops, and later reboots on it. Refusals and errors print that form. The version is optional for the entries marked with \\*: without it, they apply until you remove them. `force-drain` without a name overrides every PodDisruptionBudget. `retry-fallback:<version>` accepts a version that has failed on any node. The result of a run names the entries that had an effect.",
+    [
+      "| Entry | Permits a run to | Risk | Ends |",
+      "| --- | --- | --- | --- |",
+      ...Object.entries(entryKinds).map(describeEntry),
+    ].join("\n"),
+    "## Hazards\n\nA step with a hazard runs only if the argument `allow` lists that hazard. Allow it only if you have:",
+    bulleted(hazards.map((name) => `\`${name}\`: ${entryKinds[name].needs}.`)),
     "## Errors\n\nError codes are stable. A message has the actual names for placeholders such as `<node>`, says what has changed so far, and often gives a more specific remedy than this page. Prefer the commands of the message, which keep your settings. Those below are for a stack `prod` with the template's defaults. After a remedy for a failed `pulumi up`, run it again: it skips what is done. See also [Recovery](operations.md).",
     ...(Object.keys(catalogue) as ErrorCode[]).toSorted().map(describeError),
   ].join("\n\n");
@@ -412,9 +424,13 @@ function describeError(code: ErrorCode): string {
   return [`### ${code}`, title, bulleted(items)].join("\n\n");
 }
 
-function describeHazard(name: Hazard): string {
-  const { means, needs } = hazardMeanings[name];
-  return `\`${name}\`: ${means}. Allow it only if you have ${needs}.`;
+function describeEntry([name, kind]: [string, EntryKind]): string {
+  const { subject = "", permits, risks, lifetime } = kind;
+  const bare = subject === "" ? name : `${name}:${subject}`;
+  const entry = withVersion(bare, ["<version>"]) + (lifetime === "installed" ? "@<version>" : "");
+  const mark = lacksVersion(bare) && name !== "overrule" ? "\\*" : "";
+  const cells = [permits(subject), risks].map(escapeMarkdown);
+  return `| \`${entry}\`${mark} | ${cells.join(" | ")} | ${lifetimes[lifetime].ends} |`;
 }
 
 function titled({ name, title }: { readonly name: string; readonly title: string }): string {

@@ -122,9 +122,11 @@ async function runStatus(
     await import("../status.js");
   const { readView } = await import("../plan/read-view.js");
   const { storedUidOf, refuseOtherCluster } = await import("../plan/stored-cluster.js");
+  const { withAllowScope } = await import("../../provider/plan/allow-scope.js");
   const live = await readStatus(request, hasVersions, dependencies);
   const storedUid = storedUidOf(stack, given);
-  const identity = { storedUid, liveUid: live.snapshot.clusterUid, allow: request.allow };
+  const scoped = withAllowScope(request, live.snapshot);
+  const identity = { storedUid, liveUid: live.snapshot.clusterUid, request: scoped };
   // This machine need not be the one that takes the backup.
   const status = await withPreflight(
     { ...live, planned: live.planned && refuseOtherCluster(live.planned, identity) },

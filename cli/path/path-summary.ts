@@ -12,7 +12,6 @@ import {
 import type { Hazard } from "../../provider/model/request";
 import { assumedPace } from "../../provider/plan/lines/estimate";
 import { describeSummary } from "../../provider/plan/lines/describe";
-import { hazardMeanings } from "../../provider/plan/refusal";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { validateVersion } from "../../provider/inputs/requested-versions";
 import { parseVersion } from "../../provider/model/version";
@@ -20,6 +19,7 @@ import type { Paint } from "../command-line/terminal";
 import type { Failure } from "../command-line/command";
 import { describeAdvisory, type PathAdvisory } from "./path-advisories";
 import { counted } from "../../provider/model/text";
+import { entryKinds } from "../../provider/errors/allow-entries";
 
 /** The upgrade path between two pairs of versions, for a given cluster size. */
 export interface PathSummary {
@@ -101,7 +101,7 @@ function describeHop(hop: Hop, number: string, paint: Paint): string[] {
       .flatMap((clause) => clausePhrases(clause))
       .map((clause) => `${indent}${paint.faint(clause)}`),
     ...hop.hazards.map(
-      (hazard) => `${indent}${paint.warn(`hazard ${hazard}`)}: ${hazardMeanings[hazard].means}`,
+      (hazard) => `${indent}${paint.warn(`hazard ${hazard}`)}: ${entryKinds[hazard].risks}`,
     ),
   ];
 }

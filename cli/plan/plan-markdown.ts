@@ -11,7 +11,6 @@ import { counted, groupBy } from "../../provider/model/text";
 import { minorOf } from "../../provider/model/version";
 import { describeHold } from "../../provider/plan/held-nodes";
 import { approximately, hopDuration, type Pace } from "../../provider/plan/lines/estimate";
-import { hazardMeanings } from "../../provider/plan/refusal";
 import {
   blocks,
   code,
@@ -29,6 +28,7 @@ import {
 } from "../command-line/markdown";
 import { kubernetesNotes, talosNotes } from "../rehearse/release-notes";
 import { type PlanView, verdictOf } from "./view";
+import { entryKinds } from "../../provider/errors/allow-entries";
 
 /** What a review shows besides the plan. */
 export interface ReviewContext {
@@ -331,9 +331,7 @@ function describeHazards({ plan }: PlanView): Markdown {
     [
       gfm`${plan.hazards.length}`,
       // The meanings are our own constants.
-      ...plan.hazards.map(
-        (each) => gfm`  - ${code(each)}: ${hazardMeanings[each].means as Markdown}`,
-      ),
+      ...plan.hazards.map((each) => gfm`  - ${code(each)}: ${entryKinds[each].risks as Markdown}`),
     ],
     "\n",
   );

@@ -1,13 +1,17 @@
 import { checkJobBackup } from "../../provider/backup/directory/persistent-directory";
 import type { Dependencies } from "../../provider/lifecycle/dependencies";
-import { type Preview, previewUpgrade } from "../../provider/lifecycle/engine/preview";
+import {
+  type Preview,
+  previewUpgrade,
+  scopedRequest,
+} from "../../provider/lifecycle/engine/preview";
 import { gateError } from "../../provider/lifecycle/engine/read-gate";
 import { gateClosed, type VersionHistory } from "../../provider/model/gate";
 import type { Finding } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
 import { findFailedVersions } from "../../provider/state/failed-versions";
 import { type PlanView, viewOf } from "./view";
-import { unusedAllowFindings } from "../../provider/plan/unused-allow";
+import { allowFindings } from "../../provider/plan/unused-allow";
 import { refuseOtherCluster } from "./stored-cluster";
 import {
   failedVersionFindings,
@@ -35,8 +39,12 @@ export async function readView(
     ? await checkJobBackup(request, preview.planned.plan, dependencies)
     : [];
   const liveUid = preview.snapshot.clusterUid;
-  const planned = refuseOtherCluster(preview.planned, { storedUid, liveUid, allow: request.allow });
-  const unused = unusedAllowFindings({ ...preview, planned, request, storedUid });
+  const planned = refuseOtherCluster(preview.planned, {
+    storedUid,
+    liveUid,
+    request: scopedRequest(request, preview),
+  });
+  const unused = allowFindings({ ...preview, planned, request, storedUid });
   const ownHistory = storedUid === liveUid ? history : undefined;
   const failed = failedVersionFindings(planned, preview.state.unresolved, ownHistory);
   const ofPreview = withoutFailedRecommendations(

@@ -1,4 +1,3 @@
-import { withAllowCommand } from "../../provider/errors/commands";
 import type { StoredCluster } from "../../provider/gate/stack-state";
 import type { Dependencies, OpenCluster } from "../../provider/lifecycle/dependencies";
 import { textIn } from "../../provider/model/fields";
@@ -12,6 +11,7 @@ import {
 import { refuse } from "../../provider/plan/refusal";
 import type { ParsedArguments } from "../command-line/command";
 import type { StackSource } from "./find-stack";
+import { withOffer } from "../../provider/model/allow";
 
 /**
  * The UID of the cluster in the stack's state. Undefined unless the state has one cluster, and if
@@ -48,7 +48,7 @@ export async function openStackCluster(
   try {
     const liveUid = await cluster.kubernetes.clusterUid();
     const storedUid = expected.includes(liveUid) ? liveUid : expected[0];
-    assertKnownCluster({ storedUid, liveUid, allow: request.allow });
+    assertKnownCluster({ storedUid, liveUid, request });
     return cluster;
   } catch (error) {
     cluster.close();
@@ -61,7 +61,7 @@ export function refuseOtherCluster(planned: Planned, identity: ClusterIdentity):
   if (isKnownCluster(identity)) return planned;
   const values = { stored: identity.storedUid ?? "", live: identity.liveUid };
   const refusal = refuse({ code: "CLUSTER_CHANGED", values, hazard: "cluster-changed" });
-  const message = withAllowCommand(refusal.message, identity.allow);
+  const message = withOffer(refusal.message, identity.request);
   const others = planned.kind === "refused" ? planned.refusals : [];
   return { kind: "refused", refusals: [{ ...refusal, message }, ...others], plan: planned.plan };
 }

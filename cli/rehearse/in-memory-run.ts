@@ -8,6 +8,7 @@ import type { Ports } from "../../provider/ports";
 import type { RunGate, RunRecord, UpgradeRun } from "../../provider/run/run-state";
 import { createStopping } from "../../provider/run/stopping";
 import type { RunEvent } from "../../provider/state/next-record";
+import { withAllowScope } from "../../provider/plan/allow-scope";
 
 /** A run record that no later run reads. */
 interface MemoryRecord extends RunRecord {
@@ -34,6 +35,7 @@ export function inMemoryRun(
     const text = await files.readText(path);
     return text === undefined ? undefined : readProfile(text, path);
   };
+  let scoped = request;
   return {
     ports,
     request,
@@ -45,8 +47,13 @@ export function inMemoryRun(
     neededBackups: () => Promise.resolve([]),
     stopping: createStopping({ clock, deadlineMs: request.timeouts.runMs }),
     observe: (focus) => observe(ports, request, { focus }),
-    plan: async (snapshot) =>
-      makePlan(snapshot, request, { matrix, profile: await readProfileFile(request.profile) }),
+    plan: async (snapshot) => {
+      scoped = withAllowScope(scoped, snapshot);
+      return makePlan(snapshot, scoped, {
+        matrix,
+        profile: await readProfileFile(request.profile),
+      });
+    },
     updateProfile: async (path, versions) => {
       const text = (await files.readText(path)) ?? "";
       await files.writeText(path, updateProfile(text, versions, path), 0o644);

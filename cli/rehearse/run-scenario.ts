@@ -35,6 +35,7 @@ import { requestedVersions } from "./copy/copy-request";
 import { newRebootRequest } from "../../provider/model/reboot-request";
 import { savePlan } from "./saved-plan";
 import { inMemoryRun } from "./in-memory-run";
+import { withAllowScope } from "../../provider/plan/allow-scope";
 
 /** The seed and injected faults of one simulation run. */
 export interface Scenario {
@@ -243,13 +244,18 @@ function setUpSimulation(copy: ClusterCopy, seed: number): Simulation {
   const { snapshot: takeSnapshot } = cached({ snapshot: () => observe(ports, request) }, [
     "snapshot",
   ]);
+  let scoped = request;
   return {
     sim,
     ports,
     request,
     takeSnapshot,
     settle: (promise) => runInVirtualTime({ clock }, promise),
-    plan: async () => makePlan(await takeSnapshot(), request, { matrix }),
+    plan: async () => {
+      const snapshot = await takeSnapshot();
+      scoped = withAllowScope(scoped, snapshot);
+      return makePlan(snapshot, scoped, { matrix });
+    },
   };
 }
 

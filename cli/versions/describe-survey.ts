@@ -2,13 +2,13 @@ import { addToAllow, allowCommand } from "../../provider/errors/commands";
 import { joinMessages, type Message, msg } from "../../provider/errors/message";
 import { type CurrentStack, render } from "../../provider/errors/render";
 import { groupBy, listed } from "../../provider/model/text";
-import { hazardMeanings } from "../../provider/plan/refusal";
 import type { Paint } from "../command-line/terminal";
 import { wrapLine } from "../command-line/wrap";
 import { mergeAdvisories, type Option, type Row, type Survey } from "./survey";
 import type { Level } from "./targets";
 import { renderScreen } from "../../provider/errors/screen";
 import { labels, surveyTable, withoutRepeats } from "./survey-table";
+import { entryKinds, withVersion } from "../../provider/errors/allow-entries";
 
 export interface Layout {
   readonly paint: Paint;
@@ -92,7 +92,7 @@ function describeHazards(options: readonly Option[], layout: Layout): readonly s
   return [...hazards].flatMap((hazard) => {
     const rows = options.filter(({ needsAllow }) => needsAllow.includes(hazard));
     const heading = `${layout.paint.warn("hazard")} ${hazard} (${labelsOf(rows)})`;
-    return entry(heading, [`${hazardMeanings[hazard].means}.`], layout);
+    return entry(heading, [`${entryKinds[hazard].risks}.`], layout);
   });
 }
 
@@ -103,11 +103,14 @@ function describeAllowCommands(
   layout: Layout,
 ): readonly string[] {
   const hazardous = options.filter(({ needsAllow }) => needsAllow.length > 0);
-  const byHazards = groupBy(hazardous, ({ needsAllow }) => needsAllow.join());
-  return [...byHazards.values()].flatMap((rows) => {
-    const [{ needsAllow }] = rows;
-    const flags = needsAllow.map((hazard) => `--allow ${hazard}`).join(" ");
-    const remedy = isLive ? allowCommand(allowed, ...needsAllow) : flags;
+  // A flag lasts for one command, so it needs no version.
+  const entriesOf = ({ needsAllow, installs }: Option): readonly string[] =>
+    needsAllow.map((hazard) => withVersion(hazard, isLive ? installs : []));
+  const byEntries = groupBy(hazardous, (row) => entriesOf(row).join());
+  return [...byEntries.values()].flatMap((rows) => {
+    const entries = entriesOf(rows[0]);
+    const flags = entries.map((each) => `--allow ${each}`).join(" ");
+    const remedy = isLive ? allowCommand(allowed, ...entries) : flags;
     return entry(`To accept the hazards of ${labelsOf(rows)}:`, [remedy], layout);
   });
 }

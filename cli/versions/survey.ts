@@ -34,6 +34,7 @@ import {
   runningVersions,
 } from "./targets";
 import { allowEntries } from "../../provider/model/allow";
+import { withAllowScope } from "../../provider/plan/allow-scope";
 
 /** A live or hypothetical cluster, with the ways to plan for it. */
 export interface Subject extends Cluster {
@@ -69,6 +70,8 @@ export interface Option extends VersionPair {
   readonly unreviewed: readonly Version[];
   /** The hazards that `allow` lacks. */
   readonly needsAllow: readonly Hazard[];
+  /** The versions that an entry of `allow` can name for this upgrade. */
+  readonly installs: readonly Version[];
   /** True if `plan` refuses it for more than missing hazards. */
   readonly isBlocked: boolean;
 }
@@ -123,7 +126,8 @@ export async function surveyVersions(subject: Subject): Promise<Survey> {
 async function planRow(level: Level, subject: Subject): Promise<Row> {
   const target = findTarget(level, subject);
   if (target.kind === "none") return { ...target, level };
-  const planned = await subject.plan(requestFor(subject.request, target.pair));
+  const request = requestFor(subject.request, target.pair);
+  const planned = await subject.plan(request);
   const { hops } = planned.plan;
   const changes = hops.flatMap((hop) => hop.changes);
   const refusals = planned.kind === "refused" ? planned.refusals : [];
@@ -153,6 +157,7 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
     advisories,
     unreviewed: findUnreviewed(hops, subject.matrix),
     needsAllow: sortHazards(obstacles.flatMap(({ hazard }) => hazard ?? [])),
+    installs: withAllowScope(request, subject.snapshot).allowScope?.versions ?? [],
     isBlocked: obstacles.some(({ hazard }) => hazard === undefined),
   };
 }

@@ -16,11 +16,13 @@ import {
 import { isServing, needsEviction, type PodFacts } from "../workloads/pod";
 import { workloadName } from "../workloads/workload";
 import { hasProtectedData } from "./local-data";
+import { type AllowFields, isForced } from "../model/allow";
 
 /** What the caller knows of the cluster. Anything that it omits is assumed not to block the drain. */
 export interface ClusterView<Pod extends PodFacts> {
-  readonly request: Pick<Request, "drain" | "allow" | "brokenPods"> &
-    Partial<Pick<Request, "unevictedPods" | "addOns" | "loseWorkloads">>;
+  readonly request: AllowFields &
+    Pick<Request, "drain" | "brokenPods"> &
+    Partial<Pick<Request, "unevictedPods" | "addOns">>;
   /** Every Node. `takesPods`: it is Ready and not cordoned, or is being upgraded. */
   readonly nodes?: readonly { readonly name: string; readonly takesPods: boolean }[];
   /** Must include the PDBs in the namespaces of the node's pods. */
@@ -44,6 +46,7 @@ export type Obstacle =
       readonly pods: readonly PodFacts[];
       /** The names of the PDBs, such as `default/all and default/web`. */
       readonly pdbs: string;
+      readonly covering: readonly PdbFacts[];
     }
   /** The PDB would block the drain, because too many of its pods fit on no other node. */
   | ({ readonly kind: "no-place"; readonly outlook: "never" } & PdbCoverage);
@@ -117,6 +120,21 @@ export function obstaclesOfKind<Kind extends Obstacle["kind"]>(
   return obstacles.filter((each): each is Extract<Obstacle, { kind: Kind }> => each.kind === kind);
 }
 
+/** Whether `allow` lets the drain delete the pods of this obstacle. Each PDB that covers them must be named. */
+export function isOvercome(obstacle: Obstacle, request: AllowFields): boolean {
+  if (obstacle.kind === "protected") return false;
+  const pdbs = obstacle.kind === "overlapping-pdbs" ? obstacle.covering : [obstacle.pdb];
+  return pdbs.every((pdb) => isForced(request, pdb));
+}
+
+export function unforcedObstacles<Kind extends Obstacle["kind"]>(
+  assessment: Pick<Assessment<PodFacts>, "obstacles">,
+  kind: Kind,
+  request: AllowFields,
+): readonly Extract<Obstacle, { kind: Kind }>[] {
+  return obstaclesOfKind(assessment, kind).filter((each) => !isOvercome(each, request));
+}
+
 /** The only Node of a cluster is neither cordoned nor drained: its pods have nowhere to go and shut down with it. */
 export function isSingleNode(nodes: readonly unknown[]): boolean {
   return nodes.length === 1;
@@ -183,6 +201,7 @@ function overlappingPdbs(pods: readonly PodFacts[], pdbs: readonly PdbFacts[]): 
     outlook: "never",
     pods: covered,
     pdbs: names,
+    covering: covering(covered[0]),
   }));
 }
 
@@ -258,8 +277,8 @@ function areMovedInTurn<Pod extends PodFacts>(
   coverages: readonly PdbCoverage<Pod>[],
   drain: Drain<Pod>,
 ): boolean {
-  if (drain.request.allow.includes("force-drain")) return false;
   const holdsSomeBack = (coverage: PdbCoverage<Pod>): boolean => {
+    if (isForced(drain.request, coverage.pdb)) return false;
     const covered = replicas.filter((pod) => coverage.pods.includes(pod)).length;
     if (covered <= coverage.pdb.disruptionsAllowed) return false;
     // A PDB on the primary alone holds it until one of the other replicas has moved and taken over.

@@ -1,6 +1,5 @@
 import { knownAddOns } from "../add-ons/catalogue";
 import { findAdvice } from "../add-ons/match";
-import { allowCommand } from "../errors/commands";
 import { type Message, msg } from "../errors/message";
 import { shellQuote } from "../errors/shell-quote";
 import type { Request } from "../model/request";
@@ -9,6 +8,7 @@ import type { PdbFacts } from "../ports";
 import type { BlockingPdb, PdbCoverage } from "./pdb-outlook";
 import type { PodFacts } from "../workloads/pod";
 import { stallReason } from "../workloads/failing-pods";
+import { type AllowFields, forceEntry, offerToAllow } from "../model/allow";
 
 /** Why the PDB blocks, as a clause. */
 export function describeBlockingPdb({ pdb, pods, outlook }: BlockingPdb): string {
@@ -29,12 +29,12 @@ export function describeBlockingPdb({ pdb, pods, outlook }: BlockingPdb): string
 /** Advice for a blocking PDB, in full sentences. `force-drain` is suggested only if waiting cannot help. */
 export function pdbRemedy(
   blocking: BlockingPdb,
-  request: Pick<Request, "allow" | "addOns">,
+  request: AllowFields & Pick<Request, "addOns">,
 ): Message {
   const { pdb, outlook } = blocking;
   const inspect = `kubectl describe pdb ${pdb.name} --namespace ${pdb.namespace}`;
   const advice = addOnAdvice(blocking, request, "blockedPdb");
-  const orForce = (remedy: Message): Message => withForceDrain(remedy, blocking, request.allow);
+  const orForce = (remedy: Message): Message => withForceDrain(remedy, blocking, request);
   if (pdb.hasNoLimit && outlook !== "finishing")
     return orForce(
       `Set maxUnavailable in the PDB, or in the resource from which an operator creates it (see: ${inspect}).`,
@@ -78,10 +78,10 @@ export function addOnAdvice(
 }
 
 /** Advice for a PDB whose pods have no other node to run on. */
-export function noPlaceRemedy(coverage: PdbCoverage, allow: Request["allow"]): Message {
+export function noPlaceRemedy(coverage: PdbCoverage, request: AllowFields): Message {
   const remedy =
     "Add a node that these pods can run on (taints, affinity, topology spread, volumes, requests), or relax the PDB.";
-  return withForceDrain(remedy, coverage, allow);
+  return withForceDrain(remedy, coverage, request);
 }
 
 /** Whether more time could open the PDB. It does nothing for a replica that fails or cannot be scheduled. */
@@ -89,20 +89,18 @@ export function mayOpenLater({ pdb, outlook }: BlockingPdb): boolean {
   return outlook !== "never" && outlook !== "degraded" && unschedulable(pdb) === undefined;
 }
 
-export function forceDrainAdvice(allow: Request["allow"]): Message {
-  return msg`To accept downtime of these pods: ${allowCommand(allow, "force-drain")}.`;
-}
-
 /** Replicas with an identity may form a quorum, and an upgrade may be what took the missing ones down. */
 function withForceDrain(
   remedy: Message,
   { pdb, pods }: PdbCoverage,
-  allow: Request["allow"],
+  request: AllowFields,
 ): Message {
   const unready = unreadyReplicas(pdb);
   const isReduced = unready.length > 0 || pdb.currentHealthy < pdb.expectedPods;
   const hasIdentity = [...pods, ...unready].some((pod) => pod.controller?.kind !== "ReplicaSet");
-  return isReduced && hasIdentity ? remedy : msg`${remedy} ${forceDrainAdvice(allow)}`;
+  return isReduced && hasIdentity
+    ? remedy
+    : msg`${remedy} ${offerToAllow(request, [forceEntry(nameOf(pdb))])}.`;
 }
 
 function blocksOnlyUnready({ pdb, pods }: PdbCoverage): boolean {

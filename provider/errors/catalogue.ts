@@ -45,11 +45,11 @@ export function explain(
   values: object,
 ): { readonly title: string; readonly why: Message; readonly next: Message } {
   const { title, why, next, accept } = catalogue[code] as ErrorEntry<object>;
-  const { wayBack = "", moreAdvice = "", allowed } = values as ErrorValues;
+  const { wayBack = "", moreAdvice = "", allowed, allowedFor } = values as ErrorValues;
   // After `withAllowed`, advice that names a hazard ends with the command that allows it.
   const own =
     typeof allowed === "string"
-      ? withAllowCommand(next(values), allowed.match(/\S+/g) ?? [])
+      ? withAllowCommand(next(values), wordsOf(allowed), wordsOf(allowedFor))
       : next(values);
   const advice = [msg`${wayBack}`, own, msg`${moreAdvice}`, accept?.(values) ?? ""];
   return {
@@ -60,4 +60,8 @@ export function explain(
       "\n",
     ),
   };
+}
+
+function wordsOf(value: unknown): readonly string[] {
+  return typeof value === "string" ? (value.match(/\S+/g) ?? []) : [];
 }

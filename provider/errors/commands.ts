@@ -1,6 +1,7 @@
 import { fromParts, joinMessages, type Message, msg, toParts } from "./message";
 import type { CliCommand, ConfigEdit, Part, Placeholder } from "./message-parts";
 import { redact } from "./redact";
+import { describeEntries, withVersion } from "./allow-entries";
 
 /** A command of the Pulumi CLI, for the stack that the message is about. */
 export function pulumiCommand(...words: readonly string[]): Message {
@@ -81,9 +82,23 @@ export function chain(commands: readonly Message[]): Message {
   return joinMessages(commands, fromParts([{ kind: "and" }]));
 }
 
-/** The command that adds hazards to `allow` and keeps those that are already allowed. */
+/** The command that adds entries to `allow` and keeps those that it has. */
 export function allowCommand(allowed: readonly string[], ...added: readonly string[]): Message {
-  return configMergeCommand("allow", [...allowed, ...added]);
+  const entries = [...allowed, ...added];
+  return configCommand("allow", { kind: "merge", entries, without: [], added });
+}
+
+/** The entries that the commands of a message add to `allow`. */
+export function addedEntries(message: Message): readonly string[] {
+  return toParts(message).flatMap((part) => {
+    const isEdit = typeof part !== "string" && part.kind === "config";
+    return isEdit && part.change.kind === "merge" ? (part.change.added ?? []) : [];
+  });
+}
+
+/** An `allowCommand`, after what its entries permit and risk. */
+export function explainAllow(command: Message): Message {
+  return msg`To ${describeEntries(addedEntries(command)) || "accept this"}: ${command}`;
 }
 
 /** The words `add "x" to allow`, for code that does not know what is allowed already. See `withAllowCommand`. */
@@ -91,15 +106,27 @@ export function addToAllow(name: string): Message {
   return fromParts([{ kind: "hazard", name }]);
 }
 
-/** Appends the `allow` command for the first hazard that the advice suggests, unless it has such a command. */
-export function withAllowCommand(advice: Message, allowed: readonly string[]): Message {
-  const commands = toParts(advice).filter((part) => typeof part !== "string");
+/**
+ * Limits the entry that the advice suggests to the upgrade that installs `versions`, and appends its command,
+ * unless it has such a command.
+ */
+export function withAllowCommand(
+  unlimited: Message,
+  allowed: readonly string[],
+  versions: readonly string[] = [],
+): Message {
+  const parts = toParts(unlimited).map((part) =>
+    typeof part !== "string" && part.kind === "hazard"
+      ? { ...part, name: withVersion(part.name, versions) }
+      : part,
+  );
+  const advice = fromParts(parts);
+  const commands = parts.filter((part) => typeof part !== "string");
   const hazard = commands.find((part) => part.kind === "hazard");
   const hasCommand = commands.some((part) => part.kind === "config" && part.path === "allow");
   if (hazard === undefined || hasCommand) return advice;
-  const offer = msg`To allow it: ${allowCommand(allowed, hazard.name)}`;
+  const offer = explainAllow(allowCommand(allowed, hazard.name));
   // Later lines are about something else.
-  const parts = toParts(advice);
   const at = parts.findIndex(
     (part, index) =>
       index > parts.indexOf(hazard) && typeof part === "string" && part.includes("\n"),

@@ -49,6 +49,8 @@ export interface ConfigEdit {
         readonly kind: "merge";
         readonly entries: readonly string[];
         readonly without: readonly string[];
+        /** The entries that this command is about. */
+        readonly added?: readonly string[];
       }
     | { readonly kind: "remove" };
 }

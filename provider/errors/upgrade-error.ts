@@ -65,9 +65,9 @@ export class UpgradeError extends Error {
     this.changed = changed;
   }
 
-  /** A copy whose advice, if it names a hazard, includes the command that adds the hazard to `allow`. */
-  withAllowed(allow: readonly string[]): UpgradeError {
-    return copy(this, { values: { allowed: allow.join(" ") } });
+  /** A copy whose advice, if it names a hazard, includes the command that adds it to `allow` for the upgrade to `versions`. */
+  withAllowed(allow: readonly string[], versions: readonly string[] = []): UpgradeError {
+    return copy(this, { values: { allowed: allow.join(" "), allowedFor: versions.join(" ") } });
   }
 
   /** A copy whose advice starts with the way back, if there is one. @internal */

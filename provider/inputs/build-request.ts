@@ -124,12 +124,12 @@ function buildOverride(data: NonNullable<Arguments["overrides"]>[number]): NodeO
   };
 }
 
-function allowances(allowed: readonly Allowance[]): AllowFields {
+function allowances(allowed: readonly Allowance[]): AllowFields & Pick<Request, "retryFallback"> {
   const named = allowed.flatMap((one) => (one.kind === "hazard" ? [one.hazard] : []));
   const nodes = allowed.flatMap((one) => (one.kind === "retry-fallback" ? [one.node] : []));
   const versions = allowed.flatMap((one) => (one.kind === "downgrade-from" ? [one.version] : []));
   const ids = allowed.flatMap((one) => (one.kind === "retry-configuration" ? [one.id] : []));
-  let entries: AllowFields = {
+  let entries: ReturnType<typeof allowances> = {
     allow: [...new Set(named)],
     retryFallback: [...new Set(nodes)],
   };
@@ -143,6 +143,10 @@ function allowances(allowed: readonly Allowance[]): AllowFields {
   if (overrules.length > 0) entries = { ...entries, overrules };
   const broken = allowed.flatMap((one) => (one.kind === "repair-from" ? [one.version] : []));
   if (broken.length > 0) entries = { ...entries, repairFrom: [...new Set(broken)] };
+  const pdbs = allowed.flatMap((one) => (one.kind === "force-drain" ? [one.pdb] : []));
+  if (pdbs.length > 0) entries = { ...entries, forcedPdbs: [...new Set(pdbs)] };
+  const versioned = allowed.flatMap((one) => (one.kind === "versioned" ? [one.entry] : []));
+  if (versioned.length > 0) entries = { ...entries, versionedEntries: [...new Set(versioned)] };
   if (ids.length > 0) entries = { ...entries, retryConfiguration: [...new Set(ids)] };
   return versions.length === 0 ? entries : { ...entries, downgradeFrom: [...new Set(versions)] };
 }

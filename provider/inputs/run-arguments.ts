@@ -18,11 +18,13 @@ import {
   resetPrefix,
   overrulePrefix,
   repairPrefix,
+  forcePrefix,
 } from "../model/allow";
 import { parseVersion, type Version } from "../model/version";
 import { acceptableLosses } from "../model/unresolved";
 import { expandDays } from "./weekdays";
 import { overrulableNames, overrulingOf } from "../model/overrulable";
+import { splitEntry } from "../errors/allow-entries";
 
 const day = z.enum(weekdays, { error: `must be one of ${weekdays.join(", ")}` });
 
@@ -112,12 +114,36 @@ export type Allowance =
   | { readonly kind: "reset-manifest"; readonly entry: string }
   | { readonly kind: "lose-workload"; readonly workload: string }
   | { readonly kind: "retry-configuration"; readonly id: string }
-  | { readonly kind: "retry-fallback"; readonly node: string };
+  | { readonly kind: "retry-fallback"; readonly node: string }
+  | { readonly kind: "force-drain"; readonly pdb: string }
+  /** One of the kinds whose version is optional. */
+  | { readonly kind: "versioned"; readonly entry: string };
 
 const retryPrefix = "retry-fallback:";
+const namespacedName = /^[a-z0-9-]+\/[a-z0-9.-]+$/;
 
 /** Parses one entry of `allow`. Returns the reason as a string if it is invalid. */
 export function readAllowance(value: string): Allowance | string {
+  if (value.startsWith(overrulePrefix) || value.startsWith(acceptLossPrefix))
+    return readEntry(value);
+  const { bare, version: suffix = "" } = splitEntry(value.trimEnd());
+  const version = parseVersion(suffix);
+  if (version === undefined) {
+    const allowance = readEntry(value);
+    if (typeof allowance !== "string" || !value.includes("@")) return allowance;
+    const stem = value.slice(0, value.lastIndexOf("@"));
+    return typeof readEntry(stem) === "string"
+      ? allowance
+      : `needs the full requested version, as in ${stem}@1.13.9`;
+  }
+  const allowance = readEntry(bare);
+  if (typeof allowance === "string") return allowance;
+  const { name, subject } = splitEntry(bare.replace(/:\s+/, ":").trimEnd());
+  if (parseVersion(subject) !== undefined) return `has a version already: write ${bare}`;
+  return { kind: "versioned", entry: `${name}${subject && `:${subject}`}@${version}` };
+}
+
+function readEntry(value: string): Allowance | string {
   if (value.startsWith(overrulePrefix)) return readOverrule(value.slice(overrulePrefix.length));
   if (value.startsWith(repairPrefix)) {
     const version = parseVersion(value.slice(repairPrefix.length).trim());
@@ -140,9 +166,15 @@ export function readAllowance(value: string): Allowance | string {
   }
   if (value.startsWith(lossPrefix)) {
     const workload = value.slice(lossPrefix.length).trim();
-    if (!/^[a-z0-9-]+\/[a-z0-9.-]+$/.test(workload))
+    if (!namespacedName.test(workload))
       return "needs a namespace and a name, as in lose-workload:apps/db";
     return { kind: "lose-workload", workload };
+  }
+  if (value.startsWith(forcePrefix)) {
+    const pdb = value.slice(forcePrefix.length).trim();
+    if (!namespacedName.test(pdb))
+      return "needs the namespace and name of a PodDisruptionBudget, as in force-drain:apps/db";
+    return { kind: "force-drain", pdb };
   }
   if (value.startsWith(resetPrefix)) {
     const object = value.slice(resetPrefix.length).trim();

@@ -197,6 +197,12 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly repairFrom?: readonly Version[];
   /** The `reset-manifest` entries of `allow`, with their prefix. */
   readonly resetManifests?: readonly string[];
+  /** The PDBs whose pods may be deleted: `force-drain:<namespace>/<pdb>` in `allow`. */
+  readonly forcedPdbs?: readonly string[];
+  /** The entries of `allow` whose `@<version>` is optional. They have no effect until `withAllowScope` applies them. */
+  readonly versionedEntries?: readonly string[];
+  /** Present once the cluster is known. */
+  readonly allowScope?: AllowScope | undefined;
   readonly onUnreachable: "warn" | "fail";
   /** Keys of the stack's safety settings that the program does not read. */
   readonly unreadSettings?: readonly string[];
@@ -204,6 +210,16 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly misplacedSettings?: readonly string[];
   /** The resource's URN, for progress in the engine's log. */
   readonly urn: string | undefined;
+}
+
+/** What advice must know to add an entry to `allow`. */
+export interface AllowScope {
+  /** The argument as the user wrote it. */
+  readonly written: readonly string[];
+  /** The entries whose version is that of another upgrade. */
+  readonly expired: readonly string[];
+  /** The requested versions that this upgrade installs, those of Talos first. */
+  readonly versions: readonly Version[];
 }
 
 /** Named risks. A step that has one runs only if `allow` lists it. */

@@ -1,7 +1,7 @@
 import { type KubernetesApi, type TalosApi, unlessPortError } from "../ports";
 import { UpgradeError } from "../errors/upgrade-error";
-import type { Hazard } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
+import { allowEntries, type AllowFields } from "../model/allow";
 
 interface ClusterSources {
   /** Read through the talosconfig and the kubeconfig that is in use. */
@@ -37,22 +37,22 @@ export interface ClusterIdentity {
   /** From state; undefined or empty before the first run. */
   readonly storedUid: string | undefined;
   readonly liveUid: string;
-  readonly allow: readonly Hazard[];
+  readonly request: AllowFields;
 }
 
 /** False if the Pulumi state is for another cluster, unless `cluster-changed` is allowed. */
-export function isKnownCluster({ storedUid, liveUid, allow }: ClusterIdentity): boolean {
+export function isKnownCluster({ storedUid, liveUid, request }: ClusterIdentity): boolean {
   if (storedUid === undefined || storedUid === "" || storedUid === liveUid) return true;
-  return allow.includes("cluster-changed");
+  return request.allow.includes("cluster-changed");
 }
 
 /** Throws CLUSTER_CHANGED. */
 export function assertKnownCluster(identity: ClusterIdentity): void {
   if (isKnownCluster(identity)) return;
-  const { storedUid = "", liveUid, allow } = identity;
+  const { storedUid = "", liveUid, request } = identity;
   throw new UpgradeError("CLUSTER_CHANGED", {
     values: { stored: storedUid, live: liveUid },
-  }).withAllowed(allow);
+  }).withAllowed(allowEntries(request), request.allowScope?.versions);
 }
 
 async function assertSameMachines({ snapshot, talos, inUse }: ClusterSources): Promise<void> {

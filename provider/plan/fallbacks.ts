@@ -1,4 +1,3 @@
-import type { Message } from "../errors/message";
 import { maskImage, storableImage } from "../errors/redact";
 import { type Fallback, type Rejection, isSameRequest } from "../model/fallback";
 import { installerContents, runsImage } from "../model/images";
@@ -11,7 +10,7 @@ import {
   type UpgradeNode,
   rebootedNames,
 } from "../model/plan";
-import type { Request } from "../model/request";
+import { type Request, type Hazard } from "../model/request";
 import { type ClusterSnapshot, type NodesOf, unreadNodes } from "../model/snapshot";
 import {
   hasRecovered,
@@ -20,10 +19,11 @@ import {
   type UnresolvedFallback,
   awaitsBoot,
 } from "../state/fallbacks";
-import { refuse } from "./refusal";
+import { refuse, allowLine } from "./refusal";
 import { byName } from "../model/text";
 import { parseVersion } from "../model/version";
-import { acceptingNames, type AllowFields, isReleased } from "../model/allow";
+import { acceptingNames, type AllowFields, isReleased, releasingEntries } from "../model/allow";
+import { describeEntries } from "../errors/allow-entries";
 
 /** The rejections, and the fallbacks that they do not cover, sorted by node name. */
 export function heldChanges(
@@ -91,14 +91,20 @@ function repeatsBoot({ node, image, from, to }: UpgradeNode, held: Rejection): b
   return held.image === image || held.image === maskImage(image);
 }
 
+interface HoldContext {
+  readonly nodes: readonly Pick<Node, "name" | "address">[];
+  readonly request: AllowFields;
+  /** The hazards that the plan needs too. Default: none. */
+  readonly missing?: readonly Hazard[];
+}
+
 /** One refusal per held change, each with the complete `allow` value that accepts all of them. */
 export function fallbackRefusals(
   blocking: readonly Rejection[],
-  {
-    nodes,
-    line,
-  }: { readonly nodes: readonly Pick<Node, "name" | "address">[]; readonly line: Message },
+  { nodes, request, missing = [] }: HoldContext,
 ): readonly Refusal[] {
+  const entries = blocking.flatMap((each) => releasingEntries(each, request));
+  const line = allowLine(request, [...missing, ...entries]);
   return blocking.map((rejection) => {
     const { node, kind } = rejection;
     const address = nodes.find(({ name }) => name === node)?.address;
@@ -112,7 +118,7 @@ export function fallbackRefusals(
         ...(rejection.part && { part: rejection.part }),
         image: describeImage(rejection),
         line,
-        ...(rejection.acceptedBy && { keepsRollback: "yes" }),
+        effect: describeEntries(releasingEntries(rejection, request)),
       },
       ...(rejection.acceptedBy === undefined && { retry: acceptingNames(rejection)[0] }),
     });

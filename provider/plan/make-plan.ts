@@ -41,7 +41,7 @@ import {
   planFallbackClearing,
   withFallbacks,
 } from "./fallbacks";
-import { allowListLine, hazardRefusals, sortHazards, missingHazards, refuse } from "./refusal";
+import { hazardRefusals, sortHazards, missingHazards, refuse, allowLine } from "./refusal";
 import { describePlan } from "./lines/describe";
 import { conflictRefusals, misspeltPinRefusals } from "./overrides";
 import { pathRequest } from "./requested";
@@ -52,12 +52,12 @@ import { rebootEtcdRefusals, revertedRefusals, stagedRefusals } from "./reboot-r
 import type { ChangedNode, WayBack } from "../model/unresolved";
 import type { PendingInstallation, Rejection } from "../model/fallback";
 import { installationRefusals, bootableInstallations } from "./pending-installations";
-import { allowEntries, releasingEntries } from "../model/allow";
 import { downgradesOnlyFrom, takesOnlyRequestedBack } from "./path/downgrades";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { markIrreversible } from "./irreversible";
 import { withBrokenNodesFirst } from "./repair-order";
 import { markRepairs, withTalosRepairFirst } from "./declared-repair";
+import { withAllowScope } from "./allow-scope";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
@@ -91,9 +91,10 @@ export interface PlanContext {
  */
 export function makePlan(
   observed: ClusterSnapshot,
-  request: Request,
+  given: Request,
   context: PlanContext = {},
 ): Planned {
+  const request = withAllowScope(given, observed);
   const keptKubernetes = findKeptKubernetes(request, {
     snapshot: observed,
     wayBack: context.wayBack,
@@ -187,16 +188,14 @@ function allowRefusals(
     wayBack !== undefined && takesOnlyWayBack(hops, pathRequest(snapshot, request), wayBack);
   if (isWayBack || areDowngradesNamed(hops, snapshot, request)) allow.push("downgrade");
   const blocking = blockingFallbacks(hops, held, request);
-  const wanted = sortHazards([...request.allow, ...missingHazards(hops, allow)]);
-  const entries = [
-    ...allowEntries({ ...request, allow: wanted }),
-    ...blocking.flatMap(releasingEntries),
-  ];
-  const line = allowListLine([...new Set(entries)]);
+  const missing = missingHazards(hops, allow);
+  const nodes = [...snapshot.nodes, ...snapshot.unreadable];
   return [
-    ...fallbackRefusals(blocking, { nodes: [...snapshot.nodes, ...snapshot.unreadable], line }),
-    ...hazardRefusals(hops, allow, line).map((refusal) =>
-      refusal.hazard === "control-plane-downtime" ? refuseDowntime(snapshot, line) : refusal,
+    ...fallbackRefusals(blocking, { nodes, request, missing }),
+    ...hazardRefusals(hops, request, missing).map((refusal) =>
+      refusal.hazard === "control-plane-downtime"
+        ? refuseDowntime(snapshot, allowLine(request, missing))
+        : refusal,
     ),
   ];
 }

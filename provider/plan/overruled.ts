@@ -1,11 +1,11 @@
-import { allowCommand } from "../errors/commands";
+import { explainAllow } from "../errors/commands";
 import { type Message, msg } from "../errors/message";
-import { allowEntries, overruleEntry } from "../model/allow";
+import { type AllowFields, commandToAllow, overruledNames, overrulePrefix } from "../model/allow";
 import { isOverrulable } from "../model/overrulable";
 import type { Finding, Hop, Plan } from "../model/plan";
-import type { Overrule, Request } from "../model/request";
+import type { Request } from "../model/request";
 import type { Unresolved } from "../model/unresolved";
-import type { Version } from "../model/version";
+import { describeEntries } from "../errors/allow-entries";
 
 /** What is pending, and what unfinished runs have done. */
 export interface CurrentUpgrade {
@@ -14,52 +14,22 @@ export interface CurrentUpgrade {
   readonly unresolved?: Pick<Unresolved, "hopAtStart"> | undefined;
 }
 
-/**
- * The requested versions that this upgrade installs. An entry for the running Talos must not apply to next month's
- * upgrade of Kubernetes. A reboot or a clean-up installs nothing, and takes all requested versions.
- */
-function versionsOfUpgrade({ request, plan, unresolved }: CurrentUpgrade): readonly Version[] {
-  const overridden = request.overrides?.map(({ talosVersion }) => talosVersion) ?? [];
-  const requested = [request.talosVersion, ...overridden, request.kubernetesVersion].filter(
-    (version) => version !== undefined,
-  );
-  const last = unresolved?.hopAtStart;
-  const begun = last === undefined ? [] : [last, ...(last.upgrades ?? [])];
-  const hops = [...begun, ...plan.hops, ...(plan.waiting ?? [])];
-  const installed = requested.filter((version) =>
-    hops.some(({ kind, to }) => kind !== "reboot" && to === version),
-  );
-  return installed.length > 0 ? installed : requested;
-}
-
-/** The `overrule` entries that apply to this upgrade. */
-export function activeOverrules(upgrade: CurrentUpgrade): readonly Overrule[] {
-  const { overrules = [] } = upgrade.request;
-  return overrules.filter(({ version }) => versionsOfUpgrade(upgrade).includes(version));
-}
-
-export function overruledNames(upgrade: CurrentUpgrade): readonly string[] {
-  return [...new Set(activeOverrules(upgrade).map(({ name }) => name))];
-}
-
 /** The command that overrules all of these. It names the requested version of the component that has failed, if any. */
 export function commandToOverrule(
   names: readonly string[],
-  upgrade: CurrentUpgrade,
+  request: AllowFields,
   failed?: Hop["kind"],
 ): Message {
-  const versions = versionsOfUpgrade(upgrade);
-  const version = (failed === "kubernetes" ? versions.at(-1) : versions[0]) ?? "<version>";
-  const entries = names.map((name) => overruleEntry({ name, version }));
-  return allowCommand(allowEntries(upgrade.request), ...entries);
+  const entries = names.map((name) => `${overrulePrefix}${name}`);
+  return commandToAllow(request, entries, failed);
 }
 
 /** Turns the overruled blockers into warnings. Those that could be overruled end with one command for all of them. */
 export function applyOverrules(
   findings: readonly Finding[],
-  upgrade: CurrentUpgrade,
+  { request }: CurrentUpgrade,
 ): readonly Finding[] {
-  const overruled = overruledNames(upgrade);
+  const overruled = overruledNames(request);
   const blockers = findings.filter(
     ({ code, severity }) => severity === "blocker" && isOverrulable(code),
   );
@@ -68,8 +38,11 @@ export function applyOverrules(
     if (!blockers.includes(finding)) return finding;
     if (overruled.includes(finding.code))
       return { ...finding, severity: "warning", remedy: "An entry in allow overrules this." };
-    const command = commandToOverrule(remaining, upgrade);
-    return { ...finding, remedy: msg`${finding.remedy}\nIf this finding is wrong: ${command}` };
+    const command = commandToOverrule(remaining, request);
+    return {
+      ...finding,
+      remedy: msg`${finding.remedy}\nIf this finding is wrong, you can overrule it. ${explainAllow(command)}`,
+    };
   });
 }
 
@@ -78,14 +51,14 @@ export function describeOverruled(names: readonly string[]): string {
 }
 
 export function overruledFindings(upgrade: CurrentUpgrade): readonly Finding[] {
-  const names = overruledNames(upgrade);
+  const names = overruledNames(upgrade.request);
   if (names.length === 0 || upgrade.plan.hops.length === 0) return [];
   return [
     {
       code: "overruled",
       severity: "warning",
       message: describeOverruled(names),
-      remedy: "What is overruled neither stops this upgrade nor rolls it back.",
+      remedy: `The run will ${describeEntries(names.map((name) => `${overrulePrefix}${name}@<version>`))}.`,
     },
   ];
 }

@@ -24,8 +24,7 @@ import {
   shortDigest,
   stagedDigests,
 } from "../model/configuration-rollout";
-import { allowCommand } from "../errors/commands";
-import { allowEntries, configurationEntry } from "../model/allow";
+import { configurationEntry, commandToAllow } from "../model/allow";
 
 /** What first happens to a configuration that is staged on the node. `upgrade-k8s` applies the active one again. */
 export function fateOfStaged(
@@ -74,7 +73,7 @@ export function revertedRefusals(
       .map(({ name }) => name);
     if (others.length === 0) continue;
     const { node, fields } = abandoned;
-    const accept = allowCommand(allowEntries(request), configurationEntry(rollout.id));
+    const accept = commandToAllow(request, [configurationEntry(rollout.id)]);
     refusals.push(
       refuse({
         code: "STAGED_CHANGE_REVERTED",

@@ -35,6 +35,7 @@ export function pathRequest(snapshot: ClusterSnapshot, request: Request): PathRe
     talos: request.talosVersion,
     kubernetes: request.kubernetesVersion,
     allow: request.allow,
+    ...(request.allowScope && { allowScope: request.allowScope }),
     ...(realignment && { realignment }),
   };
   if (request.overrides !== undefined) path = { ...path, overrideCount: request.overrides.length };

@@ -7,26 +7,29 @@ import {
   lossEntry,
   overruleEntry,
   repairEntry,
+  forceEntry,
+  forThisUpgrade,
 } from "../model/allow";
 import type { Finding, Planned } from "../model/plan";
-import type { Hazard, Request, Overrule } from "../model/request";
+import type { Hazard, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop, Unresolved } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import { talosDowngrades } from "./path/downgrades";
 import { pathRequest } from "./requested";
 import { isUpgradeInProgress } from "../model/concurrent-run";
-import { activeOverrules } from "./overruled";
+import { withAllowScope } from "./allow-scope";
+import { describeEntries, lacksVersion, splitEntry } from "../errors/allow-entries";
 
-/** The hazards that are accepted for one occasion, and what a later run would do if they stayed. */
-const oneTimeHazards: Partial<Readonly<Record<Hazard, string>>> = {
-  downgrade: "undo any manual upgrade",
-  "cluster-changed": "upgrade whichever cluster the talosconfig points to",
-  "unproven-backup": "continue without a verified backup",
-  "generic-image": "remove system extensions",
-  "downgrade-manifests": "downgrade add-ons",
-  "manual-step": "start an upgrade that needs a manual step",
-};
+/** The hazards that are accepted for one occasion. */
+const oneTimeHazards: readonly Hazard[] = [
+  "downgrade",
+  "cluster-changed",
+  "unproven-backup",
+  "generic-image",
+  "downgrade-manifests",
+  "manual-step",
+];
 
 interface PlannedRequest {
   readonly request: Request;
@@ -38,59 +41,89 @@ interface PlannedRequest {
   readonly storedUid: string | undefined;
 }
 
-/** One warning for the entries of `allow` whose occasion has passed. */
-export function unusedAllowFindings(input: PlannedRequest): readonly Finding[] {
-  const { request, snapshot, planned } = input;
+/** The entries of `allow` whose occasion has passed, and what those in force permit in the pending upgrade. */
+export function allowFindings(input: PlannedRequest): readonly Finding[] {
+  const { request, snapshot, planned, state } = input;
   // Such a plan may lack the change that needs the entry.
   if (planned.kind === "refused" || snapshot.unreadable.length > 0) return [];
   if (isUpgradeInProgress(input.findings)) return [];
-  const risks = new Map<string, string>();
-  for (const hazard of request.allow) {
-    const risk = oneTimeHazards[hazard];
-    if (risk !== undefined && !mayBeNeeded(hazard, input)) risks.set(hazard, risk);
-  }
-  for (const version of request.downgradeFrom ?? []) {
-    const downgrades = talosDowngrades(pathRequest(snapshot, request));
-    if (downgrades.some((each) => coversDowngrade(version, each))) continue;
-    risks.set(downgradeEntry(version), `undo a manual upgrade to Talos ${version}`);
-  }
-  for (const version of request.repairFrom ?? []) {
-    if (planned.plan.hops.some(({ repairs }) => repairs?.includes(version))) continue;
-    risks.set(repairEntry(version), `upgrade an unhealthy cluster that runs ${version}`);
-  }
-  for (const overrule of unusedOverrules(input))
-    risks.set(overruleEntry(overrule), `ignore ${overrule.name} with ${overrule.version}`);
-  if (planned.plan.changes.length === 0) {
-    for (const workload of request.loseWorkloads ?? [])
-      risks.set(lossEntry(workload), `leave ${workload} down`);
-    for (const entry of request.acceptedLosses ?? [])
-      risks.set(entry, "spread a change that degrades nodes");
-    for (const entry of request.resetManifests ?? [])
-      risks.set(entry, "erase new edits of that object");
-  }
-  if (risks.size === 0) return [];
-  const unused = [...risks.keys()];
-  const names = unused.map((name) => `"${name}"`).join(", ");
+  const scoped = withAllowScope(request, snapshot, state?.unresolved.hopAtStart);
+  const unused = unusedEntries(input, scoped);
+  const inForce = allowEntries(request).filter((entry) => !unused.includes(entry));
+  return [
+    ...(unused.length === 0 ? [] : [unusedFinding(unused, request)]),
+    ...(planned.plan.hops.length === 0 ? [] : inForceFindings(inForce, scoped)),
+  ];
+}
+
+function unusedEntries(input: PlannedRequest, { allowScope }: Request): readonly string[] {
+  const { request, snapshot, planned, state } = input;
+  const { hops, changes } = planned.plan;
+  const downgrades = talosDowngrades(pathRequest(snapshot, request));
+  const { downgradeFrom = [], repairFrom = [], versionedEntries = [], overrules = [] } = request;
+  const isIdle = changes.length === 0 && state?.unresolved.isUnverified !== true;
+  const ofChanges = [
+    ...(request.loseWorkloads ?? []).map(lossEntry),
+    ...(request.forcedPdbs ?? []).map(forceEntry),
+    ...(request.acceptedLosses ?? []),
+    ...(request.resetManifests ?? []),
+  ];
+  const isOtherCluster = mayBeNeeded("cluster-changed", input);
+  const ofUpgrade = [...versionedEntries, ...overrules.map(overruleEntry)].filter(
+    (entry) => !isOtherCluster || splitEntry(entry).name !== "cluster-changed",
+  );
+  return [
+    ...request.allow.filter((each) => oneTimeHazards.includes(each) && !mayBeNeeded(each, input)),
+    ...downgradeFrom
+      .filter((version) => !downgrades.some((each) => coversDowngrade(version, each)))
+      .map(downgradeEntry),
+    ...repairFrom
+      .filter((version) => !hops.some(({ repairs }) => repairs?.includes(version)))
+      .map(repairEntry),
+    ...(isIdle ? ofUpgrade : (allowScope?.expired ?? [])),
+    ...(changes.length === 0 ? ofChanges : []),
+  ];
+}
+
+function unusedFinding(unused: readonly string[], request: Request): Finding {
+  const permitted = unused.flatMap((entry) => {
+    const { kind, subject, version } = splitEntry(entry);
+    return (version === undefined && kind?.permits(subject)) || [];
+  });
+  const later = permitted.length === 0 ? "" : ` A later run could ${permitted.join(", or ")}.`;
   const command = configMergeCommand("allow", allowEntries(request), unused);
+  return {
+    code: "allow-unused",
+    severity: "warning",
+    message: `allow has ${quoted(unused)}, which nothing needs now.${later}`,
+    remedy: msg`Remove ${unused.length === 1 ? "it" : "them"}: ${command}`,
+  };
+}
+
+/** The plan or another finding shows the other entries wherever they apply. These act only during the run. */
+function inForceFindings(entries: readonly string[], request: Request): readonly Finding[] {
+  const silent = entries.filter((entry) => {
+    const { name, kind } = splitEntry(entry);
+    return kind?.lifetime === "way-back" || name === "unproven-backup" || name === "accept-loss";
+  });
+  if (silent.length === 0) return [];
+  const lasting = silent.filter(lacksVersion);
+  const limited = [...allowEntries(request), ...forThisUpgrade(request, lasting)];
   return [
     {
-      code: "allow-unused",
-      severity: "warning",
-      message: `allow has ${names}, which nothing needs now. A later run could ${[...risks.values()].join(", or ")}.`,
-      remedy: msg`Remove ${unused.length === 1 ? "it" : "them"}: ${command}`,
+      code: "allow-in-force",
+      severity: lasting.length === 0 ? "note" : "warning",
+      message: `allow has ${quoted(silent)}, which lets a run ${describeEntries(silent)}.`,
+      remedy:
+        lasting.length === 0
+          ? "No action is needed."
+          : msg`Remove what an earlier upgrade has left. To limit the rest to this upgrade: ${configMergeCommand("allow", limited, lasting)}`,
     },
   ];
 }
 
-function unusedOverrules({
-  request,
-  planned: { plan },
-  state,
-}: PlannedRequest): readonly Overrule[] {
-  const unresolved = state?.unresolved;
-  const isIdle = plan.changes.length === 0 && unresolved?.isUnverified !== true;
-  const active = isIdle ? [] : activeOverrules({ request, plan, unresolved });
-  return request.overrules?.filter((each) => !active.includes(each)) ?? [];
+function quoted(entries: readonly string[]): string {
+  return entries.map((entry) => `"${entry}"`).join(", ");
 }
 
 function mayBeNeeded(hazard: Hazard, { snapshot, planned, storedUid }: PlannedRequest): boolean {

@@ -1,4 +1,4 @@
-import { allowCommand, configMergeCommand, configSetCommand } from "../errors/commands";
+import { configMergeCommand, configSetCommand } from "../errors/commands";
 import { joinMessages, type Message, msg } from "../errors/message";
 import { shellQuote } from "../errors/shell-quote";
 import type { Finding } from "../model/plan";
@@ -9,6 +9,8 @@ import { hasVersions, type VersionChange } from "./version-changes";
 import { prunes } from "./manifest-sync";
 import { machineConfigCommand } from "../model/lossy-talosctl";
 import { isKubeProxy } from "../model/changes/kubernetes-change";
+import { offerToAllow, allowEntries } from "../model/allow";
+import { splitEntry } from "../errors/allow-entries";
 
 /** A version that `upgrade-k8s` would change in one of the bootstrap manifests' objects. */
 export interface ManifestChange extends VersionChange {
@@ -93,7 +95,7 @@ function downgradeFinding(facts: Facts, changes: readonly ManifestChange[]): Fin
   const isReverted = ({ object, isFromTalos }: ManifestChange): boolean =>
     facts.damage !== undefined && isFromTalos && object.kind !== "CustomResourceDefinition";
   const isAllowed = allow.includes(hazard) || changes.every(isReverted);
-  const override = isAllowed ? [] : [msg`To downgrade anyway: ${allowCommand(allow, hazard)}`];
+  const override = isAllowed ? [] : [offerToAllow(facts.request, [hazard])];
   return {
     code: "manifest-downgrade",
     severity: isAllowed ? "warning" : "blocker",
@@ -174,7 +176,9 @@ function pruningAdvice(facts: Facts): Message {
   if (!prunes(facts)) {
     return "The objects of a removed manifest keep running, unless you allow prune-manifests or run upgrade-k8s of talosctl 1.13 or later yourself without --manifests-no-prune.";
   }
-  const command = configMergeCommand("allow", facts.request.allow, ["prune-manifests"]);
+  const entries = allowEntries(facts.request);
+  const pruning = entries.filter((entry) => splitEntry(entry).name === "prune-manifests");
+  const command = configMergeCommand("allow", entries, pruning);
   return msg`With prune-manifests the objects of a removed manifest are deleted, so turn that off first (${command}).`;
 }
 
@@ -208,7 +212,7 @@ function unverified({ manifests = [], unread, request }: Facts): readonly Findin
       code: "manifest-unverified",
       severity: "blocker",
       message: `Cannot rule out that talosctl upgrade-k8s downgrades an add-on, because ${listed(failed.map(({ what }) => what).toSorted())} could not be read: ${first.reason}.`,
-      remedy: msg`${retry} To skip this check: ${allowCommand(request.allow, hazard)}`,
+      remedy: msg`${retry} ${offerToAllow(request, [hazard])}`,
     },
   ];
 }

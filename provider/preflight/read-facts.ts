@@ -22,6 +22,7 @@ import { readUpgraders } from "./read-upgraders";
 import { readSurgeFacts } from "./surge";
 import { readCiliumAnnouncements } from "../disruption/load-balancers";
 import { readBootedFromMenu } from "./read-boot-entries";
+import { mayForce } from "../model/allow";
 
 /**
  * Gathers the facts that the rules need for this plan, reading each once. Failed reads are recorded; only a bug throws.
@@ -196,7 +197,7 @@ async function readDiagnostics({ snapshot, ports }: PreflightInput): Promise<Fac
 export function neededCalls(
   input: Pick<PreflightInput, "snapshot" | "plan" | "request">,
 ): readonly ApiCall[] {
-  const { lease, allow } = input.request;
+  const { lease } = input.request;
   const leases = { group: "coordination.k8s.io", resource: "leases", namespace: lease.namespace };
   // RBAC cannot restrict `create` by name.
   const ofLease = [
@@ -208,8 +209,6 @@ export function neededCalls(
   const ofNodes = { group: "", resource: "nodes", namespace: "", verb: "patch" };
   if (isSingleNode(input)) return [...ofLease, ofNodes];
   const pods = { group: "", namespace: "" };
-  const forced = allow.includes("force-drain")
-    ? [{ ...pods, resource: "pods", verb: "delete" }]
-    : [];
+  const forced = mayForce(input.request) ? [{ ...pods, resource: "pods", verb: "delete" }] : [];
   return [...ofLease, ofNodes, { ...pods, resource: "pods/eviction", verb: "create" }, ...forced];
 }

@@ -1,20 +1,11 @@
 import type { Message } from "../errors/message";
 import { repairFindings } from "../plan/declared-repair";
-import {
-  commandToOverrule,
-  type CurrentUpgrade,
-  overruledFindings,
-  overruledNames,
-} from "../plan/overruled";
+import { commandToOverrule, type CurrentUpgrade, overruledFindings } from "../plan/overruled";
 import { perRun, type RunState } from "./run-state";
+import { overruledNames, overrulePrefix } from "../model/allow";
+import { noteEffect } from "./allow-effects";
 
-interface Memory {
-  /** The plan shrinks during the run, but an entry applies until its end. */
-  names?: readonly string[];
-  readonly warned: Set<string>;
-}
-
-const memory = perRun((): Memory => ({ warned: new Set() }));
+const warned = perRun(() => new Set<string>());
 
 function upgradeOf({ request, planned, progress }: RunState): CurrentUpgrade {
   return { request, plan: planned.plan, unresolved: { hopAtStart: progress.recordedHop } };
@@ -22,8 +13,7 @@ function upgradeOf({ request, planned, progress }: RunState): CurrentUpgrade {
 
 /** The findings, checks and signals that `allow` overrules in this run. */
 export function overruledIn(run: RunState): readonly string[] {
-  if (run.request.overrules === undefined) return [];
-  return (memory(run).names ??= overruledNames(upgradeOf(run)));
+  return overruledNames(run.request);
 }
 
 export function isOverruled(run: RunState, name: string): boolean {
@@ -31,7 +21,7 @@ export function isOverruled(run: RunState, name: string): boolean {
 }
 
 export function overruleCommand(run: RunState, names: readonly string[]): Message {
-  return commandToOverrule(names, upgradeOf(run), run.progress.recordedHop?.kind);
+  return commandToOverrule(names, run.request, run.progress.recordedHop?.kind);
 }
 
 /** Warnings also go into the report. */
@@ -42,8 +32,8 @@ export function announceOverruled(run: RunState): void {
 
 /** Reports the first failure of something that is overruled. `reason` is a clause. */
 export function warnOverruled(run: RunState, name: string, reason: string): void {
-  const { warned } = memory(run);
-  if (warned.has(name)) return;
-  warned.add(name);
+  if (warned(run).has(name)) return;
+  warned(run).add(name);
+  noteEffect(run, `${overrulePrefix}${name}`, reason);
   run.ports.reporter.warn(`Continuing, because allow overrules ${name}: ${reason}.`);
 }

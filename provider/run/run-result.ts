@@ -28,6 +28,8 @@ export interface RunFacts {
   readonly changed: readonly string[];
   /** The findings, checks and signals that `allow` has overruled. Default: none. */
   readonly overruled?: readonly string[];
+  /** After a success, a sentence for each entry of `allow` that had an effect. Default: none. */
+  readonly allowed?: readonly string[];
   readonly backup: BackupState | undefined;
   readonly talosctl: TalosctlState | undefined;
   /** Milliseconds since 1970. */

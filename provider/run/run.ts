@@ -52,6 +52,9 @@ import { completeManualUndo } from "./manifests/restore-add-ons";
 import { resumeKubeletWatches } from "./node/watch-kubelet";
 import { hopPolicy } from "./hop-policy";
 import { measureClusterTime } from "./cluster-time";
+import { withAllowScope } from "../plan/allow-scope";
+import { allowEntries } from "../model/allow";
+import { describeEffects, rememberStart } from "./allow-effects";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -70,6 +73,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
   try {
     await measureClusterTime(run);
     announceOverruled(run);
+    await rememberStart(run);
     await finishRollbacks(run);
     await restoreEdits(run);
     await completeManualUndo(run);
@@ -86,7 +90,8 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     requireNoOtherWriter(run);
     await finishHooks(run);
     await finishNotifications(run);
-    return { kind: "done", ...factsOf(run, started) };
+    const allowed = await describeEffects(run);
+    return { kind: "done", ...factsOf(run, started), ...(allowed.length > 0 && { allowed }) };
   } catch (error) {
     const failure = blameOtherWriter(run, await verifyBeforeStop(run, toUpgradeError(error)));
     rememberAcceptingEntries(run, failure);
@@ -112,6 +117,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
   for (const { name } of before.nodes.filter(isContained)) progress.nodes.contain(name);
   return {
     ...upgrade,
+    request: withAllowScope(upgrade.request, before, hop),
     unresolved: await withCorrectedManifests(upgrade.unresolved, upgrade.manifestAccess?.talos),
     ports: {
       ...upgrade.ports,
@@ -253,7 +259,7 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
     describeCrash(cause, run.toolVersion),
   ].filter((each) => each !== undefined);
   const described = cause
-    .withAllowed(run.request.allow)
+    .withAllowed(allowEntries(run.request), run.request.allowScope?.versions)
     .withCondition(isObserved ? describeCondition(run.snapshot) : "unknown, it cannot be read")
     .withWayBack(leadingAdvice(explanation, diagnosis.code === cause.code))
     .withAdvice(joinMessages(notes, "\n"))

@@ -15,6 +15,8 @@ import { cephRisks } from "./ceph-risks";
 import { longhornRisks } from "./longhorn-risks";
 import { readUncheckedStorage, uncheckedFinding } from "./unchecked-storage";
 import { listingOnce } from "../ports/requests";
+import { isForced } from "../model/allow";
+import type { PodFacts } from "../workloads/pod";
 
 const systems = [
   { definition: "volumes.longhorn.io", risksOf: longhornRisks },
@@ -82,7 +84,14 @@ interface PreviewInput {
   readonly drained?: readonly string[];
   readonly request: Pick<
     Request,
-    "storage" | "allow" | "unevictedPods" | "hooks" | "nodePauseMs" | "healthChecks" | "addOns"
+    | "storage"
+    | "allow"
+    | "forcedPdbs"
+    | "unevictedPods"
+    | "hooks"
+    | "nodePauseMs"
+    | "healthChecks"
+    | "addOns"
   >;
   /** Wall-clock time, in milliseconds since 1970. */
   readonly now: number;
@@ -100,8 +109,6 @@ export async function previewStorage({
   if (request.storage === "off") return [];
   const kubernetes = listingOnce(cluster.kubernetes);
   const nodes = [...new Set([...rebootedNames(plan.changes), ...drained])];
-  const evictsManager = (node: string): Promise<boolean> =>
-    evictsInstanceManager(cluster.kubernetes, node, request.unevictedPods).catch(() => false);
   const findings: Finding[] = [];
   for (const node of nodes) {
     let risks: readonly StorageRisk[];
@@ -111,8 +118,10 @@ export async function previewStorage({
       if (!(error instanceof PortError)) throw error;
       return [unreadableFinding(error, request.storage)];
     }
-    const isHeld = risks.some(({ drain }) => drain === "blocked") && (await evictsManager(node));
-    findings.push(...findingsOf(node, risks, { ...request, isHeld }));
+    const managers = risks.some(({ drain }) => drain === "blocked")
+      ? await evictedManagers(cluster.kubernetes, node, request.unevictedPods).catch(() => [])
+      : [];
+    findings.push(...findingsOf(node, risks, { ...request, managers }));
   }
   const similar = groupBy(findings, ({ code, message }) => `${code} ${message}`);
   const unchecked = nodes.length === 0 ? [] : await readUncheckedStorage(kubernetes, request);
@@ -123,12 +132,12 @@ export async function previewStorage({
 }
 
 /** Longhorn blocks a drain through the PDB of its instance manager, unless `drain.leave` selects that pod. */
-async function evictsInstanceManager(
+async function evictedManagers(
   kubernetes: Pick<KubernetesApi, "listPods">,
   node: string,
   unevictedPods: Request["unevictedPods"],
-): Promise<boolean> {
-  return (await kubernetes.listPods({ node })).some(
+): Promise<readonly PodFacts[]> {
+  return (await kubernetes.listPods({ node })).filter(
     ({ controller, labels }) =>
       controller?.kind === "InstanceManager" && !isSelected(unevictedPods, labels),
   );
@@ -159,10 +168,11 @@ function unreadableFinding({ kind, message }: PortError, storage: Request["stora
 function findingsOf(
   node: string,
   risks: readonly StorageRisk[],
-  { storage, allow, hooks, isHeld }: PreviewInput["request"] & { readonly isHeld: boolean },
+  request: PreviewInput["request"] & { readonly managers: readonly PodFacts[] },
 ): readonly Finding[] {
-  // `force-drain` deletes the pods that Longhorn's PDB covers.
-  const isForced = allow.includes("force-drain");
+  const { storage, hooks, managers } = request;
+  // Longhorn names the PDB after the instance manager.
+  const isHeld = managers.some((pod) => !isForced(request, pod));
   const groups = groupBy(
     risks,
     ({ kind, drain = "", policy = "" }) => `${kind} ${drain} ${policy}`,
@@ -171,12 +181,10 @@ function findingsOf(
     const [risk] = similar;
     const waits = isRebuilding(risk) || (storage === "wait" && risk.kind !== "only-copy");
     const outcome = waits ? "" : `: ${outcomeOf(risk)}`;
-    const isBlocked = !waits && !isForced && isHeld && risk.drain === "blocked";
-    const remedy = waits
-      ? "pulumi up waits until this is resolved."
-      : isBlocked
-        ? policyRemedy(risk)
-        : remedies[risk.kind];
+    const meetsPdb = !waits && managers.length > 0 && risk.drain === "blocked";
+    const isBlocked = meetsPdb && isHeld;
+    let remedy = waits ? "pulumi up waits until this is resolved." : remedies[risk.kind];
+    if (meetsPdb) remedy = isHeld ? policyRemedy(risk) : msg`${forcedManager} ${remedy}`;
     return {
       code: codes[risk.kind],
       severity: isBlocked && !hasPreparingHook({ hooks }) ? "blocker" : "warning",
@@ -192,6 +200,9 @@ const codes = {
   "last-copy": "volume-with-last-copy",
   unclear: "storage-unclear",
 } as const;
+
+const forcedManager =
+  "Longhorn's instance manager will be deleted despite its PDB, because allow has force-drain.";
 
 const alwaysWait = configSetCommand("storage", "wait");
 

@@ -13,7 +13,13 @@ import { withoutNames } from "./not-simulated";
 import type { ClusterCopy, CopiedNode, CopiedWorkload } from "./schema";
 import { selectionArguments } from "./copy-selection";
 import { formatSavedChange, parseSavedChange } from "../saved-plan";
-import { downgradeEntry, overruleEntry, repairEntry } from "../../../provider/model/allow";
+import {
+  downgradeEntry,
+  overruleEntry,
+  repairEntry,
+  forceEntry,
+} from "../../../provider/model/allow";
+import { splitEntry } from "../../../provider/errors/allow-entries";
 
 type Rename = (name: string) => string;
 
@@ -187,6 +193,13 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
   loseWorkloads: () => ({}),
   acceptedLosses: () => ({}),
   resetManifests: () => ({}),
+  forcedPdbs: ({ forcedPdbs = [] }, names) => ({
+    allow: forcedPdbs.flatMap((pdb) => anonymousEntry(forceEntry(pdb), names) ?? []),
+  }),
+  versionedEntries: ({ versionedEntries = [] }, names) => ({
+    allow: versionedEntries.flatMap((entry) => anonymousEntry(entry, names) ?? []),
+  }),
+  allowScope: "dropped",
   nodes: "selection",
   nodeSelector: "selection",
   overrides: "selection",
@@ -237,6 +250,17 @@ function anonymousArguments(request: Request, names: Names): Arguments {
       merged[name] = merge(merged[name], value);
   }
   return merged;
+}
+
+/** Undefined if the entry names something that a rehearsal does not have. */
+function anonymousEntry(entry: string, names: Names): string | undefined {
+  const { name, subject, version } = splitEntry(entry);
+  const suffix = version === undefined ? "" : `@${release(version)}`;
+  if (subject === "") return `${name}${suffix}`;
+  if (name === "retry-fallback") return `${name}:${names.node(subject)}${suffix}`;
+  if (name !== "force-drain") return undefined;
+  const [namespace = "", pdb = ""] = subject.split("/");
+  return `${name}:${names.namespace(namespace)}/${names.pdb(pdb)}${suffix}`;
 }
 
 /** Several fields contribute to `allow`, `workers` and `drain`. */

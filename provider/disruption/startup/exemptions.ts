@@ -1,6 +1,5 @@
-import { allowCommand } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
-import { allowEntries, lossEntry } from "../../model/allow";
+import { lossEntry, offerToAllow } from "../../model/allow";
 import type { Node } from "../../model/node";
 import type { Request } from "../../model/request";
 import { nameOf } from "../../model/text";
@@ -37,6 +36,5 @@ export function isLossAccepted(
 export function startAdvice(request: Request, obstacles: readonly StartObstacle[]): Message {
   const remedies = new Set(obstacles.map(({ remedy }) => remedy));
   const entries = new Set(obstacles.map(({ workload }) => lossEntry(nameOf(workload))));
-  const command = allowCommand(allowEntries(request), ...entries);
-  return msg`${[...remedies].join(" ")} To accept that it stays down: ${command}`;
+  return msg`${[...remedies].join(" ")} ${offerToAllow(request, [...entries])}`;
 }

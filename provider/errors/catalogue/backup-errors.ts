@@ -41,7 +41,7 @@ export const backupErrors = {
     title: "The etcd snapshot was taken, but could not be verified.",
     why: ({ path = "", problem = "" }) => `${path}: ${problem}.`,
     next: ({ path = "the file" }) =>
-      msg`${inspectionAdvice(path)} Check the disk and the network, then run ${pulumiUp} again: it takes a new snapshot. To continue with an unverified backup, ${addToAllow("unproven-backup")}.`,
+      msg`${inspectionAdvice(path)} Check the disk and the network, then run ${pulumiUp} again: it takes a new snapshot. If you have another backup, you can ${addToAllow("unproven-backup")}.`,
   },
   BACKUP_NOT_SEALED: {
     title: "Cannot encrypt the backup.",

@@ -1,6 +1,7 @@
 import { configRemoveCommand, configSetCommand, placeholder, pulumiUp } from "../commands";
 import { msg } from "../message";
 import { optional } from "../error-entry";
+import { describeEntries } from "../allow-entries";
 
 /** Errors about installer images and the Image Factory. */
 export const imageErrors = {
@@ -8,8 +9,8 @@ export const imageErrors = {
     title: "The upgrade would remove system extensions.",
     why: ({ node = "", runs = "", image = "", holds = "" }) =>
       `${node} runs: ${runs}. ${image} contains: ${holds}.`,
-    next: ({ lost = "them", line = msg`allow: ["generic-image"]` }) =>
-      msg`Set schematicId or schematic to one that has ${lost}, or installerImage to an image that has them. To remove them, set: ${line}`,
+    next: ({ lost = "them", line = msg`allow: ["generic-image@<version>"]` }) =>
+      msg`Set schematicId or schematic to one that has ${lost}, or installerImage to an image that has them. To ${describeEntries(["generic-image@<version>"])}, set: ${line}`,
   },
   INSTALLER_IMAGE_WRONG: {
     title: "The installer image cannot be used.",

@@ -5,6 +5,7 @@ import {
   nodeFlag,
   pulumiPreview,
   pulumiUp,
+  explainAllow,
 } from "../commands";
 import { joinMessages, type Message, msg } from "../message";
 import { optional, optionalMessage } from "../error-entry";
@@ -204,7 +205,8 @@ export const rollErrors = {
     why: ({ node = "", pod = "", pdbs = "" }) =>
       `Pod ${pod} on ${node} is covered by ${pdbs}. The Eviction API always returns an internal error for such a pod.`,
     next: ({ pdbs = "the PDBs" }) =>
-      msg`Narrow the selectors of ${pdbs} until only one covers the pod, or ${addToAllow("force-drain")} to delete such pods, then ${again}`,
+      msg`Narrow the selectors of ${pdbs} until only one covers the pod, then ${again}`,
+    accept: acceptAdvice,
   },
   DRAIN_OVERRULED: {
     title: "A node was uncordoned or locked during its drain.",
@@ -238,8 +240,8 @@ export const rollErrors = {
       `${workload} fails on ${node} with ${change}: ${symptom}. However, ${evidence}.${others && ` Also failing: ${others}.`}`,
     next: ({ namespace = "<namespace>", restart = optional() }) =>
       `No run continues the change until the workload works on it. ${restart && `If you fix the node, restart ${restart} afterwards. `}To see why the pod failed:\n  kubectl get events --namespace ${namespace}`,
-    accept: ({ accept = allowCommand([], "lose-workload:<namespace>/<name>") }) =>
-      msg`To continue although the workload will be down:\n  ${accept}`,
+    accept: ({ accept = allowCommand([], "lose-workload:<namespace>/<name>@<version>") }) =>
+      explainAllow(accept),
   },
   CHANGE_BREAKS_NODE: {
     title: "The change breaks a node's network, its services or its ability to keep pods.",
@@ -254,16 +256,14 @@ export const rollErrors = {
       `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. The change is the likely cause, because ${evidence}.`,
     next: ({ needsPod = optional() }) =>
       `No run continues the change until the node is repaired.${needsPod && " To show that it is, uncordon it, and start a pod with an HTTP readiness probe there."}`,
-    accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) =>
-      msg`To continue although every node may lose the same:\n  ${accept}`,
+    accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) => explainAllow(accept),
   },
   CHANGED_NODE_DEGRADED: {
     title: "A changed node has lost a part of its network, a service, or its ability to keep pods.",
     why: ({ node = "", change = "", component = "", from = "", symptom = "" }) =>
       `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. It is not known whether the change is the cause.`,
     next: () => msg`Repair the node or its network, and run ${pulumiUp} again.`,
-    accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) =>
-      msg`If the loss is intended, accept it for all nodes:\n  ${accept}`,
+    accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) => explainAllow(accept),
   },
   CHANGED_NODE_UNHEALTHY: {
     title: "A pod fails on a node that was changed earlier in this upgrade.",

@@ -4,12 +4,14 @@ import {
   configSetCommand,
   placeholder,
   pulumiPreview,
+  explainAllow,
 } from "../commands";
 import { joinMessages, type Message, msg } from "../message";
 import { render } from "../render";
 import { optional, optionalMessage } from "../error-entry";
 import { bootMenuAdvice } from "./node-errors";
 import { clientCheck } from "../client-check";
+import { describeEntries } from "../allow-entries";
 
 const onlyTalos = configSetCommand("upgradeType", "os");
 
@@ -247,13 +249,13 @@ export const planErrors = {
         ? "There is one control-plane node: while it reboots, etcd and the Kubernetes API are down."
         : `etcd has ${voters} voting members and needs ${quorum} of them: while one reboots, etcd has no quorum and the Kubernetes API is down.`,
     next: ({ line = msg`allow: ["control-plane-downtime"]` }) =>
-      msg`If that is acceptable, set: ${line}`,
+      msg`If that is acceptable in every upgrade, set: ${line}`,
   },
   HAZARD_NOT_ALLOWED: {
     title: "The plan has a hazard that you have not allowed.",
     why: ({ hazard = "", means = "", where = "" }) => `${hazard}: ${means} (${where}).`,
     next: ({ needs = "your consent", line = msg`allow: ["…"]` }) =>
-      msg`You need ${needs}. If you have that, set: ${line}`,
+      msg`You need ${needs}. If you have that, set for this upgrade: ${line}`,
   },
   NODE_LOCKED: {
     title: "A locked node blocks the Kubernetes upgrade, which always includes every node.",
@@ -275,16 +277,13 @@ export const planErrors = {
     next: ({
       address = "<address>",
       kind = optional(),
-      line = msg`allow: ["retry-fallback:<node>"]`,
-      keepsRollback = optional(),
+      line = msg`allow: ["retry-fallback:<node>@<version>"]`,
+      effect = optional(describeEntries(["retry-fallback:<node>@<version>"])),
     }) => {
-      if (keepsRollback)
-        return msg`Request another version. Or, to upgrade despite that failure, set: ${line}`;
-      if (kind === "removed")
-        return msg`Request another version or image. Or, if the change was not the cause, set: ${line}`;
-      if (kind === "rolled-back")
-        return msg`Request another version. Or, to install this one and keep it on that node even if it fails, set: ${line}`;
-      return msg`Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or, if the cause is fixed or the machine was replaced, set: ${line}\n${bootMenuAdvice(`-n ${address}`)}`;
+      const accept = msg`to ${effect}, set: ${line}`;
+      if (kind === "removed") return msg`Request another version or image. Or, ${accept}`;
+      if (kind === "rolled-back") return msg`Request another version. Or, ${accept}`;
+      return msg`Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or fix the cause or replace the machine, and then, ${accept}\n${bootMenuAdvice(`-n ${address}`)}`;
     },
   },
   ETCD_TWO_MEMBERS: {
@@ -307,8 +306,11 @@ export const planErrors = {
     title: "A configuration change that may have broken one node is still staged.",
     why: ({ node = "", fields = "", others = "" }) =>
       `An unfinished run activated a change of ${fields} on ${node}, which has since been reconfigured, locked or removed. What was staged at that time is still staged on ${others}.`,
-    next: ({ others = "these nodes", accept = allowCommand([], "retry-configuration:<id>") }) =>
-      msg`Stage a corrected configuration on ${others}, or the active one to abandon the change. To activate it as it is: ${accept}`,
+    next: ({
+      others = "these nodes",
+      accept = allowCommand([], "retry-configuration:<id>@<version>"),
+    }) =>
+      msg`Stage a corrected configuration on ${others}, or the active one to abandon the change. ${explainAllow(accept)}`,
   },
   STAGED_KUBERNETES_VERSION: {
     title: "A staged machine configuration changes a Kubernetes version.",

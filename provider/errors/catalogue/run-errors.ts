@@ -1,4 +1,4 @@
-import { allowCommand, cliCommand, configSetCommand, pulumiUp } from "../commands";
+import { allowCommand, cliCommand, configSetCommand, pulumiUp, explainAllow } from "../commands";
 import { type Message, msg } from "../message";
 import { optional, type OptionalText, optionalMessage } from "../error-entry";
 import { repairOrAcceptAdvice, acceptAdvice } from "./accept-advice";
@@ -138,8 +138,8 @@ export const runErrors = {
     why: ({ rollouts = "", reason = "" }) => `After the rollout of ${rollouts}: ${reason}.`,
     next: ({ logs = "kubectl logs --namespace kube-system daemonset/kube-proxy" }) =>
       `No run continues the upgrade until it works. To see why it fails:\n  ${logs}`,
-    accept: ({ accept = allowCommand([], "lose-workload:<namespace>/<name>") }) =>
-      msg`To continue although it is down:\n  ${accept}`,
+    accept: ({ accept = allowCommand([], "lose-workload:<namespace>/<name>@<version>") }) =>
+      explainAllow(accept),
   },
   SCHEMATIC_NOT_KEPT: {
     title: "An image would remove the extensions of a node.",
@@ -176,8 +176,8 @@ export const runErrors = {
   MANIFEST_EDITS_AT_RISK: {
     title: "Edits of an object that Talos manages cannot be kept.",
     why: ({ reason = "" }) => reason,
-    next: ({ accept = msg`name the object in allow with reset-manifest` }) =>
-      msg`If they were rejected, fix the cause. Otherwise put them into the machine configuration, or stop Talos from shipping the object. To lose them instead: ${accept}. Then ${again}`,
+    next: ({ accept = allowCommand([], "reset-manifest:<kind>/<namespace>/<name>@<version>") }) =>
+      msg`If they were rejected, fix the cause. Otherwise put them into the machine configuration, or stop Talos from shipping the object. ${explainAllow(accept)}. Then ${again}`,
   },
   POD_CANNOT_RESTART: {
     title: "A pod would not start again after its node's upgrade.",

@@ -30,12 +30,13 @@ import { readStacks, readStackState } from "../../gate/stack-state";
 import { components } from "../../model/gate";
 import { runningVersions } from "../../model/target-versions";
 import { readReleaseData, type ReleaseData } from "../connect/matrix-file";
+import { withAllowScope } from "../../plan/allow-scope";
 
 /** An upgrade whose intermediate hops need a Talos patch each. */
 interface Upgrade {
   readonly snapshot: ClusterSnapshot;
   readonly request: Request;
-  readonly state: Pick<UpgradeState, "patches">;
+  readonly state: Pick<UpgradeState, "patches"> & Partial<Pick<UpgradeState, "unresolved">>;
 }
 
 export interface PatchDependencies extends Pick<
@@ -65,7 +66,8 @@ export async function choosePatches(
   dependencies: PatchDependencies,
 ): Promise<PatchChoice> {
   const { images, patchCache } = dependencies;
-  const { snapshot, request } = upgrade;
+  const { snapshot, state } = upgrade;
+  const request = withAllowScope(upgrade.request, snapshot, state.unresolved?.hopAtStart);
   const { matrix, pinnedMinors } = await readPreferredReleases(upgrade, dependencies);
   const minors = intermediateMinors(pathRequest(snapshot, request), matrix).filter(
     ({ minor }) => !pinnedMinors.includes(minor),

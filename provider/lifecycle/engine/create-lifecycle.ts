@@ -48,7 +48,13 @@ import {
   withoutRepeatedAdvice,
 } from "./failures";
 import { logDeletion } from "./log-deletion";
-import { type Preview, previewCache, type PreviewCache, previewUpgrade } from "./preview";
+import {
+  type Preview,
+  previewCache,
+  type PreviewCache,
+  previewUpgrade,
+  scopedRequest,
+} from "./preview";
 import {
   type ComputedInputs,
   differsFromState,
@@ -77,7 +83,7 @@ import { withNodesAtStart } from "../../model/desired-system";
 import { ifSameCluster, deriveState } from "../../state/read-state";
 import { currentRebootRequest, mayHaveReboots, newRebootRequest } from "../../model/reboot-request";
 import { repeatsEtcdRefusal } from "../../preflight/rules/etcd";
-import { unusedAllowFindings } from "../../plan/unused-allow";
+import { allowFindings } from "../../plan/unused-allow";
 import { forgetRefusals, notifyProblems } from "./notify-refusal";
 import { asRefusal, releaseDespiteBlockers } from "./release-first";
 import { logFindings, type Occasion } from "./log-findings";
@@ -281,7 +287,7 @@ async function checkRequest(
     const problems = findProblems({ ...preview, findings });
     const occasion = occasionOf(checked, preview, problems);
     logPending(progress, preview, { storedUid, owner: checked?.owner, occasion });
-    logFindings(progress, unusedAllowFindings({ ...preview, request, storedUid }));
+    logFindings(progress, allowFindings({ ...preview, request, storedUid }));
     await logBackup(request, preview, {
       dependencies,
       progress,
@@ -296,7 +302,11 @@ async function checkRequest(
       const dropped = describeDroppedDefaults(files, dependencies.stack?.namespace);
       if (dropped !== undefined) progress.warn(dropped);
     }
-    assertKnownCluster({ storedUid, liveUid: preview.snapshot.clusterUid, allow: request.allow });
+    assertKnownCluster({
+      storedUid,
+      liveUid: preview.snapshot.clusterUid,
+      request: scopedRequest(request, preview),
+    });
     if (problems.length === 0) return computeInputs(preview, request);
     const release = releaseDespiteBlockers(preview, request);
     if (release === undefined || checked === undefined || !leadsToUpdate(checked, dependencies))
@@ -483,7 +493,11 @@ async function liveOutputs(outputs: Properties, dependencies: Dependencies): Pro
   const { snapshot, planned, state } = await previewUpgrade(ungated, dependencies);
   const { lastUpgrade, talosctl, fallbacks, report } = stored;
   const liveUid = snapshot.clusterUid;
-  assertKnownCluster({ storedUid: stored.clusterUid, liveUid, allow: request.allow });
+  assertKnownCluster({
+    storedUid: stored.clusterUid,
+    liveUid,
+    request: scopedRequest(request, { snapshot, state }),
+  });
   const plan = planned.plan.lines;
   const observation = {
     snapshot,

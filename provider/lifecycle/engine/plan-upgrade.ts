@@ -13,6 +13,7 @@ import { findCorrectedNodes, suspectNodes } from "../../state/repair";
 import { findWayBack } from "../../state/way-back";
 import { withRecoveryFirst } from "../../plan/recovery";
 import { withCurrentDowngrades } from "../../plan/unused-allow";
+import { withAllowScope } from "../../plan/allow-scope";
 
 /** Nothing is optional, so that the preview, the run and the CLI cannot plan from different facts. */
 interface LiveCluster {
@@ -28,9 +29,10 @@ interface LiveCluster {
 
 /** The only caller of `makePlan` for a live cluster. Throws PROFILE_UNUSABLE. */
 export async function planUpgrade(
-  { snapshot, request, state, matrix }: LiveCluster,
+  { snapshot, request: given, state, matrix }: LiveCluster,
   files: Pick<Files, "list" | "readText">,
 ): Promise<Planned> {
+  const request = withAllowScope(given, snapshot, state.unresolved.hopAtStart);
   const { profile, backupDirectory: directory } = request;
   const planned = makePlan(snapshot, withCurrentDowngrades(request, snapshot, state.lastHop), {
     ...(profile !== undefined && { profile: await readProfileVersions(profile, files) }),

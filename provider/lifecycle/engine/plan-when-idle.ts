@@ -21,6 +21,7 @@ import type { Request } from "../../model/request";
 import type { Stopping } from "../../ports/external";
 import type { LeasePorts, LeaseWait } from "../../lease/await-turn";
 import { stopError } from "../../run/stopping";
+import { withAllowScope } from "../../plan/allow-scope";
 
 /** A run that does not hold the Lease, since it has changed nothing yet. */
 export interface WaitingRun {
@@ -39,6 +40,8 @@ interface Planning extends WaitingRun {
 
 /** What a run knows when it begins. */
 export interface InitialPlan extends Pick<PatchChoice, "matrix" | "patches"> {
+  /** The request with the entries of `allow` that apply to this upgrade. */
+  readonly scoped: Request;
   readonly snapshot: ClusterSnapshot;
   readonly state: UpgradeState;
   /** Also undefined if the state belongs to another cluster. */
@@ -91,12 +94,13 @@ async function observeAndPlan(
     planning.stored,
   );
   const liveUid = snapshot.clusterUid;
-  assertKnownCluster({ storedUid: planning.stored?.clusterUid, liveUid, allow: request.allow });
+  const scoped = withAllowScope(request, snapshot, state.unresolved.hopAtStart);
+  assertKnownCluster({ storedUid: planning.stored?.clusterUid, liveUid, request: scoped });
   const stored = ifSameCluster(planning.stored, snapshot);
   const { matrix, patches } = await runPatches({ snapshot, request, state }, dependencies);
   const planned = await planUpgrade({ snapshot, request, state, matrix }, files);
   const history = planning.stored?.versionHistory;
-  return { snapshot, state, stored, history, planned, matrix, patches };
+  return { scoped, snapshot, state, stored, history, planned, matrix, patches };
 }
 
 /** Returns false if no other run was active, or the Lease may not be read. */

@@ -1,6 +1,5 @@
 import { previewApplications } from "../../add-ons/preview-applications";
 import { explain } from "../../errors/catalogue";
-import { withAllowCommand } from "../../errors/commands";
 import { render } from "../../errors/render";
 import { UpgradeError } from "../../errors/upgrade-error";
 import {
@@ -33,6 +32,8 @@ import { findDamage } from "../../state/damage";
 import { networkCoverage } from "../../preflight/network-coverage";
 import { applyOverrules, overruledFindings } from "../../plan/overruled";
 import { repairFindings } from "../../plan/declared-repair";
+import { withAllowScope } from "../../plan/allow-scope";
+import { withOffer } from "../../model/allow";
 
 export interface PreflightDependencies {
   readonly clock: Pick<Clock, "now">;
@@ -49,10 +50,12 @@ export interface PreflightDependencies {
  * first change.
  */
 export async function preflightUpgrade(
-  input: PreflightRequest,
+  given: PreflightRequest,
   dependencies: PreflightDependencies,
 ): Promise<readonly Finding[]> {
-  const { request, cluster } = input;
+  const request = withAllowScope(given.request, given.snapshot, given.unresolved?.hopAtStart);
+  const input = { ...given, request };
+  const { cluster } = input;
   const { external } = dependencies;
   const isGood = (version: Version): boolean => isGoodPatch(input.matrix, version);
   const { inspection } = cluster;
@@ -103,7 +106,7 @@ export async function preflightUpgrade(
     ...advisories.map(advisoryFinding),
     ...overruledFindings(input),
     ...repairFindings(input.plan.hops),
-  ].map((each) => ({ ...each, remedy: withAllowCommand(each.remedy, request.allow) }));
+  ].map((each) => ({ ...each, remedy: withOffer(each.remedy, request) }));
   return sortFindings(applyOverrules(findings, input));
 }
 

@@ -33,6 +33,7 @@ import { installationFindings } from "../../plan/pending-installations";
 import { irreversibleFindings } from "../../plan/irreversible";
 import { keptKubernetesFindings } from "../../plan/way-back";
 import { withCorrectedManifests } from "../../observe/corrected-manifests";
+import { withAllowScope } from "../../plan/allow-scope";
 
 /** The live cluster, its pending changes, and the findings of the preflight checks. */
 export interface Preview {
@@ -111,12 +112,13 @@ async function previewOn(
   const unresolved = await withCorrectedManifests(state.unresolved, cluster.inspection.talos);
   const choice = await previewPatches({ snapshot, request, state }, dependencies);
   const { matrix, questions } = choice;
-  const planned = await planUpgrade({ snapshot, request, state, matrix }, files);
+  const scoped = scopedRequest(request, { snapshot, state });
+  const planned = await planUpgrade({ snapshot, request: scoped, state, matrix }, files);
   const { plan } = planned;
   const { hopAtStart: hop } = unresolved;
   const repair = findRepair({ hops: plan.hops, last: hop, unresolved });
   const lastFailure = await readLastFailure(
-    { request, snapshot, planned, unresolved },
+    { request: scoped, snapshot, planned, unresolved },
     cluster.kubernetes,
   );
   const ofRequest = [
@@ -124,7 +126,7 @@ async function previewOn(
     ...holdFindings(snapshot, request),
     ...stagingFindings(snapshot, request),
     ...installationFindings(plan),
-    ...irreversibleFindings(plan, request, repair),
+    ...irreversibleFindings(plan, scoped, repair),
     ...keptKubernetesFindings(plan),
     ...outageFindings(planned, snapshot),
     ...(lastFailure ? [lastFailure] : []),
@@ -158,6 +160,14 @@ async function previewOn(
         ]);
   const postponed = blockerCodes(findings).filter((code) => !current.includes(code));
   return { ...seen, findings, postponed };
+}
+
+/** The request with the entries of `allow` that apply to the previewed upgrade. */
+export function scopedRequest(
+  request: Request,
+  { snapshot, state }: Pick<Preview, "snapshot" | "state">,
+): Request {
+  return withAllowScope(request, snapshot, state.unresolved.hopAtStart);
 }
 
 function blockerCodes(findings: readonly Finding[]): readonly string[] {

@@ -10,7 +10,7 @@ import { describeOverruled } from "../../plan/overruled";
 
 interface Succeeded extends Pick<
   RunFacts,
-  "before" | "snapshot" | "started" | "finished" | "overruled"
+  "before" | "snapshot" | "started" | "finished" | "overruled" | "allowed"
 > {
   readonly report: Partial<Pick<UpgradeReport, "runs" | "backups">> | undefined;
 }
@@ -23,6 +23,7 @@ export function describeSuccess({
   finished,
   report,
   overruled = [],
+  allowed = [],
 }: Succeeded): Message {
   const { runs = [], backups = [] } = report ?? {};
   const took = describeDuration(finished - started);
@@ -32,7 +33,7 @@ export function describeSuccess({
   );
   const kubernetes = [...new Set(kubernetesVersionsOf(snapshot))].join(" and ");
   const running = `${talos.join(", ")}, Kubernetes ${kubernetes}`;
-  const caveats = overruled.length === 0 ? [] : [describeOverruled(overruled)];
+  const caveats = [...(overruled.length === 0 ? [] : [describeOverruled(overruled)]), ...allowed];
   const rolledBack = nodesRolledBack({ before, snapshot });
   if (rolledBack.length > 0) {
     return [

@@ -151,7 +151,7 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
       open.progress.info(line);
   if (planned.kind === "refused" && unresolved.pause === undefined) {
     const failure = await readLastFailure(
-      { request, snapshot, planned, unresolved },
+      { request: initial.scoped, snapshot, planned, unresolved },
       call.cluster.kubernetes,
     );
     throw refusalError(planned.refusals, failure && describeLastFailure(failure));
@@ -224,7 +224,7 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
   }
   const startedAt = timeOfDay(clock);
   const result = await runUnderLease(
-    { ...open, request: withNodesAtStart(request, snapshot.nodes), plan, release },
+    { ...open, request: withNodesAtStart(open.scoped, snapshot.nodes), plan, release },
     dependencies,
   );
   open.attempt.hasRun = true;

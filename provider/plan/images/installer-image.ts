@@ -31,7 +31,7 @@ const publicInstaller: ImageReference = {
 };
 
 /** What decides the image of one node. */
-type ImageRequest = DesiredSystem & Pick<Request, "factory" | "allow">;
+type ImageRequest = DesiredSystem & Pick<Request, "factory" | "allow" | "allowScope">;
 
 /**
  * The installer image that upgrades a node to a Talos version. Unless the request overrides them, the node keeps its
@@ -43,7 +43,7 @@ export function installerImage(node: Node, request: Request, to: Version): strin
   const desired = desiredSystem(node, request);
   const chosen = chooseImage(
     node,
-    { ...desired, factory: request.factory, allow: request.allow },
+    { ...desired, factory: request.factory, allow: request.allow, allowScope: request.allowScope },
     to,
   );
   const image = typeof chosen === "string" ? checkExtensions(node, chosen, request) : chosen;

@@ -9,9 +9,10 @@ import type { Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
 import { allowLine, refuse } from "../refusal";
 import { customSchematics } from "../../model/desired-system";
+import type { AllowFields } from "../../model/allow";
 
 type Schematics = Pick<Request, "schematic" | "overrides">;
-type Requested = Schematics & Pick<Request, "allow">;
+type Requested = Schematics & AllowFields;
 
 /** The names of the extensions that a node would have with an image, or undefined if unknown. */
 export function imageExtensions(
@@ -53,7 +54,7 @@ export function extensionsLost(loss: {
   readonly node: Node;
   readonly image: string;
   readonly held: readonly string[];
-  readonly request: Pick<Request, "allow">;
+  readonly request: AllowFields;
 }): Refusal {
   const { node, image, held, request } = loss;
   const runs = node.extensions.map(({ name }) => name);
@@ -65,7 +66,7 @@ export function extensionsLost(loss: {
       image,
       holds: held.length === 0 ? "none" : held.join(", "),
       lost: extensionsWithout(runs, held).join(", "),
-      line: allowLine(request.allow, ["generic-image"]),
+      line: allowLine(request, ["generic-image"]),
     },
     hazard: "generic-image",
   });

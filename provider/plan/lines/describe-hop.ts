@@ -10,13 +10,13 @@ import {
 } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, type Version } from "../../model/version";
-import { hazardMeanings } from "../refusal";
 import type { PlanInput } from "../plan-hops";
 import { approximately, hopDuration, nodesDuration, type Pace } from "./estimate";
 import { fitClauses, fitLine, type FittedClauses, namesOrCount, nodeLabel } from "./fit-line";
 import type { ImageChange } from "./image-changes";
 import { counted } from "../../model/text";
 import { overrideName } from "../../errors/commands";
+import { entryKinds } from "../../errors/allow-entries";
 
 /** The level of detail of a plan: one line per node, counts of identical upgrades, or hops only. */
 export type Detail = "nodes" | "counts" | "hops";
@@ -74,7 +74,7 @@ function observedParts({ hop, isFirstOfKind }: HopPosition, { snapshot }: PlanIn
 }
 
 function hazardLines({ hazards }: Hop): string[] {
-  return hazards.map((hazard) => fitLine(`hazard ${hazard}: ${hazardMeanings[hazard].means}`));
+  return hazards.map((hazard) => fitLine(`hazard ${hazard}: ${entryKinds[hazard].risks}`));
 }
 
 function noteLine(clause: ReasonClause): string {

@@ -1,16 +1,10 @@
-import {
-  allowCommand,
-  chain,
-  configSetCommand,
-  nodeFlag,
-  overrideName,
-} from "../../errors/commands";
+import { chain, configSetCommand, nodeFlag, overrideName } from "../../errors/commands";
 import { joinMessages, type Message, msg } from "../../errors/message";
-import { downgradeEntry } from "../../model/allow";
+import { downgradeEntry, commandToAllow } from "../../model/allow";
 import type { SupportMatrix } from "../../model/releases";
 import { counted, listed } from "../../model/text";
 import { compareVersions, isOlder, minorOf, type Version } from "../../model/version";
-import { allowLine, allowListLine } from "../refusal";
+import { allowLine } from "../refusal";
 import { downgradesOnlyFrom, kubernetesDowngrades, talosDowngrades } from "./downgrades";
 import { hasPath } from "./search";
 import type { PathNode, PathRequest } from "./search-space";
@@ -42,8 +36,8 @@ function talosVersions(nodes: readonly PathNode[]): readonly Version[] {
 /** The narrowest value of `allow` that permits the request's downgrades. */
 export function allowDowngradeLine(request: PathRequest): Message {
   const versions = talosVersions(talosDowngrades(request).map(({ node }) => node));
-  if (!downgradesOnlyFrom(versions, request)) return allowLine(request.allow, ["downgrade"]);
-  return allowListLine([...request.allow, ...versions.map(downgradeEntry)]);
+  if (!downgradesOnlyFrom(versions, request)) return allowLine(request, ["downgrade"]);
+  return allowLine(request, versions.map(downgradeEntry));
 }
 
 /** How to go back with both components, or with Talos alone if Kubernetes has reached another minor. */
@@ -53,7 +47,7 @@ export function downgradeBothAdvice(request: PathRequest, kubernetes: Version): 
   const versions = talosVersions(talosDowngrades(request).map(({ node }) => node));
   const commands = chain([
     configSetCommand("kubernetesVersion", kubernetes),
-    allowCommand(request.allow, ...versions.map(downgradeEntry)),
+    commandToAllow(request, versions.map(downgradeEntry)),
   ]);
   return msg`Kubernetes cannot return to an earlier minor. To downgrade only Talos, run: ${commands}`;
 }

@@ -35,7 +35,7 @@ export function findPath(request: PathRequest, matrix: SupportMatrix): Path {
   const stages = search(start, space);
   if (stages === undefined) return noPathRefusals(context);
   const hops = hopsOf(stages, space);
-  const missing = hazardRefusals(hops, request.allow);
+  const missing = hazardRefusals(hops, request);
   return missing.length === 0
     ? { kind: "path", hops }
     : { kind: "refused", refusals: missing, hops };

@@ -49,7 +49,7 @@ function withHazards(context: RequestContext): Extract<Path, { kind: "refused" }
     const hops = hopsOf(path.stages, path.space);
     const missing = missingHazards(hops, request.allow);
     const back = stranded(context, missing);
-    const refusals = hazardRefusals(hops, request.allow).filter(
+    const refusals = hazardRefusals(hops, request).filter(
       ({ hazard }) => back === undefined || hazard !== back.hazard,
     );
     return {
@@ -126,7 +126,7 @@ function stranded(context: RequestContext, missing: readonly Hazard[]): Refusal 
   const advice =
     missing.length === 0
       ? text
-      : msg`To allow a path back to supported versions, set: ${allowLine(request.allow, missing)}`;
+      : msg`To allow a path back to supported versions, set: ${allowLine(request, missing)}`;
   return refuse({
     code: "CLUSTER_STRANDED",
     values: {

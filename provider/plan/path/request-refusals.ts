@@ -104,7 +104,7 @@ function kubernetesDowngrade({ request, matrix, space, start }: RequestContext):
   if (request.abandonsMinor === true) return [];
   if (isPatch && request.allow.includes("downgrade")) return [];
   const advice = isPatch
-    ? msg`To downgrade within the minor anyway, set: ${allowLine(request.allow, ["downgrade"])}`
+    ? msg`To downgrade within the minor anyway, set: ${allowLine(request, ["downgrade"])}`
     : "Kubernetes cannot be downgraded to an earlier minor version, regardless of allow";
   return [
     refuse({

@@ -1,7 +1,7 @@
 import semver from "semver";
 import type { Role } from "../../model/node";
 import type { Hop, Refusal } from "../../model/plan";
-import type { Hazard } from "../../model/request";
+import { type Hazard, type AllowScope } from "../../model/request";
 import type { Version } from "../../model/version";
 import type {
   BadRelease,
@@ -190,6 +190,8 @@ export interface PathRequest {
   /** Undefined if Kubernetes is not upgraded. */
   readonly kubernetes: Version | undefined;
   readonly allow: readonly Hazard[];
+  /** For advice. */
+  readonly allowScope?: AllowScope | undefined;
   /** Present after a failure. The component that has failed is repaired first. */
   readonly failedUpdate?: WayBack;
   /** The API servers that have begun a new minor may return from it. Default: false. */

@@ -11,9 +11,9 @@ import {
   manifestDowngrades,
 } from "../manifest-downgrades";
 import { differencesOf, type FieldPath, wasWrittenByTalos } from "../manifest-differences";
-import { allowCommand, configSetCommand } from "../../errors/commands";
+import { configSetCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
-import { allowEntries, resetEntry } from "../../model/allow";
+import { resetEntry, offerToAllow } from "../../model/allow";
 import { fieldNames } from "../../model/managed-fields";
 import { decideEdits, describeEdits, describeUnsafe, type EditedObject } from "../manifest-edits";
 import { manifestSyncs } from "../manifest-sync";
@@ -71,12 +71,12 @@ function keptFinding({ request }: Facts, { manifest, edits }: EditedObject): Fin
     code: "manifest-edit-kept",
     severity: "note",
     message: `upgrade-k8s resets the edits of ${describeObject(manifest)}, and the run restores them: ${describeEdits(edits)}.`,
-    remedy: msg`To take Talos' values instead: ${allowCommand(allowEntries(request), resetEntry(manifest))}.`,
+    remedy: msg`No action is needed. ${offerToAllow(request, [resetEntry(manifest)])}.`,
   };
 }
 
 function unsafeFinding(facts: Facts, object: EditedObject & { readonly kind: "unsafe" }): Finding {
-  const accept = allowCommand(allowEntries(facts.request), resetEntry(object.manifest));
+  const accept = offerToAllow(facts.request, [resetEntry(object.manifest)]);
   const talosFirst = object.edits.every(({ shipped }) => shipped === undefined)
     ? msg`Added fields are kept once every node runs Talos 1.13, so you can upgrade Talos alone first (${configSetCommand("upgradeType", "os")}). `
     : "";
@@ -84,7 +84,7 @@ function unsafeFinding(facts: Facts, object: EditedObject & { readonly kind: "un
     code: "manifest-overwritten",
     severity: "blocker",
     message: describeUnsafe(object),
-    remedy: msg`${talosFirst}${keepObjectAdvice(facts, object.manifest)} To lose the edits: ${accept}`,
+    remedy: msg`${talosFirst}${keepObjectAdvice(facts, object.manifest)} ${accept}`,
   };
 }
 

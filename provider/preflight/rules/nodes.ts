@@ -11,9 +11,8 @@ import { desiredSystem, selects } from "../../model/desired-system";
 import { keepsConfigurations } from "../../backup/previous-configurations";
 import { fateOfStaged } from "../../plan/reboot-refusals";
 import { describeFields, talosctlCordonAnnotation } from "../../model/node";
-import { coversDowngrade } from "../../model/allow";
+import { coversDowngrade, overruledNames } from "../../model/allow";
 import { withRepairAdvice } from "../../plan/declared-repair";
-import { overruledNames } from "../../plan/overruled";
 
 /**
  * A Lease is renewed every quarter of its 40 s (Kubernetes: pkg/kubelet/apis/config/v1beta1/defaults.go,
@@ -151,7 +150,7 @@ function isStuck({ pendingServices = [], attempt }: Node, now: number): boolean 
 /** Only a warning: the run waits for them, and one such as an unapproved kubelet certificate may clear by then. */
 export function activeDiagnostics(facts: Facts): readonly Finding[] {
   const { snapshot, diagnostics } = facts;
-  const effect = overruledNames(facts).includes("diagnostics")
+  const effect = overruledNames(facts.request).includes("diagnostics")
     ? "continues although"
     : "does not start while";
   return snapshot.nodes.flatMap(({ name, address }) =>

@@ -1,9 +1,8 @@
 import { type Message, msg } from "../../errors/message";
-import { assessNode, obstaclesOfKind } from "../../disruption/assess-node";
+import { assessNode, obstaclesOfKind, isOvercome } from "../../disruption/assess-node";
 import {
   addOnAdvice,
   describeBlockingPdb,
-  forceDrainAdvice,
   noPlaceRemedy,
   pdbRemedy,
 } from "../../disruption/pdb-advice";
@@ -17,6 +16,8 @@ import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { describeSurgeObstacles, isOpenedBySurge, surgeAdvice } from "../surge";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
 import { withRepairAdvice } from "../../plan/declared-repair";
+import { forceEntry, isForced, offerToAllow } from "../../model/allow";
+import type { PdbFacts } from "../../ports";
 
 /**
  * PodDisruptionBudgets that would hold up a drain (tuppr#575, ionfury/homelab#1647,
@@ -54,16 +55,14 @@ function talosDrainDelay({ node, evicted }: NodeAssessment, facts: Facts): reado
   ];
 }
 
+const forcedRemedy = "These pods will be deleted despite the PDB, because allow has force-drain.";
+
 /** `isCertain` is for a PDB that no hook is expected to remove. */
 function verdict(
   { request }: Facts,
-  advice: Message,
-  isCertain: boolean,
+  { pdb, advice, isCertain }: { pdb: PdbFacts; advice: Message; isCertain: boolean },
 ): Pick<Finding, "severity" | "remedy"> {
-  if (request.allow.includes("force-drain")) {
-    const remedy = "allow has force-drain, so these pods will be deleted despite the PDB.";
-    return { severity: "warning", remedy };
-  }
+  if (isForced(request, pdb)) return { severity: "warning", remedy: forcedRemedy };
   return {
     severity: isCertain || !hasPreparingHook(request) ? "blocker" : "warning",
     remedy: advice,
@@ -81,7 +80,7 @@ function unschedulableFinding(
     code: "drain-has-no-place",
     node,
     message: `PodDisruptionBudget ${nameOf(pdb)} allows ${counted(pdb.disruptionsAllowed, "disruption")}, but the drain must evict ${listed(pods.map(nameOf).toSorted())}, and no other node can run a replacement.`,
-    ...verdict(facts, noPlaceRemedy(coverage, facts.request.allow), isAlone),
+    ...verdict(facts, { pdb, advice: noPlaceRemedy(coverage, facts.request), isCertain: isAlone }),
   };
 }
 
@@ -105,7 +104,7 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
     if (outlook === "degraded") advice = withRepairAdvice(advice, facts);
     const ofDeployments = pods.filter((pod) => isKind(workloadOf(pod), "Deployment"));
     const message = finding.message + describeSurgeObstacles(facts, node, ofDeployments);
-    return { ...finding, message, ...verdict(facts, advice, isCertain) };
+    return { ...finding, message, ...verdict(facts, { pdb, advice, isCertain }) };
   }
   const remedy =
     outlook === "if-configured"
@@ -122,14 +121,19 @@ function opensAfterRepair({ pdb }: BlockingPdb, node: string, facts: Facts): boo
 
 /** Pods covered by more than one PDB. Only a warning if `force-drain` is allowed. */
 export function overlappingPdbs(facts: Facts): readonly Finding[] {
-  const { allow } = facts.request;
   return assessNodes(facts).flatMap((assessment) =>
-    obstaclesOfKind(assessment, "overlapping-pdbs").map(({ pdbs, pods }) => ({
-      code: "drain-has-many-budgets",
-      severity: allow.includes("force-drain") ? "warning" : "blocker",
-      node: assessment.node,
-      message: `Kubernetes cannot evict a pod that has more than one PodDisruptionBudget. ${pdbs} cover ${listed(pods.map(nameOf))}.`,
-      remedy: msg`Narrow the selectors of ${pdbs} until only one covers each pod. ${forceDrainAdvice(allow)}`,
-    })),
+    obstaclesOfKind(assessment, "overlapping-pdbs").map((overlap): Finding => {
+      const { pdbs, pods, covering } = overlap;
+      const isAllowed = isOvercome(overlap, facts.request);
+      const entries = covering.map(nameOf).toSorted().map(forceEntry);
+      const otherwise = isAllowed ? forcedRemedy : msg`${offerToAllow(facts.request, entries)}.`;
+      return {
+        code: "drain-has-many-budgets",
+        severity: isAllowed ? "warning" : "blocker",
+        node: assessment.node,
+        message: `Kubernetes cannot evict a pod that has more than one PodDisruptionBudget. ${pdbs} cover ${listed(pods.map(nameOf))}.`,
+        remedy: msg`Narrow the selectors of ${pdbs} until only one covers each pod. ${otherwise}`,
+      };
+    }),
   );
 }

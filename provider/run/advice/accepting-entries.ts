@@ -1,7 +1,7 @@
-import { allowCommand } from "../../errors/commands";
-import { msg, toParts } from "../../errors/message";
+import { allowCommand, addedEntries } from "../../errors/commands";
+import { msg } from "../../errors/message";
 import { hasCode, type UpgradeError, withValues } from "../../errors/upgrade-error";
-import { acceptingEntryPattern, allowEntries } from "../../model/allow";
+import { acceptingEntryPattern, allowEntries, covers } from "../../model/allow";
 import { perRun, type RunRecord, type RunState } from "../run-state";
 import { causesOf } from "../failure/error-kinds";
 
@@ -14,9 +14,9 @@ const memory = perRun((): { entries?: readonly string[] } => ({}));
 /** Call before the rollback, whose holds and error then name the entries that the failure itself offers. */
 export function rememberAcceptingEntries(run: RunState, failure: UpgradeError): void {
   // An entry that did not prevent this failure must not release its hold, or every job would repeat it.
-  const present = allowEntries(run.request);
+  const version = run.progress.recordedHop?.to;
   const byCause = causesOf(failure).map((cause) =>
-    offeredEntries(cause).filter((entry) => !present.includes(entry)),
+    offeredEntries(cause).filter((entry) => !covers(run.request, entry, version)),
   );
   if (byCause.length === 0 || byCause.some(({ length }) => length === 0)) return;
   const entries = [...new Set(byCause.flat())];
@@ -24,12 +24,7 @@ export function rememberAcceptingEntries(run: RunState, failure: UpgradeError): 
 }
 
 function offeredEntries({ values: { accept = "" } }: UpgradeError): readonly string[] {
-  const edits = toParts(msg`${accept}`).filter(
-    (part) => typeof part !== "string" && part.kind === "config",
-  );
-  return edits
-    .flatMap(({ change }) => (change.kind === "merge" ? change.entries : []))
-    .filter((entry) => acceptingEntryPattern.test(entry));
+  return addedEntries(msg`${accept}`).filter((entry) => acceptingEntryPattern.test(entry));
 }
 
 /** A record that stores those entries in the same write as each hold. */

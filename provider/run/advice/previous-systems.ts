@@ -129,7 +129,7 @@ function hazardsOf({ node, settings }: Rollback, facts: FailureFacts): string[] 
     const live = findLiveNode(node.node, facts)?.talosVersion;
     entries.push(downgradeEntry(live ?? hop.to));
   }
-  if (changes("schematicId") && lost.length > 0) entries.push("generic-image");
+  if (changes("schematicId") && lost.length > 0) entries.push(`generic-image@${node.from}`);
   return entries;
 }
 

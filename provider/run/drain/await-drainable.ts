@@ -12,13 +12,13 @@ import type { Condition } from "../../verify/await-conditions";
 import type { RunState } from "../run-state";
 import { namespacesOf, viewOfNodes } from "./assess";
 import { observeWork } from "./await-work";
-import { isForced } from "./drain";
 import { blockedError, refusedError } from "./obstacles";
 import { evictablePods } from "./pods";
 import { watched } from "../../ports/requests";
 import { createSurgePlanner } from "./plan-live-surge";
 import type { PodFacts } from "../../workloads/pod";
 import { failsWithChange } from "../damage";
+import { isForced } from "../../model/allow";
 
 const intervalMs = 10_000;
 
@@ -133,7 +133,7 @@ function delayFor(
   const { limitMs, setting } = limit;
   const reason = describeBlockingPdb(obstacle);
   // The drain may still succeed: it can delete the pods, or the operator may release them after the cordon.
-  if (isForced(request) || obstacle.outlook === "if-configured")
+  if (isForced(request, obstacle.pdb) || obstacle.outlook === "if-configured")
     return { node, reason, limitMs, error: undefined };
   const longer = setting && doubleTimeoutCommand(setting, limitMs);
   const error = blockedError(obstacle, { node, afterMs: limitMs, longer }, request);
@@ -152,7 +152,7 @@ function pdbLimit(
   if (outlook === "recovering") return full;
   // A PDB that only started blocking during the run is likely to reopen.
   const isNew = progress.baseline?.blockingPdbs.has(nameOf(pdb)) === false;
-  const mayBeOvercome = isForced(request) || hasPreparingHook(request);
+  const mayBeOvercome = isForced(request, pdb) || hasPreparingHook(request);
   if (mayBeOvercome && !isNew) return undefined;
   if (outlook === "degraded") {
     // A replica may be waiting for a node in flight. Otherwise it gets only the time to restart a few times.

@@ -3,17 +3,23 @@ import type { KubernetesApi, Ports } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { noPlaceError, overlapError, overruledError, refusedError, pdbsOf } from "./obstacles";
 import { assessLive, namespacesOf, strandedAmong, viewOfNodes } from "./assess";
-import { obstaclesOfKind } from "../../disruption/assess-node";
+import { obstaclesOfKind, unforcedObstacles } from "../../disruption/assess-node";
 import { nameOf } from "../../model/text";
 import { unlessForbidden } from "../../storage/attached-volumes";
 import { withRetry } from "../../verify/wait-for";
-import { type DrainTask, isForced, othersInFlight, overlapMs, settingsOf } from "./drain";
+import {
+  type DrainTask,
+  othersInFlight,
+  overlapMs,
+  settingsOf,
+  type DrainAllowances,
+} from "./drain";
 import { watched } from "../../ports/requests";
 import { hasSingleNode } from "./cordon";
 
 interface DrainCheck extends Pick<
   DrainTask,
-  "node" | "settings" | "allow" | "brokenPods" | "addOns" | "inFlight" | "isFailing"
+  keyof DrainAllowances | "node" | "settings" | "brokenPods" | "addOns" | "inFlight" | "isFailing"
 > {
   /** A hook has yet to run, and may make room for the pods. */
   readonly awaitsHook?: boolean;
@@ -61,9 +67,9 @@ async function drainRefusal(
   let assessment = await assessLive(kubernetes, { node, pods }, view);
   const refused = obstaclesOfKind(assessment, "protected").find((pod) => pod.outlook === "never");
   if (refused !== undefined) return refusedError(node, refused);
-  if (isForced(drain)) return undefined;
-  const [overlap] = obstaclesOfKind(assessment, "overlapping-pdbs");
-  if (overlap !== undefined) return overlapError(node, overlap);
+  if (drain.allow.includes("force-drain")) return undefined;
+  const [overlap] = unforcedObstacles(assessment, "overlapping-pdbs", drain);
+  if (overlap !== undefined) return overlapError(node, overlap, drain);
   // This lists every pod of the cluster. While other nodes are in flight, their pods are not where they will be.
   if (assessment.needsReplacements && drain.awaitsHook !== true && othersInFlight(drain) === 0) {
     const facts = await kubernetes.scheduling().catch(unlessForbidden);
@@ -73,8 +79,8 @@ async function drainRefusal(
     };
     if (placed) assessment = await assessLive(kubernetes, { node, pods }, placed);
   }
-  const [stranded] = obstaclesOfKind(assessment, "no-place");
-  return stranded && noPlaceError(node, stranded, drain.allow);
+  const [stranded] = unforcedObstacles(assessment, "no-place", drain);
+  return stranded && noPlaceError(node, stranded, drain);
 }
 
 /** A drained node, with the controllers whose pods were evicted. */

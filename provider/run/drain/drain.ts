@@ -1,6 +1,11 @@
 import { knownAddOns } from "../../add-ons/catalogue";
 import { findAdvice, findPodRule, willFinish } from "../../add-ons/match";
-import { type Assessment, obstaclesOfKind } from "../../disruption/assess-node";
+import {
+  type Assessment,
+  obstaclesOfKind,
+  isOvercome,
+  unforcedObstacles,
+} from "../../disruption/assess-node";
 import {
   isDeniedByWebhook,
   mustAwaitMember,
@@ -12,7 +17,7 @@ import { statusLagMs } from "../../disruption/pdb-outlook";
 import { readPodOwners } from "../../disruption/pod-owners";
 import { type FailClosedWebhook, servesWebhook } from "../../disruption/webhooks";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { type DrainRequest, type Hazard, longestDrainMs, type Request } from "../../model/request";
+import { type DrainRequest, longestDrainMs, type Request } from "../../model/request";
 import { describeDuration, listed, nameOf } from "../../model/text";
 import {
   type EvictionResult,
@@ -47,6 +52,8 @@ import { doubleTimeoutCommand } from "../../errors/commands";
 import { hasClients, type VolumeClients } from "../../disruption/volume-servers";
 import { hasMigrationTarget, leavesByMigrating } from "../../disruption/migrations";
 import { evictFailingPod } from "./evict-failing";
+import { isForced, mayForce } from "../../model/allow";
+import { isCoveredBy } from "../../ports/inspection";
 
 const intervalMs = 1_000;
 const maxBackoffMs = 15_000;
@@ -58,12 +65,21 @@ const reportBlockedAfterMs = 30_000;
 // An operator that replaces a PDB briefly has both the old and the new one (Rook: clusterdisruption/osd.go).
 export const overlapMs = 60_000;
 
+/** With `force-drain`, pods that a PDB still blocks at the deadline are deleted. */
+export type DrainAllowances = Pick<Request, "allow" | "forcedPdbs" | "allowScope">;
+
+export function allowancesOf({
+  allow,
+  forcedPdbs = [],
+  allowScope,
+}: DrainAllowances): DrainAllowances {
+  return { allow, forcedPdbs, allowScope };
+}
+
 /** A node to drain. It must already be cordoned. */
-export interface DrainTask {
+export interface DrainTask extends DrainAllowances {
   readonly node: string;
   readonly settings: DrainRequest;
-  /** With `force-drain`, pods that a PDB still blocks at the deadline are deleted. */
-  readonly allow: readonly Hazard[];
   /** Replicas that are not expected to become ready, and therefore do not extend the drain. */
   readonly brokenPods: Request["brokenPods"];
   readonly addOns?: Request["addOns"];
@@ -89,6 +105,8 @@ export interface DrainTask {
   readonly evicted: Set<string>;
   /** Receives `namespace/name` of each pod that was deleted despite a PDB. */
   readonly deleted: Set<string>;
+  /** Called for each PDB despite which a pod is deleted. */
+  readonly onForced?: (pod: PodFacts, pdb: PdbFacts) => void;
   /** Receives the original pods of each controller, to distinguish them from replacements. */
   readonly replaced: ReplacedPods;
 }
@@ -133,8 +151,7 @@ export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
     refusedMovers: new Set(),
   };
   const started = ports.clock.now();
-  for (const attempt of isForced(drain) ? [drainInTime, forceInTime] : [drainInTime])
-    if (await repeatWhileProgressing(ports, drain, { state, attempt })) return;
+  if (await removePods(ports, drain, state)) return;
   const elapsedMs = ports.clock.now() - started;
   const error = await withRetry(ports, {
     node: drain.node,
@@ -148,33 +165,43 @@ export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
   if (error !== undefined) throw error;
 }
 
+/** Returns whether all pods are gone. Deleting the pods of one PDB can open another, such as that of their storage. */
+async function removePods(ports: Ports, drain: DrainTask, state: DrainState): Promise<boolean> {
+  for (;;) {
+    const evicting = await repeatWhileProgressing(ports, drain, { state, attempt: drainInTime });
+    if (evicting === "drained" || !mayForce(drain)) return evicting === "drained";
+    const { length: removed } = state.removals;
+    const forcing = await repeatWhileProgressing(ports, drain, { state, attempt: forceInTime });
+    if (forcing !== "yielded") return forcing === "drained";
+    if (evicting === "timed-out" && state.removals.length === removed) return false;
+  }
+}
+
 /**
  * The timeout restarts once for each other node in flight, since pods may be unschedulable until it is back. It also
  * restarts while all remaining pods are making progress.
- *
- * @returns Whether all pods are gone.
  */
 async function repeatWhileProgressing(
   ports: Ports,
   drain: DrainTask,
   { state, attempt }: { readonly state: DrainState; readonly attempt: typeof drainInTime },
-): Promise<boolean> {
+): Promise<Outcome> {
   const others = othersInFlight(drain);
   for (let round = 1; ; round += 1) {
     const hadOthers = othersInFlight(drain) > 0;
     const removals = state.removals.length;
     state.refusedMovers.clear();
     const outcome = await attempt(ports, drain, state);
-    if (outcome !== "timed-out") return outcome === "drained";
+    if (outcome !== "timed-out") return outcome;
     if (hadOthers && round <= others) continue;
-    if (round * drain.settings.timeoutMs >= longestDrainMs(drain.settings)) return false;
+    if (round * drain.settings.timeoutMs >= longestDrainMs(drain.settings)) return outcome;
     if (state.removals.length > removals) continue;
     const isProgressing = await withRetry(ports, {
       node: drain.node,
       what: "Kubernetes to list its remaining pods",
       request: () => areProgressing(ports, drain, state),
     });
-    if (!isProgressing) return false;
+    if (!isProgressing) return outcome;
   }
 }
 
@@ -190,9 +217,7 @@ async function areProgressing(
   // Between two migrations, none has a target.
   const hasMigrated = [...state.refusedMovers].some((uid) => !pods.some((pod) => pod.uid === uid));
   if (!hasMigrated && (await areMigrationsStalled(kubernetes, drain, pods))) return false;
-  const blocking = isForced(drain)
-    ? []
-    : obstaclesOfKind(await assess(kubernetes, drain, pods), "pdb");
+  const blocking = unforcedObstacles(await assess(kubernetes, drain, pods), "pdb", drain);
   // The status of a PDB lags behind an eviction that the last poll has made.
   const hasJustEvicted = pods.some(
     ({ uid, terminating }) => terminating && !terminatingSince.has(uid),
@@ -262,22 +287,18 @@ function assess(
 }
 
 export function settingsOf(
-  task: Pick<DrainTask, "settings" | "allow" | "brokenPods" | "addOns">,
+  task: Pick<DrainTask, keyof DrainAllowances | "settings" | "brokenPods" | "addOns">,
 ): LiveView["request"] {
-  const { settings, allow, brokenPods, addOns } = task;
-  return { drain: settings, allow, brokenPods, ...(addOns && { addOns }) };
-}
-
-export function isForced({ allow }: Pick<DrainTask, "allow">): boolean {
-  return allow.includes("force-drain");
+  const { settings, brokenPods, addOns } = task;
+  return { drain: settings, ...allowancesOf(task), brokenPods, ...(addOns && { addOns }) };
 }
 
 export function othersInFlight({ inFlight, node }: Pick<DrainTask, "inFlight" | "node">): number {
   return [...(inFlight ?? [])].filter((name) => name !== node).length;
 }
 
-/** `futile`: `force-drain` is allowed, and the remaining pods are blocked only by PDBs that cannot recover. */
-type Outcome = "drained" | "futile" | "timed-out";
+/** `yielded`: evicting and deleting take turns, and only the other one can make progress now. */
+type Outcome = "drained" | "yielded" | "timed-out";
 
 async function drainInTime(ports: Ports, drain: DrainTask, state: DrainState): Promise<Outcome> {
   const { backoffs } = state;
@@ -439,21 +460,22 @@ function createBlockedEvaluator(
     nodes ??= await watched(kubernetes).nodes();
     view ??= viewOfNodes(nodes, drain.inFlight);
     const assessment = await assess(kubernetes, drain, blocked, view);
-    const [overlap] = obstaclesOfKind(assessment, "overlapping-pdbs");
+    const [unforced] = unforcedObstacles(assessment, "overlapping-pdbs", drain);
+    const overlap = unforced ?? obstaclesOfKind(assessment, "overlapping-pdbs")[0];
     overlapSince = overlap && (overlapSince ?? clock.now());
     const isLasting = overlapSince !== undefined && clock.now() - overlapSince >= overlapMs;
-    if (overlap !== undefined && !(isLasting && isForced(drain))) {
-      if (isLasting) return { kind: "failed", error: overlapError(node, overlap) };
+    if (overlap !== undefined && !(isLasting && unforced === undefined)) {
+      if (isLasting) return { kind: "failed", error: overlapError(node, overlap, drain) };
       const reason = `multiple PodDisruptionBudgets cover ${listed(overlap.pods.map(nameOf))}: ${overlap.pdbs}`;
       return { kind: "waiting", reason };
     }
-    const isPermanent = isForced(drain) && isFutile(drain, assessment, nodes);
+    const isPermanent = isFutile(drain, assessment, nodes);
     futileSince = isPermanent ? (futileSince ?? clock.now()) : undefined;
     if (futileSince !== undefined && clock.now() - futileSince >= statusLagMs)
-      return { kind: "passed", value: "futile" };
-    const [stranded] = isForced(drain) ? [] : obstaclesOfKind(assessment, "no-place");
+      return { kind: "passed", value: "yielded" };
+    const [stranded] = unforcedObstacles(assessment, "no-place", drain);
     if (stranded !== undefined)
-      return { kind: "failed", error: noPlaceError(node, stranded, drain.allow) };
+      return { kind: "failed", error: noPlaceError(node, stranded, drain) };
     const [blocking] = obstaclesOfKind(assessment, "pdb");
     const reason = blocking
       ? describeBlockingPdb(blocking)
@@ -462,7 +484,10 @@ function createBlockedEvaluator(
   };
 }
 
-/** An unschedulable replacement may be waiting for another node in flight, or for an autoscaler's new worker. */
+/**
+ * Whether none of the PDBs that `force-drain` covers can recover. An unschedulable replacement may be waiting for
+ * another node in flight, or for an autoscaler's new worker.
+ */
 function isFutile(
   drain: DrainTask,
   assessment: Assessment<PodFacts>,
@@ -471,7 +496,7 @@ function isFutile(
   const outlooks = [
     ...obstaclesOfKind(assessment, "pdb"),
     ...obstaclesOfKind(assessment, "overlapping-pdbs"),
-  ].map(({ outlook }) => outlook);
+  ].flatMap((obstacle) => (isOvercome(obstacle, drain) ? obstacle.outlook : []));
   const hasWorkers = nodes.some(({ name, role }) => name !== drain.node && role === "worker");
   const mayGetNode = othersInFlight(drain) > 0 || (hasWorkers && !assessment.isAlone);
   const futile = ["never", "operator", ...(mayGetNode ? [] : ["degraded"])];
@@ -493,7 +518,12 @@ async function timeoutError(
   const afterMs = rounds * settings.timeoutMs;
   const longer = doubleTimeoutCommand("drain.timeoutSeconds", settings.timeoutMs);
   const admitted = pods.filter(({ uid }) => !isDeniedByWebhook(backoffs.get(uid)?.reason));
-  const [blocking] = obstaclesOfKind(await assess(kubernetes, drain, admitted), "pdb");
+  const assessment = await assess(kubernetes, drain, admitted);
+  const [blocking = obstaclesOfKind(assessment, "pdb")[0]] = unforcedObstacles(
+    assessment,
+    "pdb",
+    drain,
+  );
   const [advice = ""] = movedByOperator(drain, pods)
     .filter((pod) => !pod.terminating && pod.controller?.kind !== "Pod")
     .flatMap((pod) => findAdvice(knownAddOns(settingsOf(drain)), pod, "eviction") ?? []);
@@ -525,30 +555,33 @@ function describePod(
 
 /**
  * Finishes a drain that has timed out: retries each eviction, and deletes the pods that a PDB still blocks. The next
- * member of a set waits for the previous one, for at most one timeout.
+ * member of a set waits for the previous one, for at most one timeout. If `allow` names PDBs, only their pods are taken.
  */
 async function forceInTime(ports: Ports, drain: DrainTask, state: DrainState): Promise<Outcome> {
   const { node, settings, replaced } = drain;
   const { kubernetes, clock } = ports;
   const { backoffs, removals } = state;
-  backoffs.clear();
+  const takesAll = drain.allow.includes("force-drain");
+  if (takesAll) backoffs.clear();
   const result = await waitFor(ports, {
     node,
     what: "its last pods to leave",
     deadlineMs: settings.timeoutMs,
     intervalMs,
     interruption: drain.interruption,
-    poll: async () => {
+    poll: async (): Promise<PollResult<Outcome>> => {
       const error = overruledError(await kubernetes.nodes(node), node);
       if (error !== undefined) return { kind: "failed", error };
       const found = await evictablePods(kubernetes, node);
       const pods = found.filter((pod) => !isReplacement(pod, replaced));
-      if (pods.length === 0) return { kind: "passed", value: undefined };
+      if (pods.length === 0) return { kind: "passed", value: "drained" };
       recordTerminating(pods, state, clock.now());
-      const due = pods.filter(
+      const pdbs = await kubernetes.pdbs(namespacesOf(pods));
+      const taken = pods.filter((pod) => takesAll || isNamedByForce(pod, pdbs, drain));
+      if (taken.length === 0) return { kind: "passed", value: "yielded" };
+      const due = taken.filter(
         ({ uid, terminating }) => !terminating && clock.now() >= (backoffs.get(uid)?.until ?? 0),
       );
-      const pdbs = due.length === 0 ? [] : await kubernetes.pdbs(namespacesOf(due));
       for (const pod of due) {
         if (hasClients(pod, pods, drain.volumeClients)) continue;
         const recent = removals.filter(({ at }) => clock.now() - at < settings.timeoutMs);
@@ -559,7 +592,13 @@ async function forceInTime(ports: Ports, drain: DrainTask, state: DrainState): P
       return { kind: "waiting", reason: `${pods.length} remaining` };
     },
   });
-  return result.kind === "passed" ? "drained" : "timed-out";
+  return result.kind === "passed" ? result.value : "timed-out";
+}
+
+function isNamedByForce(pod: PodFacts, pdbs: readonly PdbFacts[], drain: DrainTask): boolean {
+  const covering = pdbs.filter((pdb) => isCoveredBy(pod, pdb));
+  if (covering.length === 0 || drain.mustStay?.(pod)) return false;
+  return covering.every((pdb) => isForced(drain, pdb));
 }
 
 /** Returns whether the pod was evicted or deleted. */
@@ -571,7 +610,8 @@ async function evictOrDelete(
   await evictOnce(ports, pod, state);
   const refusal = state.backoffs.get(pod.uid);
   if (refusal === undefined) return true;
-  const [pdb] = refusingPdbs(pod, refusal.reason, state.pdbs);
+  const refusing = refusingPdbs(pod, refusal.reason, state.pdbs);
+  const [pdb] = refusing;
   if (pdb === undefined) return false;
   ports.reporter.warn(
     `${state.node}: deleting pod ${nameOf(pod)} despite PodDisruptionBudget ${nameOf(pdb)}, because allow has "force-drain"`,
@@ -580,6 +620,7 @@ async function evictOrDelete(
   state.backoffs.delete(pod.uid);
   countEviction(ports.reporter, state, pod);
   state.deleted.add(nameOf(pod));
+  for (const each of refusing) state.onForced?.(pod, each);
   recordEviction(state.replaced, pod, state.pods);
   return true;
 }

@@ -1,5 +1,5 @@
 import { type Message, msg } from "../../errors/message";
-import type { ProtectedPod } from "../../disruption/assess-node";
+import { type ProtectedPod, type Obstacle } from "../../disruption/assess-node";
 import {
   describeBlockingPdb,
   mayOpenLater,
@@ -14,6 +14,7 @@ import { describeDuration, listed, nameOf } from "../../model/text";
 import type { KubernetesNodeFacts, PdbFacts } from "../../ports";
 import { canBeBlockedBy } from "../../ports/inspection";
 import type { PodFacts } from "../../workloads/pod";
+import { type AllowFields, commandToAllow, forceEntry } from "../../model/allow";
 
 /** DRAIN_REFUSED. `waitedMs` is for a pod that was given time to finish. */
 export function refusedError(
@@ -34,18 +35,20 @@ export function refusedError(
 
 export function overlapError(
   node: string,
-  { pods, pdbs }: { readonly pods: readonly PodFacts[]; readonly pdbs: string },
+  { pods, pdbs, covering }: Obstacle & { readonly kind: "overlapping-pdbs" },
+  request: AllowFields,
 ): UpgradeError {
-  const values = { node, pod: listed(pods.slice(0, 1).map(nameOf)), pdbs };
+  const accept = commandToAllow(request, covering.map(nameOf).map(forceEntry));
+  const values = { node, pod: listed(pods.slice(0, 1).map(nameOf)), pdbs, accept };
   return new UpgradeError("DRAIN_HAS_MANY_BUDGETS", { values });
 }
 
 export function noPlaceError(
   node: string,
   coverage: PdbCoverage,
-  allow: Request["allow"],
+  request: AllowFields,
 ): UpgradeError {
-  const values = { node, ...namesIn(coverage), remedy: noPlaceRemedy(coverage, allow) };
+  const values = { node, ...namesIn(coverage), remedy: noPlaceRemedy(coverage, request) };
   return new UpgradeError("DRAIN_HAS_NO_PLACE", { values });
 }
 
@@ -59,7 +62,7 @@ interface Waited {
 export function blockedError(
   blocking: BlockingPdb,
   { node, afterMs, longer }: Waited,
-  request: Pick<Request, "allow" | "addOns">,
+  request: AllowFields & Pick<Request, "addOns">,
 ): UpgradeError {
   const wait =
     longer !== undefined && mayOpenLater(blocking) ? msg` To wait longer: ${longer}.` : "";

@@ -13,6 +13,7 @@ import { throwIfStopped } from "../stopping";
 import type { BackupPoint } from "../../model/unresolved";
 import { reusableAgeMs } from "../../backup/previous-configurations";
 import type { Node } from "../../model/node";
+import { noteEffect } from "../allow-effects";
 
 /** The failures of talosctl itself, which every retry reaches. */
 const talosctlFailures: readonly string[] = [
@@ -151,6 +152,7 @@ export async function continueUnverified(run: RunState, error: UpgradeError): Pr
   reporter.warn(
     `The etcd snapshot ${path} is NOT verified: ${problem}. Continuing, because allow has "unproven-backup".`,
   );
+  noteEffect(run, "unproven-backup", path);
   run.progress.notes.push(`the etcd snapshot ${path} was not verified: ${problem}`);
   return { path, size, sha256: await files.sha256(path, size), etcdRevision: 0, problem };
 }

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { allowCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { allowEntries, resetEntry } from "../../model/allow";
+import { resetEntry, commandToAllow } from "../../model/allow";
 import { fieldsOf } from "../../model/fields";
 import { valueAt, withValueAt } from "../../model/managed-fields";
 import { nameOf } from "../../model/text";
@@ -187,6 +186,6 @@ async function restoreObject(
 }
 
 function atRiskError({ request }: RunState, object: ObjectReference, reason: string): UpgradeError {
-  const accept = allowCommand(allowEntries(request), resetEntry(object));
+  const accept = commandToAllow(request, [resetEntry(object)]);
   return new UpgradeError("MANIFEST_EDITS_AT_RISK", { values: { reason, accept } });
 }

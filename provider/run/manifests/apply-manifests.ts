@@ -38,8 +38,6 @@ import {
   type RolloutFailure,
 } from "./verify-rollouts";
 import { patchRejection } from "../../state/held-kubernetes";
-import { allowCommand } from "../../errors/commands";
-import { allowEntries } from "../../model/allow";
 import { refusalError } from "../../plan/refusal";
 import { fallbackRefusals } from "../../plan/fallbacks";
 import type { WorkloadRollout } from "../../model/unresolved";
@@ -128,8 +126,9 @@ async function requireNotUndone(
     kind: "control-plane",
   });
   run.record.note({ kind: "rejected", rejection });
-  const line = allowCommand(allowEntries(run.request), `retry-fallback:${version}`);
-  throw refusalError(fallbackRefusals([rejection], { nodes: run.snapshot.nodes, line }));
+  throw refusalError(
+    fallbackRefusals([rejection], { nodes: run.snapshot.nodes, request: run.request }),
+  );
 }
 
 async function applyAll(

@@ -1,6 +1,5 @@
-import { allowCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
-import { acceptingNames, allowEntries, isReleased } from "../../model/allow";
+import { acceptingNames, isReleased, commandToAllow } from "../../model/allow";
 import { isKubeProxy } from "../../model/changes/kubernetes-change";
 import { isTriedAgain, type Rejection } from "../../model/fallback";
 import { listed } from "../../model/text";
@@ -74,9 +73,10 @@ export async function findUndone(
 
 function warnOfHold({ ports, request }: RunState, rejection: Rejection): void {
   const names = listed((rejection.templates ?? []).map(describeWorkload));
-  const accept = allowCommand(
-    allowEntries(request),
-    `retry-fallback:${acceptingNames(rejection)[0]}`,
+  const accept = commandToAllow(
+    request,
+    [`retry-fallback:${acceptingNames(rejection)[0]}`],
+    "kubernetes",
   );
   ports.reporter.warn(
     msg`Talos' manifests are not applied, except for the image of kube-proxy, because an upgrade has failed with their version of ${names}. To apply them in the next Kubernetes upgrade anyway, run: ${accept}`,

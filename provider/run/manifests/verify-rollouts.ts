@@ -1,7 +1,6 @@
 import { isLossAccepted } from "../../disruption/startup/exemptions";
-import { allowCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { allowEntries, lossEntry } from "../../model/allow";
+import { lossEntry, commandToAllow } from "../../model/allow";
 import {
   describeRollout,
   isKubeProxy,
@@ -213,7 +212,7 @@ export function concludeRollout(run: RunState, failure: RolloutFailure): Upgrade
     logs: `kubectl logs --namespace ${namespace} ${kind.toLowerCase()}/${name}`,
     accept: isOfNetwork
       ? overruleCommand(run, ["pod-network"])
-      : allowCommand(allowEntries(run.request), ...entries),
+      : commandToAllow(run.request, entries, "kubernetes"),
   };
   return new UpgradeError("ROLLOUT_FAILED", { values });
 }

@@ -1,12 +1,12 @@
 import type { Node } from "../../model/node";
 import { readFailClosedWebhooks } from "../../disruption/webhooks";
-import type { KubernetesApi } from "../../ports";
+import { type KubernetesApi, type PdbFacts } from "../../ports";
 import { unlessForbidden } from "../../storage/attached-volumes";
 import { withRetry } from "../../verify/wait-for";
 import { releaseWorkers } from "../drain/autoscalers";
 import { readIdlePods } from "../drain/await-work";
 import { hasPreparingHook } from "../../model/request";
-import { drain, type DrainTask } from "../drain/drain";
+import { drain, type DrainTask, allowancesOf } from "../drain/drain";
 import { requireDrainAllowed } from "../drain/drain-guards";
 import { evictablePods, evictionCounts, type ReplacedPods } from "../drain/pods";
 import { taintWaitingNodes } from "../drain/taints";
@@ -26,17 +26,20 @@ import { readVolumeClients } from "../../disruption/volume-servers";
 import type { SurgeTask } from "../drain/await-replacements";
 import { failsWithChange } from "../damage";
 import { recordUndrainedPods } from "../workloads/terminated-pods";
+import { noteEffect } from "../allow-effects";
+import { forceEntry } from "../../model/allow";
+import { nameOf } from "../../model/text";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
 export function checkDrainAllowed(run: RunState, node: string): Promise<void> {
   const { ports, request, progress } = run;
-  const { drain: settings, allow, brokenPods, addOns } = request;
+  const { drain: settings, brokenPods, addOns } = request;
   const { inFlight } = progress.nodes;
   const awaitsHook = hasPreparingHook(request);
   return requireDrainAllowed(ports, {
     node,
     settings,
-    allow,
+    ...allowancesOf(request),
     brokenPods,
     addOns,
     inFlight,
@@ -112,7 +115,7 @@ async function drainNode(
   const { ports, request, progress } = run;
   const { node } = shared;
   const replaced: ReplacedPods = new Map();
-  const { drain: settings, allow } = request;
+  const { drain: settings } = request;
   // The preview warns if webhooks cannot be read. The drain then evicts without ordering their pods.
   const webhooks = await withRetry(ports, {
     node,
@@ -123,7 +126,7 @@ async function drainNode(
   const task = {
     ...shared,
     settings,
-    allow,
+    ...allowancesOf(request),
     brokenPods: request.brokenPods,
     addOns: request.addOns,
     inFlight: progress.nodes.inFlight,
@@ -131,6 +134,8 @@ async function drainNode(
     interruption: () => stopError(run, beforeDown(node)),
     idle: await readIdlePods(run, node),
     replaced,
+    onForced: (pod: PodFacts, pdb: PdbFacts) =>
+      noteEffect(run, forceEntry(nameOf(pdb)), `deleted ${nameOf(pod)}`),
     mustStay: (pod: PodFacts) => isLastWorkingReplica(run, pod),
     isFailing: (pod: PodFacts) => failsWithChange(run, pod),
   };

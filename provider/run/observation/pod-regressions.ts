@@ -1,7 +1,6 @@
-import { allowCommand } from "../../errors/commands";
 import { shellQuote } from "../../errors/shell-quote";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { allowEntries, lossEntry } from "../../model/allow";
+import { lossEntry, commandToAllow } from "../../model/allow";
 import { type Evidence, type Regression, withoutEvidence } from "../../model/regression";
 import { groupBy, nameOf } from "../../model/text";
 import type { PodFacts } from "../../workloads/pod";
@@ -163,6 +162,6 @@ function errorValues(run: RunState, { regression, pod }: PodFinding, all: readon
     symptom: regression.symptom,
     ...(others.size > 0 && { others: [...others].join(", ") }),
     ...(canRestart && { restart: shellQuote(`${workload.kind.toLowerCase()}/${workload.name}`) }),
-    accept: allowCommand(allowEntries(run.request), ...entries),
+    accept: commandToAllow(run.request, [...entries], hop?.kind),
   };
 }

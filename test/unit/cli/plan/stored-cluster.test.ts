@@ -41,7 +41,7 @@ describe("refuseOtherCluster", () => {
     ["accepts any cluster if none is stored", undefined, [], []],
   ] as const)
     it(title, () => {
-      const identity = { storedUid, liveUid: "live", allow };
+      const identity = { storedUid, liveUid: "live", request: { allow } };
       const planned = refuseOtherCluster(makePlan(buildSnapshot(), buildRequest()), identity);
       const codes = planned.kind === "refused" ? planned.refusals.map(({ code }) => code) : [];
       assert.deepEqual(codes, expected);

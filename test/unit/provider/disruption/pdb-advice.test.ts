@@ -54,7 +54,7 @@ describe("the advice for a blocking PDB", () => {
     it(`${title}: ${offersForce ? "with" : "without"} force-drain`, () => {
       const advice = pdbRemedy(pdb, request);
       assertLike(advice, `…${remedy}…`);
-      assert.equal(render(advice).includes('"force-drain"'), offersForce);
+      assert.equal(render(advice).includes('"force-drain:'), offersForce);
       assert.equal(mayOpenLater(pdb), mayOpen);
     });
 });
@@ -77,7 +77,7 @@ describe("force-drain for pods that may form a quorum", () => {
       const remedies = [
         pdbRemedy(blocking("degraded", facts, [pod]), request),
         pdbRemedy(blocking("never", facts, [pod]), request),
-        noPlaceRemedy(blocking("never", facts, [pod]), []),
+        noPlaceRemedy(blocking("never", facts, [pod]), { allow: [] }),
       ];
       for (const remedy of remedies)
         assert.equal(render(remedy).includes("force-drain"), isOffered);

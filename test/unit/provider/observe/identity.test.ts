@@ -123,19 +123,19 @@ describe("assertSameCluster", () => {
 describe("assertKnownCluster", () => {
   it("accepts the first run and the same cluster", () => {
     for (const storedUid of [undefined, "", "a"])
-      assertKnownCluster({ storedUid, liveUid: "a", allow: [] });
+      assertKnownCluster({ storedUid, liveUid: "a", request: { allow: [] } });
   });
 
   it("refuses another cluster unless cluster-changed is allowed", () => {
     const changed = { storedUid: "a", liveUid: "b" };
     assert.throws(
       () => {
-        assertKnownCluster({ ...changed, allow: ["prune-manifests"] });
+        assertKnownCluster({ ...changed, request: { allow: ["prune-manifests"] } });
       },
       (error: unknown) =>
         hasCode("CLUSTER_CHANGED")(error) &&
         String(error).includes(`pulumi config set allow '["prune-manifests","cluster-changed"]'`),
     );
-    assertKnownCluster({ ...changed, allow: ["cluster-changed"] });
+    assertKnownCluster({ ...changed, request: { allow: ["cluster-changed"] } });
   });
 });

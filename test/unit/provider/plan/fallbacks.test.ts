@@ -43,7 +43,7 @@ describe("fallbacks", () => {
       assert.ok(render(message).includes(imageOf("1.13.0")), render(message));
       assert.match(render(message), /talosctl dmesg -n 10\.5\.0\.3/);
       assert.ok(
-        render(message).includes(`pulumi config set allow '["retry-fallback:${node}"]'\n`),
+        render(message).includes(`pulumi config set allow '["retry-fallback:${node}@1.13.0"]'\n`),
         render(message),
       );
     });
@@ -130,10 +130,12 @@ describe("fallbacks", () => {
         planned.refusals.map((refusal) => refusal.code),
         [code, code, "CONTROL_PLANE_DOWNTIME"],
       );
-      const line =
-        'allow: ["control-plane-downtime", "prune-manifests", "retry-fallback:demo-worker-9", "retry-fallback:demo-worker-1", "retry-fallback:demo-worker-2"]';
-      for (const { message } of planned.refusals)
-        assert.ok(render(message).includes(line), render(message));
+      const hazards = '"prune-manifests", "retry-fallback:demo-worker-9", "control-plane-downtime"';
+      const all = `${hazards}, "retry-fallback:demo-worker-1@1.13.0", "retry-fallback:demo-worker-2@1.13.0"`;
+      assert.deepEqual(
+        planned.refusals.map(({ message }) => /allow: \[(.*?)\]/.exec(render(message))?.[1]),
+        [all, all, hazards],
+      );
     });
 
     it("has a line in the plan, without its boot ID", () => {

@@ -145,7 +145,7 @@ describe("makePlan", () => {
     const planned = makePlan(snapshot, request);
     assert.equal(planned.kind, "refused");
     assert.deepEqual(codesOf(planned), ["CONTROL_PLANE_DOWNTIME", "HAZARD_NOT_ALLOWED"]);
-    const line = `pulumi config set allow '["control-plane-downtime","etcd-minor-crossing","prune-manifests"]'`;
+    const line = `pulumi config set allow '["prune-manifests","control-plane-downtime","etcd-minor-crossing@1.11.6"]'`;
     for (const { message } of planned.refusals)
       assert.ok(render(message).endsWith(line), render(message));
     const allowed = [...request.allow, ...planned.plan.hazards];

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { type Hazard, hazards } from "../../../../provider/model/request";
 import {
   allowLine,
-  hazardMeanings,
   hazardRefusals,
   sortHazards,
   refusalError,
   refuse,
 } from "../../../../provider/plan/refusal";
 import { assertLike } from "../../../support/assert-like";
+import { entryKinds } from "../../../../provider/errors/allow-entries";
 
 const unreadable = refuse({
   code: "NODE_UNREADABLE",
@@ -40,7 +40,7 @@ describe("refuse", () => {
 describe("hazards", () => {
   it("each have a meaning and a precondition that fit on a line", () => {
     for (const hazard of hazards) {
-      const { means, needs } = hazardMeanings[hazard];
+      const { risks: means, needs } = entryKinds[hazard];
       assert.ok(Buffer.byteLength(`hazard ${hazard}: ${means}`) <= 150, hazard);
       for (const clause of [means, needs]) assert.match(clause, /^[a-z].*[^.]$/i);
     }
@@ -51,10 +51,11 @@ describe("hazards", () => {
     assert.deepEqual(sortHazards(named), ["downgrade", "prune-manifests"]);
   });
 
-  it("form one allow value with the allowed hazards and the nodes to retry", () => {
+  it("are added for this upgrade to the entries that the user wrote", () => {
+    const allowScope = { written: ["prune-manifests@1.35.1"], expired: [], versions: ["1.13.9"] };
     assertLike(
-      allowLine(["prune-manifests"], ["downgrade"], ["cp-2", "cp-1", "cp-2"]),
-      `allow: ["downgrade", "prune-manifests", "retry-fallback:cp-2", "retry-fallback:cp-1"] … pulumi config set allow '["downgrade","prune-manifests","retry-fallback:cp-2","retry-fallback:cp-1"]'`,
+      allowLine({ allow: ["prune-manifests"], allowScope }, ["downgrade", "downgrade"]),
+      `allow: ["prune-manifests@1.35.1", "downgrade@1.13.9"] … pulumi config set allow '["prune-manifests@1.35.1","downgrade@1.13.9"]'`,
     );
   });
 });
@@ -68,7 +69,7 @@ describe("hazardRefusals", () => {
       hop("1.10.9", "1.11.6", "etcd-minor-crossing", "skip-talos-minor"),
       hop("1.11.6", "1.13.0", "skip-talos-minor"),
     ];
-    const refusals = hazardRefusals(hops, ["force-drain"]);
+    const refusals = hazardRefusals(hops, { allow: ["force-drain"] });
     assert.deepEqual(
       refusals.map(({ code, hazard }) => [code, hazard]),
       [
@@ -78,11 +79,14 @@ describe("hazardRefusals", () => {
     );
     assertLike(
       refusals[0]?.message,
-      '… skip-talos-minor: … two minors … (Talos 1.10.9 → 1.11.6, Talos 1.11.6 → 1.13.0). … a similar cluster … allow: ["skip-talos-minor", "etcd-minor-crossing", "force-drain"] … pulumi config set allow \'["skip-talos-minor","etcd-minor-crossing","force-drain"]\'',
+      '… skip-talos-minor: … two minors … (Talos 1.10.9 → 1.11.6, Talos 1.11.6 → 1.13.0). … a similar cluster … allow: ["force-drain", "skip-talos-minor", "etcd-minor-crossing"] … pulumi config set allow \'["force-drain","skip-talos-minor","etcd-minor-crossing"]\'',
     );
   });
 
   it("accepts allowed hazards", () => {
-    assert.deepEqual(hazardRefusals([hop("1.12.0", "1.11.6", "downgrade")], ["downgrade"]), []);
+    assert.deepEqual(
+      hazardRefusals([hop("1.12.0", "1.11.6", "downgrade")], { allow: ["downgrade"] }),
+      [],
+    );
   });
 });

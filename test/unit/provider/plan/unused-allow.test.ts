@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { render } from "../../../../provider/errors/render";
 import type { Request } from "../../../../provider/model/request";
 import { makePlan } from "../../../../provider/plan/make-plan";
-import { unusedAllowFindings } from "../../../../provider/plan/unused-allow";
+import { allowFindings } from "../../../../provider/plan/unused-allow";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
 const versions = { talosVersion: "1.13.4", kubernetesVersion: "1.35.1" };
 const snapshot = buildSnapshot(versions);
 
-describe("unusedAllowFindings", () => {
+describe("allowFindings", () => {
   // `left` is the value of `allow` after the remedy, if there is a warning.
   // prettier-ignore
   const rows: readonly (readonly [Partial<Request>, left?: string[], storedUid?: string])[] = [
@@ -21,15 +21,21 @@ describe("unusedAllowFindings", () => {
     [{ allow: ["cluster-changed"] }, []],
     [{ allow: ["cluster-changed"] }, undefined, "another"],
     [{ allow: ["unproven-backup", "generic-image"] }, []],
-    [{ allow: ["unproven-backup"], talosVersion: "1.13.9" }],
+    [{ allow: ["unproven-backup"], talosVersion: "1.13.9" }, ["unproven-backup@1.13.9"]],
+    [{ loseWorkloads: ["apps/db"], talosVersion: "1.13.9" }, ["lose-workload:apps/db@1.13.9"]],
+    [{ versionedEntries: ["lose-workload:apps/db@1.13.4"] }, []],
+    [{ versionedEntries: ["lose-workload:apps/db@1.13.4"], talosVersion: "1.13.9" }, []],
+    [{ versionedEntries: ["lose-workload:apps/db@1.13.9"], talosVersion: "1.13.9" }],
+    [{ versionedEntries: ["cluster-changed@1.13.4"] }, undefined, "another"],
     [{ allow: ["control-plane-downtime"] }],
   ];
   for (const [settings, left, storedUid = snapshot.clusterUid] of rows)
     it(`${left ? "warns of" : "accepts"} ${JSON.stringify(settings)}`, () => {
       const request = buildRequest({ ...versions, ...settings });
       const planned = makePlan(snapshot, request);
-      const found = unusedAllowFindings({ request, snapshot, planned, storedUid, findings: [] });
-      const values = found.map(({ remedy }) => /set allow '(.*)'/.exec(render(remedy))?.[1]);
+      const found = allowFindings({ request, snapshot, planned, storedUid, findings: [] });
+      const warnings = found.filter(({ severity }) => severity === "warning");
+      const values = warnings.map(({ remedy }) => /set allow '(.*)'/.exec(render(remedy))?.[1]);
       assert.deepEqual(values, left ? [JSON.stringify(left)] : []);
     });
 });

@@ -352,7 +352,7 @@ describe("previewStorage", () => {
   const pauses = "unavailable";
   const moves = "moves";
   const toStop = /kubectl patch settings.longhorn.io node-drain-policy .*"value":"[a-z-]+"/;
-  const toPause = /^Add a replica first/;
+  const toPause = /Add a replica first/;
   for (const [policy, outcome, remedy] of [
     [undefined, blocked, toStop],
     ["block-if-contains-last-replica", blocked, toStop],

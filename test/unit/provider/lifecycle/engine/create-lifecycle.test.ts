@@ -59,7 +59,7 @@ describe("the lifecycle", () => {
     const { failures } = await check({ clusterUid: "another" }, news);
     assertLike(
       failures[0]?.reason,
-      `…\n  pulumi config set allow '["cluster-changed","downgrade"]' --stack acme/dev\n…`,
+      `…\n  pulumi config set allow '["cluster-changed@1.12.0","downgrade"]' --stack acme/dev\n…`,
     );
   });
 

@@ -16,7 +16,7 @@ describe("rule blocking-pdbs", () => {
     const { code, severity, message = "", remedy = "" } = findings[0] ?? {};
     assert.deepEqual([code, severity], ["drain-blocked-by-budget", "blocker"]);
     assert.match(message, /default\/web .*default\/web-1/);
-    assert.ok(render(remedy).includes(`pulumi config set allow '["force-drain"]'`));
+    assert.ok(render(remedy).includes(`pulumi config set allow '["force-drain:default/web"]'`));
     assert.deepEqual(
       findings.map(({ node }) => node),
       ["demo-worker-1", "demo-worker-2"],

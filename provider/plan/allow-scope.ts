@@ -1,0 +1,84 @@
+import { splitEntry } from "../errors/allow-entries";
+import { allowEntries, withEntries, overruleEntry } from "../model/allow";
+import type { Request } from "../model/request";
+import type { ClusterSnapshot } from "../model/snapshot";
+import type { BegunHop } from "../model/unresolved";
+import { isOlder, type Version } from "../model/version";
+import { pathRequest } from "./requested";
+
+/** A version that one component of one node runs, and the one that is requested for it. */
+interface Move {
+  readonly from: Version;
+  readonly to: Version;
+}
+
+/**
+ * The request with the versioned entries of `allow` that apply to this upgrade, in the fields that the rules read.
+ * An entry applies until the end of a run, so a request that has a scope keeps it. `last` is the hop of an unfinished run.
+ */
+export function withAllowScope(
+  request: Request,
+  snapshot: ClusterSnapshot,
+  last?: BegunHop,
+): Request {
+  if (request.allowScope !== undefined) return request;
+  const moves = pendingMoves(request, snapshot);
+  const versions = installedVersions(request, moves, last);
+  const undone = undoneVersions(moves, last);
+  const applies = (entry: string): boolean => {
+    const { kind, version = "" } = splitEntry(entry);
+    return (
+      versions.includes(version) || (kind?.lifetime === "way-back" && undone.includes(version))
+    );
+  };
+  const { versionedEntries = [], overrules = [] } = request;
+  const expired = [...versionedEntries, ...overrules.map(overruleEntry)].filter(
+    (entry) => !applies(entry),
+  );
+  const entries = versionedEntries.filter(applies).map((entry) => splitEntry(entry).bare);
+  const allowScope = { written: allowEntries(request), expired, versions };
+  return { ...withEntries(request, entries), allowScope };
+}
+
+function pendingMoves(request: Request, snapshot: ClusterSnapshot): readonly Move[] {
+  const { nodes, talos, kubernetes } = pathRequest(snapshot, request);
+  const moves: Move[] = [];
+  for (const node of nodes) {
+    const to = node.isRequested ? (node.override?.version ?? talos) : undefined;
+    if (to !== undefined && (to !== node.talos || node.waitsForImage))
+      moves.push({ from: node.talos, to });
+    for (const from of node.kubernetes)
+      if (kubernetes !== undefined && from !== kubernetes) moves.push({ from, to: kubernetes });
+  }
+  return moves;
+}
+
+/**
+ * The requested versions that this upgrade installs. An entry for the running Talos must not apply to next month's
+ * upgrade of Kubernetes. A reboot or a clean-up installs nothing, and takes all requested versions.
+ */
+function installedVersions(
+  request: Request,
+  moves: readonly Move[],
+  last: BegunHop | undefined,
+): readonly Version[] {
+  const overridden = request.overrides?.map(({ talosVersion }) => talosVersion) ?? [];
+  const requested = [request.talosVersion, ...overridden, request.kubernetesVersion].filter(
+    (version) => version !== undefined,
+  );
+  const begun = last === undefined ? [] : [last, ...(last.upgrades ?? [])];
+  const targets = [...moves, ...begun.filter(({ kind }) => kind !== "reboot")].map(({ to }) => to);
+  const installed = requested.filter((version) => targets.includes(version));
+  return installed.length > 0 ? installed : requested;
+}
+
+/** The versions of the upgrade that this request takes back. Once its last node is back, only the record has them. */
+function undoneVersions(moves: readonly Move[], last: BegunHop | undefined): readonly Version[] {
+  const left = moves.filter(({ from, to }) => isOlder(to, from)).map(({ from }) => from);
+  if (last === undefined || (left.length === 0 && moves.length > 0)) return left;
+  const begun = (last.upgrades ?? []).map(({ to }) => to);
+  const { talos, kubernetes } = last.goal;
+  return [...left, ...begun, talos, kubernetes, last.plannedTalos].filter(
+    (version) => version !== undefined,
+  );
+}

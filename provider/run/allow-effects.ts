@@ -1,0 +1,109 @@
+import { splitEntry } from "../errors/allow-entries";
+import { allowEntries, coversDowngrade, lossEntry, resetPrefix } from "../model/allow";
+import { describeMove, type Hop } from "../model/plan";
+import { counted, listed } from "../model/text";
+import { getOrCreate } from "../model/memoize";
+import { isOlder } from "../model/version";
+import { unlessPortError } from "../ports";
+import { isActive, type PodFacts } from "../workloads/pod";
+import { workloadOf } from "../workloads/workload";
+import { perRun, type RunState } from "./run-state";
+
+/** By the entry as the user wrote it. */
+const effects = perRun(() => new Map<string, Set<string>>());
+
+/** The plan shrinks during the run, and pods that cannot be created leave no trace. */
+const atStart = perRun(() => ({
+  hops: [] as readonly Hop[],
+  readyPods: new Map<string, number>(),
+}));
+
+/** Records what was done because of `entry`, which has no version. The narrowest entry in force gets the credit. */
+export function noteEffect(run: RunState, entry: string, object: string): void {
+  const { expired = [] } = run.request.allowScope ?? {};
+  const inForce = allowEntries(run.request).filter((each) => !expired.includes(each));
+  const find = (bare: string) => inForce.find((each) => splitEntry(each).bare === bare);
+  const written = find(entry) ?? find(splitEntry(entry).name);
+  if (written !== undefined) getOrCreate(effects(run), written, () => new Set()).add(object);
+}
+
+/** Call before the first change. */
+export async function rememberStart(run: RunState): Promise<void> {
+  const start = atStart(run);
+  start.hops = run.planned.plan.hops;
+  for (const workload of run.request.loseWorkloads ?? []) {
+    const pods = (await readPods(run, workload)) ?? [];
+    start.readyPods.set(workload, pods.filter(({ ready }) => ready).length);
+  }
+}
+
+/** Call once the run has succeeded. One sentence for each entry of `allow` that had an effect, with its objects. */
+export async function describeEffects(run: RunState): Promise<readonly string[]> {
+  noteHops(run);
+  noteNodes(run);
+  await noteLostWorkloads(run);
+  return [...effects(run)].map(
+    ([entry, objects]) => `Allowed by "${entry}": ${listed([...objects], 10)}.`,
+  );
+}
+
+function noteHops(run: RunState): void {
+  const isDone = ({ kind, to }: Hop): boolean =>
+    !run.planned.plan.waiting?.some((each) => each.kind === kind && each.to === to);
+  for (const hop of atStart(run).hops.filter(isDone)) {
+    const move = describeMove(hop);
+    for (const hazard of hop.hazards) noteEffect(run, hazard, move);
+    for (const version of hop.repairs ?? []) noteEffect(run, `repair-from:${version}`, move);
+    noteEffect(run, `retry-fallback:${hop.to}`, move);
+    if (hop.kind === "kubernetes") noteManifests(run, move);
+  }
+}
+
+/** talosctl does not report which objects these entries affect. The preview names them. */
+function noteManifests(run: RunState, move: string): void {
+  noteEffect(run, "prune-manifests", `pruning in ${move}`);
+  noteEffect(run, "downgrade-manifests", `no check for downgrades in ${move}`);
+  for (const entry of run.request.resetManifests ?? [])
+    noteEffect(run, entry, `Talos' values for ${entry.slice(resetPrefix.length)}`);
+}
+
+function noteNodes(run: RunState): void {
+  const { before, snapshot, request, progress } = run;
+  for (const old of before.nodes) {
+    const { name, talosVersion: running } = old;
+    const node = snapshot.nodes.find((each) => each.name === name);
+    if (
+      node === undefined ||
+      !progress.begun.some((each) => !("node" in each) || each.node === name)
+    )
+      continue;
+    noteEffect(run, `retry-fallback:${name}`, `another try on ${name}`);
+    const target = node.talosVersion;
+    for (const from of request.downgradeFrom ?? [])
+      if (isOlder(target, running) && coversDowngrade(from, { running, target }))
+        noteEffect(run, `downgrade-from:${from}`, `${name} to Talos ${target}`);
+    const kept = new Set(node.extensions.map((each) => each.name));
+    for (const extension of old.extensions.filter((each) => !kept.has(each.name)))
+      noteEffect(run, "generic-image", `${name} lost ${extension.name}`);
+    for (const id of old.staged === undefined ? [] : (request.retryConfiguration ?? []))
+      noteEffect(run, `retry-configuration:${id}`, `the staged configuration of ${name}`);
+  }
+}
+
+/** No check has waited for these workloads, so this is the only report of their state. */
+async function noteLostWorkloads(run: RunState): Promise<void> {
+  for (const [workload, readyBefore] of atStart(run).readyPods) {
+    const pods = await readPods(run, workload);
+    const ready = pods?.filter((pod) => pod.ready).length ?? 0;
+    const expected = Math.max(readyBefore, pods?.length ?? 0);
+    if (pods !== undefined && ready >= expected) continue;
+    const state = pods ? `has ${ready} of ${counted(expected, "pod")} ready` : "cannot be read";
+    noteEffect(run, lossEntry(workload), `${workload} ${state}`);
+  }
+}
+
+async function readPods(run: RunState, workload: string): Promise<readonly PodFacts[] | undefined> {
+  const [namespace = "", name] = workload.split("/");
+  const pods = await unlessPortError(run.ports.kubernetes.podsIn(namespace));
+  return pods?.filter((pod) => isActive(pod) && workloadOf(pod).name === name);
+}
