@@ -17,6 +17,7 @@ import { argumentFlags } from "../plan/flag-arguments";
 import { stackFlags } from "../plan/stack-flags";
 import {
   describeBlockers,
+  describeDetails,
   describeView,
   planFailureAsJson,
   type PlanView,
@@ -35,19 +36,24 @@ export const planCommand: Command = {
   flags: {
     ...stackFlags,
     ...argumentFlags,
+    details: {
+      kind: "switch",
+      description: "print every finding in full, with a row for each object",
+    },
     json: { kind: "switch", description: "print JSON on one line" },
     markdown: {
       kind: "switch",
       description: "print a comment for a pull request, also on failure",
     },
   },
-  exclusive: [["json", "markdown"]],
+  exclusive: [["details", "json", "markdown"]],
   examples: [
     ["plan", "with the settings of the selected stack"],
     [
       "plan --talosconfig talosconfig --talos 1.13.14 --kubernetes 1.35.12",
       "what an upgrade of this cluster would do",
     ],
+    ["plan --details", "each affected workload, with its node and the reason"],
     ["plan --stack prod --json", "for scripts"],
     ["plan --stack prod --markdown > plan.md", "for reviewers"],
   ],
@@ -105,11 +111,12 @@ async function runPlan(
     flagsFor,
     screen,
   };
+  const describe = switches.has("details") ? describeDetails : describeView;
   return {
     exitCode,
     stdout: switches.has("markdown")
       ? await review(view, { preview, request, stack }, target)
-      : describeView(view, stdout, screen),
+      : describe(view, stdout, screen),
     stderr: `${describeRefusals(view.refusals, hints, stderr)}${describeBlockers(view, stderr)}`,
   };
 }

@@ -1,16 +1,17 @@
 import { cliCommand, overrideName } from "../../provider/errors/commands";
 import { type CurrentStack, render } from "../../provider/errors/render";
 import { isUpgradeInProgress } from "../../provider/model/concurrent-run";
-import { mergeFindings } from "../../provider/lifecycle/engine/failures";
+import { labelOf } from "../../provider/findings/effects";
+import { mergeFindings } from "../../provider/findings/merge";
 import { lastRunFailed } from "../../provider/model/diagnosis";
 import { describePause, type Gate, gateClosed, paused } from "../../provider/model/gate";
-import type { Finding, Hop } from "../../provider/model/plan";
+import type { Finding, FindingObject, Hop } from "../../provider/model/plan";
 import type { Advisory } from "../../provider/model/releases";
 import type { Node } from "../../provider/model/node";
 import { counted, groupBy } from "../../provider/model/text";
 import { minorOf } from "../../provider/model/version";
 import { describeHold } from "../../provider/plan/held-nodes";
-import { approximately, hopDuration, type Pace } from "../../provider/plan/lines/estimate";
+import { addedDuration, approximately, hopDuration, type Pace } from "../../provider/plan/lines/estimate";
 import {
   blocks,
   code,
@@ -57,6 +58,9 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
   const others = (severity: Finding["severity"]): readonly Finding[] =>
     findings.filter((each) => each.severity === severity && !sources.has(each.code));
   const describeFinding = (finding: Finding): Markdown => findingAsMarkdown(finding, context);
+  const affected = findings.flatMap(({ code: name, objects = [] }) =>
+    objects.map((object) => ({ name, object })),
+  );
   const reasons = [
     ...view.refusals.map(
       (each) => gfm`${code(render(each.message, context.target))} (${code(each.code)})`,
@@ -117,6 +121,7 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
       section(gfm`Advisories and remedies`, advisories, describeFinding),
       section(gfm`Warnings`, warnings, describeFinding),
       pauses.length > few && section(gfm`Workloads that pause`, pauses, code),
+      section(gfm`Affected objects`, affected, describeObject),
       section(gfm`Steps`, view.plan.lines.slice(view.plan.hops.length > 0 ? 1 : 0), code),
       section(gfm`Drift`, drift, ({ name, text }) => code(`${name} ${text}`)),
       section(gfm`Notes`, others("note"), describeFinding),
@@ -124,7 +129,7 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
   };
   return fitDocument(
     document,
-    gfm`For all findings, run ${code(render(cliCommand("plan"), context.target))}.`,
+    gfm`For all findings, run ${code(render(cliCommand("plan", { words: ["--details"] }), context.target))}.`,
   );
 }
 
@@ -132,7 +137,7 @@ function verdict(view: PlanView, context: ReviewContext, findings: readonly Find
   const outcome = (title: Markdown, ...text: readonly Markdown[]): Markdown =>
     blocks(heading(title, context.stack), ...text);
   const { hops, hazards } = view.plan;
-  const summary = hops.length === 0 ? gfm`` : summaryOf(hops, context);
+  const summary = hops.length === 0 ? gfm`` : summaryOf(view, context);
   if (verdictOf(view) === "refused")
     return outcome(
       gfm`⛔ Upgrade refused`,
@@ -236,7 +241,8 @@ function netMoves(hops: readonly Hop[], nodeCount: number): readonly Markdown[] 
   });
 }
 
-function summaryOf(hops: readonly Hop[], { pace, nodes: all }: ReviewContext): Markdown {
+function summaryOf({ plan, findings }: PlanView, { pace, nodes: all }: ReviewContext): Markdown {
+  const { hops } = plan;
   const moves = netMoves(hops, all.length);
   const reboots = hops.flatMap(rebootsOf);
   const nodes = new Set(reboots).size;
@@ -244,7 +250,7 @@ function summaryOf(hops: readonly Hop[], { pace, nodes: all }: ReviewContext): M
     counted(hops.length, "hop"),
     `${counted(reboots.length, "reboot")}${nodes === reboots.length ? "" : ` of ${counted(nodes, "node")}`}`,
   ];
-  const ms = hops.reduce((sum, hop) => sum + hopDuration(hop, pace), 0);
+  const ms = hops.reduce((sum, hop) => sum + hopDuration(hop, pace), addedDuration(findings));
   return gfm`**${firstOf(moves, unfoldedItems, (move) => move)}**: ${joined(totals.map(plain))}, about ${duration(ms)}.`;
 }
 
@@ -345,6 +351,13 @@ function firstOf<Item>(
   if (items.length === 0) return gfm`none`;
   const shown = joined(items.slice(0, limit).map(describe));
   return items.length > limit ? gfm`${shown} and ${items.length - limit} more` : shown;
+}
+
+function describeObject({ name, object }: { name: string; object: FindingObject }): Markdown {
+  const { kind, node, reason } = object;
+  const title = kind === undefined ? labelOf(object) : `${kind} ${labelOf(object)}`;
+  const where = node === undefined ? gfm`` : gfm` on ${code(node)}`;
+  return gfm`${code(name)}: ${code(title)}${where}${reason === undefined ? gfm`` : gfm`: ${code(reason)}`}`;
 }
 
 function findingAsMarkdown(

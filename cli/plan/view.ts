@@ -1,14 +1,16 @@
-import { type Message, msg } from "../../provider/errors/message";
+import { msg } from "../../provider/errors/message";
 import { openScreen, type Screen } from "../../provider/errors/screen";
 import { lastRunFailed } from "../../provider/model/diagnosis";
 import type { Gate } from "../../provider/model/gate";
-import type { Finding, Hop, Plan, Refusal, Severity } from "../../provider/model/plan";
+import type { Finding, Hop, Plan, Refusal } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
 import { isUpgradeInProgress, isLeaseHeldByOther } from "../../provider/model/concurrent-run";
 import type { Preview } from "../../provider/lifecycle/engine/preview";
 import { type Drift, findDrift } from "../../provider/plan/lines/drift";
-import { describeFinding, mergeFindings } from "../../provider/lifecycle/engine/failures";
-
+import { rowsPerBlocker } from "../../provider/findings/digest";
+import { countRows } from "../../provider/findings/rows";
+import { fullSummary } from "../../provider/plan/lines/describe";
+import { detailSections, type Section, summarySections } from "./describe-findings";
 import { findHolds, type Hold } from "../../provider/plan/held-nodes";
 import { nodeLabel } from "../../provider/plan/lines/fit-line";
 import type { Paint } from "../command-line/terminal";
@@ -61,18 +63,36 @@ export function verdictOf({ plan, refusals, findings }: PlanView): PlanVerdict {
   return plan.lines.length === 0 ? "nothing" : "pending";
 }
 
-/** Human-readable output: the preview's lines, any drift that they omit, and findings by severity. */
+/** Besides the rows of nodes, and `rowsPerBlocker`. */
+const maxRows = 40;
+
+/** Human-readable output: the preview's lines, any drift that they omit, and the findings, which fit on one screen. */
 export function describeView(
   view: PlanView,
   paint: Paint,
   screen: Screen = openScreen(undefined),
 ): string {
-  const sections = [
-    planSection(view, paint),
-    driftSection(view, paint),
-    findingsSection(view, paint, screen),
+  const { findings, refusals } = view;
+  const blockers = findings.filter(({ severity }) => severity === "blocker");
+  const codes = new Set([...refusals, ...blockers].map(({ code }) => code));
+  const others = [
+    ...view.plan.lines.filter((line) => !line.startsWith("[")),
+    ...refusals.map(({ code, message }) => msg`[${code}] ${message}`),
+    // The verdict on stderr.
+    ...(codes.size === 0 ? [] : ["Refused", "Hint"]),
   ];
-  const lines = sections
+  const taken = others.reduce((rows, line) => rows + countRows(line), 0);
+  const rows = maxRows + rowsPerBlocker * codes.size - taken;
+  return joinSections(view, paint, summarySections(findings, rows, { paint, screen }));
+}
+
+/** Like `describeView`, with every finding in full and a row for each object. */
+export function describeDetails(view: PlanView, paint: Paint, screen: Screen): string {
+  return joinSections(view, paint, detailSections(view.findings, { paint, screen }));
+}
+
+function joinSections(view: PlanView, paint: Paint, findings: readonly Section[]): string {
+  const lines = [planSection(view, paint), driftSection(view, paint), ...findings]
     .filter((section) => section.length > 0)
     .map((section) => section.map(indentContinuation).join("\n"));
   return lines.length === 0 ? "" : `${lines.join("\n\n")}\n`;
@@ -80,14 +100,14 @@ export function describeView(
 
 /** A one-line count of blockers; empty if there are none. */
 export function describeBlockers({ findings }: PlanView, { bad }: Paint): string {
-  const blockers = mergeFindings(findings).filter(({ severity }) => severity === "blocker").length;
+  const blockers = findings.filter(({ severity }) => severity === "blocker").length;
   if (blockers === 0) return "";
   return `${bad("Refused")}: ${counted(blockers, "blocker")} among the findings.\n`;
 }
 
 function planSection(view: PlanView, { strong, good, warn }: Paint): readonly string[] {
   const { lines } = view.plan;
-  if (lines.length > 0) return lines.map((line, index) => (index === 0 ? strong(line) : line));
+  if (lines.length > 0) return [strong(fullSummary(view.plan, view.findings)), ...lines.slice(1)];
   if (verdictOf(view) !== "nothing") return [];
   return view.held.length === 0
     ? [good("Nothing to do: the cluster runs the requested versions.")]
@@ -101,30 +121,6 @@ function driftSection({ plan, drift }: PlanView, { strong, warn }: Paint): reado
     strong("Drift"),
     ...drift.map(({ name, address, text }) => warn(`${nodeLabel(name, address)} ${text}`)),
   ];
-}
-
-function findingsSection({ findings }: PlanView, paint: Paint, screen: Screen): readonly string[] {
-  if (findings.length === 0) return [];
-  const lines = mergeFindings(findings).map((finding) =>
-    screen(describeOne(finding, paint)).replaceAll("\n", "\n  "),
-  );
-  return [paint.strong("Findings"), ...lines];
-}
-
-function describeOne(finding: Finding, paint: Paint): Message {
-  const severity = colourOf(finding.severity, paint)(finding.severity.padEnd("blocker".length));
-  return msg`${severity}  ${describeFinding(finding)}`;
-}
-
-function colourOf(severity: Severity, { bad, warn, faint }: Paint): (text: string) => string {
-  switch (severity) {
-    case "blocker":
-      return bad;
-    case "warning":
-      return warn;
-    case "note":
-      return faint;
-  }
 }
 
 /** What `plan --json` prints. */
@@ -150,7 +146,7 @@ type HopAsJson = Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards"> & {
 };
 
 /** `node` is null for a cluster-wide finding. */
-type FindingAsJson = Omit<Finding, "node" | "recommendedTalos" | "remedyInRetry"> & {
+type FindingAsJson = Omit<Finding, "node" | "recommendedTalos" | "remedyInRetry" | "tip"> & {
   readonly node: string | null;
 };
 
@@ -175,12 +171,15 @@ export function viewAsJson(view: PlanView): ViewAsJson {
       nearest: nearest ?? null,
     })),
     drift: drift.map(({ name, text }) => ({ node: name, text })),
-    findings: findings.map(({ code, severity, node, message, remedy }) => ({
+    findings: findings.map(({ code, severity, node, message, remedy, pauses, objects, addedMs }) => ({
       code,
       severity,
       node: node ?? null,
       message,
       remedy,
+      ...(pauses && { pauses }),
+      ...(objects && { objects }),
+      ...(addedMs !== undefined && { addedMs }),
     })),
     held: view.held,
     gate: view.gate ?? null,

@@ -45,6 +45,7 @@ export async function previewApplications(input: PreviewInput): Promise<readonly
       ...unchecked.map((application) => ({
         code: "application-unchecked",
         message: `${application.title} may lose a replica while another is still resynchronizing: ${application.reason}.`,
+        objects: [{ name: application.title, reason: application.reason }],
         ...uncheckedAdvice(application, request),
       })),
       ...unreadable.map(({ kind, error }) => ({
@@ -71,12 +72,13 @@ function resourceFindings(resource: AddOnResource, { drain }: Request): readonly
         ? "Repair it first. The run does not wait for it unless it recovers in the meantime."
         : `${waits} for it, then stops before any change. To ignore it: ${exemptCommand(resource)}.`;
     const message = `${title} cannot safely lose a node: ${reason}.`;
-    return [{ code: "application-not-safe", severity: "warning", message, remedy }];
+    const objects = [{ name: title, reason }];
+    return [{ code: "application-not-safe", severity: "warning", message, remedy, objects }];
   }
   if (!isBusy(resource)) return [];
   const message = `${title} is in progress.`;
   const remedy = `No action is needed. ${waits} for it to finish before a node that it needs is drained.`;
-  return [{ code: "application-busy", severity: "note", message, remedy }];
+  return [{ code: "application-busy", severity: "note", message, remedy, objects: [{ name: title }] }];
 }
 
 function restartNotes(pods: readonly PodFacts[], request: Request): readonly Finding[] {
@@ -94,5 +96,6 @@ function restartNotes(pods: readonly PodFacts[], request: Request): readonly Fin
     severity: "note",
     message: `${title} may need your action after the restart of ${listed(own.map(({ name }) => name))}. The run waits up to ${describeDuration(request.drain.waitMs)} for each pod.`,
     remedy: own[0].advice,
+    objects: [{ name: title, reason: `it has the pods ${own.map(({ name }) => name).join(", ")}` }],
   }));
 }

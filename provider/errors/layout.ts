@@ -1,10 +1,6 @@
-import type { Part } from "./message-parts";
-
-/** A part of a message, with its text for the stack. */
-export interface RenderedPart {
-  readonly part: Part;
-  readonly text: string;
-}
+import { sliceMessage, toParts } from "./message";
+import type { Message, Part } from "./message-parts";
+import { type RenderedPart, renderParts } from "./render";
 
 interface Command {
   /** The text between the previous command and this one. */
@@ -31,6 +27,20 @@ export function layOut(parts: readonly RenderedPart[]): string {
   }
   if (prose !== "") lines.push(prose);
   return lines.join("\n");
+}
+
+/** The commands to paste, and the prose around them: one piece before each command, and one at the end. */
+export function splitCommands(message: Message): { prose: Message[]; commands: Message[] } {
+  const prose: Message[] = [];
+  const commands: Message[] = [];
+  let position = 0;
+  const take = ({ length }: string): Message => sliceMessage(message, position, (position += length));
+  const found = findCommands(renderParts(toParts(message), undefined, new Set()));
+  for (const { before, text } of found.commands) {
+    prose.push(take(before));
+    commands.push(take(text));
+  }
+  return { prose: [...prose, take(found.rest)], commands };
 }
 
 /** The text above a command, and the text below it. */

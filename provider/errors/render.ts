@@ -1,7 +1,6 @@
 import type { CliCommand, ConfigEdit, Message, Part, Placeholder } from "./message-parts";
 import { redact } from "./redact";
 import { shellQuote } from "./shell-quote";
-import type { RenderedPart } from "./layout";
 
 /** What a printed command must know about the stack that it is for. */
 export interface CurrentStack {
@@ -32,6 +31,12 @@ export function render(message: Message, stack?: CurrentStack): string {
   return renderParts(message.parts, stack, new Set())
     .map(({ text }) => text)
     .join("");
+}
+
+/** A part of a message, with its text for the stack. */
+export interface RenderedPart {
+  readonly part: Part;
+  readonly text: string;
 }
 
 /** What the commands so far have done. */

@@ -13,7 +13,7 @@ export function openScreen(stack: CurrentStack | undefined): Screen {
     if (typeof part === "string" || part.kind !== "config") return part;
     // A chain is a complete alternative. A rollback must not accept the failure that it undoes.
     if (isLink(parts[index - 1]) || isLink(parts[index + 1])) return part;
-    const change = combine(edits.get(part.path), part);
+    const change = combineEdits(edits.get(part.path), part) ?? part.change;
     edits.set(part.path, change);
     return { ...part, change };
   };
@@ -43,11 +43,11 @@ function isLink(part: Part | undefined): boolean {
   return typeof part === "object" && part.kind === "and";
 }
 
-/** Lists add up, and the longer of two waits covers both. Other values of one setting are alternatives. */
-function combine(
+/** Lists add up, and the longer of two waits covers both. Undefined for other values, which are alternatives. */
+export function combineEdits(
   earlier: ConfigEdit["change"] | undefined,
   { path, change }: ConfigEdit,
-): ConfigEdit["change"] {
+): ConfigEdit["change"] | undefined {
   if (earlier?.kind === "merge" && change.kind === "merge") {
     return {
       kind: "merge",
@@ -57,5 +57,5 @@ function combine(
   }
   if (earlier?.kind === "set" && change.kind === "set" && path.endsWith("Seconds"))
     return Number(earlier.value) > Number(change.value) ? earlier : change;
-  return change;
+  return undefined;
 }

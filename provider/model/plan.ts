@@ -220,6 +220,8 @@ export interface Plan {
   readonly hazards: readonly Hazard[];
   /** Plain sentences for the preview: sorted by order of execution, no times, no secrets. */
   readonly lines: readonly string[];
+  /** The duration that the first line states. Absent without hops. */
+  readonly estimatedMs?: number;
 }
 
 export type Planned =
@@ -252,6 +254,35 @@ export interface Finding {
   readonly recommendedTalos?: Version;
   /** All workloads that will have no ready replica for a while. The message names only the first few. */
   readonly pauses?: readonly string[];
+  /** All that it is about, unless that is only its node or the cluster. The message may name just the first few. */
+  readonly objects?: readonly FindingObject[];
+  /** A setting that would reduce an effect. Screens print it once, below the table of effects. */
+  readonly tip?: Message;
+  /** What it adds to the plan's estimate, which must not depend on where pods run. */
+  readonly addedMs?: number;
+}
+
+/** What an upgrade normally does to a workload. */
+export type Effect =
+  | "down"
+  | "down-with-node"
+  | "no-room"
+  | "switchover"
+  | "replica-down"
+  | "runs-twice";
+
+export interface FindingObject {
+  /** Such as `Deployment`. Absent for what is no Kubernetes object. */
+  readonly kind?: string;
+  /** `namespace/name`, if it has a namespace. */
+  readonly name: string;
+  readonly node?: string;
+  /** Why it is affected, as a clause. */
+  readonly reason?: string;
+  /** Present if a screen shows it in the table of effects, instead of the finding's text. */
+  readonly effect?: Effect;
+  /** What other workloads need it for. */
+  readonly provides?: "DNS" | "ingress" | "webhook";
 }
 
 /** Whether anything is pending on the cluster itself; the profile file and hooks are not part of it. */

@@ -51,6 +51,12 @@ export function groupBy<Item>(
 
 const ipAddress = /\d{1,3}(?:\.\d{1,3}){3}|(?:[0-9a-f]{0,4}:){2,7}[0-9a-f]{0,4}/gi;
 
+/** For comparing texts about different nodes. */
+export function withoutNode(text: string, node: string | undefined): string {
+  if (node === undefined) return text;
+  return `of a node: ${text.replaceAll(node, "").replaceAll(ipAddress, "")}`;
+}
+
 /**
  * Merges reports that differ only in their node's name and address. `textOf` returns the full text of a report. The
  * texts are only compared with each other, so their wording does not matter.
@@ -58,11 +64,7 @@ const ipAddress = /\d{1,3}(?:\.\d{1,3}){3}|(?:[0-9a-f]{0,4}:){2,7}[0-9a-f]{0,4}/
 export function mergeByNode<
   Report extends { readonly node?: string | undefined; readonly message: Message },
 >(all: readonly Report[], textOf: (report: Report) => Message): readonly Report[] {
-  const groups = groupBy(all, (report) => {
-    const text = render(textOf(report));
-    if (report.node === undefined) return text;
-    return `of a node: ${text.replaceAll(report.node, "").replaceAll(ipAddress, "")}`;
-  });
+  const groups = groupBy(all, (report) => withoutNode(render(textOf(report)), report.node));
   return [...groups.values()].flatMap(([first, ...others]) => {
     const names = [...new Set(others.flatMap(({ node }) => node ?? []))];
     if (names.length === 0) return [first];

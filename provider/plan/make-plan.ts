@@ -20,6 +20,7 @@ import type { StepDurations } from "../model/state";
 import { isOlder, type Version } from "../model/version";
 import type { SupportMatrix } from "../model/releases";
 import { builtInMatrix } from "../releases/matrix";
+import { planDuration } from "./lines/estimate";
 import { byName, mergeByNode } from "../model/text";
 import { etcdRefusals, voterCount } from "./etcd-refusals";
 import {
@@ -158,6 +159,7 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
     hazards,
     lines: describePlan({ changes, hops }, { ...planInput, ...context, fallbacks }),
   };
+  if (hops.length > 0) plan = { ...plan, estimatedMs: planDuration(plan, { ...planInput, ...context }) };
   if (installations.length > 0) plan = { ...plan, installations };
   return refusals.length === 0 ? { kind: "plan", plan } : { kind: "refused", refusals, plan };
 }

@@ -8,7 +8,7 @@ import {
 import { findStartObstacles, type StartReads } from "../disruption/startup/start-obstacles";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Finding } from "../model/plan";
-import { groupBy, listed } from "../model/text";
+import { groupBy, listed, nameOf } from "../model/text";
 import { listingOnce } from "../ports/requests";
 import { type PreflightInput, drainedNodes } from "./facts";
 import { isServing, type PodFacts } from "../workloads/pod";
@@ -50,6 +50,12 @@ export async function startupFindings(input: StartupInput): Promise<readonly Fin
       severity: isAccepted || hasRepair ? "warning" : "blocker",
       message: `${name} would not come back after the reboot of ${listed(nodes)}: ${first.reason}.`,
       remedy: isAccepted ? first.remedy : startAdvice(request, [first]),
+      objects: nodes.map((node) => ({
+        kind: first.workload.kind,
+        name: nameOf(first.workload),
+        node,
+        reason: first.reason,
+      })),
     };
   });
 }

@@ -101,24 +101,35 @@ export function plannedSurge(facts: Facts, node: string): SurgePlan {
  */
 export function describeSurgeObstacles(
   facts: Facts,
-  node: string,
   pods: readonly PodFacts[],
 ): string {
   if (facts.request.drain.surge === undefined) return "";
-  const plan = possibleSurge(facts, node);
-  const unhelped: { workload: string; reason: string }[] = [];
-  for (const [workload, [pod]] of groupBy(pods, workloadName)) {
-    const outcome = isKind(workloadOf(pod), "Deployment") ? plan.get(workload) : "kind";
-    if (outcome === undefined || outcome === "surges") continue;
-    const denial = outcome === "admission" ? facts.deployments?.get(workload)?.denial : undefined;
-    const quote = denial === undefined ? "" : ` (${denial})`;
-    unhelped.push({ workload, reason: surgeObstacles[outcome] + quote });
-  }
+  const unhelped = [...groupBy(pods, workloadName)].flatMap(([workload, [pod]]) => {
+    const reason = whyNoReplacement(facts, pod);
+    return reason === undefined ? [] : { workload, reason };
+  });
   const sentences = [...groupBy(unhelped, ({ reason }) => reason)].map(([reason, group]) => {
     const workloads = listed(group.map(({ workload }) => workload));
     return ` No replacement starts first for ${workloads}: ${reason}.`;
   });
   return sentences.join("");
+}
+
+/** Why no replacement starts before the pod's eviction. Undefined if one does, or would with `drain.surge`. */
+export function whyNoReplacement(facts: Facts, pod: PodFacts): string | undefined {
+  const workload = workloadName(pod);
+  const isDeployment = isKind(workloadOf(pod), "Deployment");
+  const outcome = isDeployment ? possibleSurge(facts, pod.node).get(workload) : "kind";
+  if (outcome === undefined || outcome === "surges") return undefined;
+  const denial = outcome === "admission" ? facts.deployments?.get(workload)?.denial : undefined;
+  return surgeObstacles[outcome] + (denial === undefined ? "" : ` (${denial})`);
+}
+
+/** The pods that get a replacement before their eviction. */
+export function surgingPods(facts: Facts): readonly PlacedPodFacts[] {
+  return (facts.pods ?? []).filter(
+    (pod) => isServing(pod) && plannedSurge(facts, pod.node).get(workloadName(pod)) === "surges",
+  );
 }
 
 /** The workloads that `drain.surge` would keep available. Empty if the setting is already on. */

@@ -184,6 +184,7 @@ export function advisoryFinding(match: AdvisoryMatch): Finding {
     severity,
     message: `${message}${describeNodes(match)}`,
     remedy: joinMessages(sentences, " "),
+    ...(advisory.when && { objects: match.nodes.map((name) => ({ kind: "Node", name })) }),
   };
 }
 
@@ -191,5 +192,5 @@ function describeNodes({ advisory, nodes, evidence, isCertain }: AdvisoryMatch):
   const where = listed(nodes, 10);
   if (!isCertain) return ` The machine configuration of ${where} could not be checked for this.`;
   if (evidence.length > 0) return ` Found on ${where}: ${listed(evidence, 10)}.`;
-  return advisory.when === undefined ? "" : ` This affects ${where}.`;
+  return advisory.when === undefined ? "" : ` This affects ${listed(nodes)}.`;
 }

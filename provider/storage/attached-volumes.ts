@@ -87,6 +87,8 @@ export interface StorageRisk {
   readonly kind: "last-copy" | "only-copy" | "unclear";
   /** One clause without a full stop. */
   readonly reason: string;
+  /** The claim as `namespace/name`, or else the volume. Absent if the risk is not that of one volume. */
+  readonly volume?: string;
   /** A command that shows details. */
   readonly command: string;
   /**

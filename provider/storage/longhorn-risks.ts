@@ -76,7 +76,12 @@ export async function longhornRisks(
   );
   const piecesOf = (volume: Fields) => pieces.get(nameIn(volume)) ?? [];
   const risksAt = (at: Context) =>
-    volumes.flatMap((volume) => volumeRisk(volume, piecesOf(volume), at));
+    volumes.flatMap((volume) =>
+      volumeRisk(volume, piecesOf(volume), at).map((risk) => ({
+        ...risk,
+        volume: claimOf(volume) || nameIn(volume),
+      })),
+    );
   const risks = risksAt(context);
   if (!risks.some(isBlocked)) return risks;
   // The setting is global, so the suggestion must not leave another volume or node permanently blocked.
@@ -254,9 +259,14 @@ function replicaRisk(
   };
 }
 
-function describeVolume(volume: Fields): string {
+/** Empty if it has none. */
+function claimOf(volume: Fields): string {
   const { namespace, pvcName } = fieldsOf(fieldsOf(volume["status"])["kubernetesStatus"]);
-  const claim = [namespace, pvcName].flatMap((part) => textIn(part) ?? []).join("/");
+  return [namespace, pvcName].flatMap((part) => textIn(part) ?? []).join("/");
+}
+
+function describeVolume(volume: Fields): string {
+  const claim = claimOf(volume);
   return `Longhorn volume ${nameIn(volume)}${claim === "" ? "" : ` (${claim})`}`;
 }
 

@@ -123,12 +123,8 @@ export async function previewStorage({
       : [];
     findings.push(...findingsOf(node, risks, { ...request, managers }));
   }
-  const similar = groupBy(findings, ({ code, message }) => `${code} ${message}`);
   const unchecked = nodes.length === 0 ? [] : await readUncheckedStorage(kubernetes, request);
-  return [
-    ...[...similar.values()].flatMap(mergeFindings),
-    ...unchecked.map((each) => uncheckedFinding(each, request)),
-  ];
+  return [...findings, ...unchecked.map((each) => uncheckedFinding(each, request))];
 }
 
 /** Longhorn blocks a drain through the PDB of its instance manager, unless `drain.leave` selects that pod. */
@@ -141,14 +137,6 @@ async function evictedManagers(
     ({ controller, labels }) =>
       controller?.kind === "InstanceManager" && !isSelected(unevictedPods, labels),
   );
-}
-
-/** Merges a finding that applies to several nodes. */
-function mergeFindings(similar: readonly [Finding, ...Finding[]]): readonly Finding[] {
-  const [first] = similar;
-  if (similar.length === 1) return similar;
-  const nodes = listed(similar.map(({ node }) => String(node)));
-  return [{ ...first, node: undefined, message: `${nodes}: ${first.message}` }];
 }
 
 /** Only a missing permission can be a blocker, since other errors may be gone by the time of the run. */
@@ -191,6 +179,7 @@ function findingsOf(
       node,
       message: `${describeRisks(similar)}${outcome}.`,
       remedy: msg`${remedy} For details: ${risk.command}.`,
+      objects: similar.map(({ volume = node, reason }) => ({ name: volume, node, reason })),
     };
   });
 }

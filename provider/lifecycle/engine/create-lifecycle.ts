@@ -36,6 +36,7 @@ import { withLastBackup } from "./add-last-backup";
 import { isLeaseHeldByOther, isUpgradeInProgress } from "../../model/concurrent-run";
 import {
   type CheckProblem,
+  excessRows,
   type Failure,
   failureOfError,
   failuresOfBlockers,
@@ -86,7 +87,7 @@ import { repeatsEtcdRefusal } from "../../preflight/rules/etcd";
 import { allowFindings } from "../../plan/unused-allow";
 import { forgetRefusals, notifyProblems } from "./notify-refusal";
 import { asRefusal, releaseDespiteBlockers } from "./release-first";
-import { logFindings, type Occasion } from "./log-findings";
+import { countingRows, logFindings, type Occasion, previewRows } from "./log-findings";
 import { isRollback } from "../../state/repair";
 
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
@@ -267,7 +268,7 @@ async function checkRequest(
   storedUid: string | undefined,
   { dependencies, cache, checked }: LifecycleContext,
 ): Promise<CheckOutcome> {
-  const progress = dependencies.openProgress(request.urn);
+  const progress = countingRows(dependencies.openProgress(request.urn));
   for (const problem of request.misplacedSettings ?? []) progress.warn(describeMisplaced(problem));
   try {
     const { access } = await readTalosconfig(request, dependencies);
@@ -294,14 +295,15 @@ async function checkRequest(
       occasion,
       talosAuthority: authorityOf(access),
     });
-    const isRetrying = !isPreview && !isClosed(preview.gate);
-    logFindings(progress, withoutRepeatedAdvice(findings, problems, isRetrying), occasion);
     if (hasClusterChanges(preview.planned.plan)) {
       await warnIfBackupEphemeral(request, dependencies, progress);
       const files = await readCurrentStack(request.urn, dependencies);
       const dropped = describeDroppedDefaults(files, dependencies.stack?.namespace);
       if (dropped !== undefined) progress.warn(dropped);
     }
+    const isRetrying = !isPreview && !isClosed(preview.gate);
+    const rows = previewRows - progress.rows() - excessRows(problems);
+    logFindings(progress, withoutRepeatedAdvice(findings, problems, isRetrying), occasion, rows);
     assertKnownCluster({
       storedUid,
       liveUid: preview.snapshot.clusterUid,

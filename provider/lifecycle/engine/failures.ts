@@ -1,4 +1,4 @@
-import { joinMessages, type Message, msg, redactMessage } from "../../errors/message";
+import { type Message, msg, redactMessage } from "../../errors/message";
 import { withToolCommands } from "../../errors/commands";
 import { openScreen, type Screen } from "../../errors/screen";
 import { explain } from "../../errors/catalogue";
@@ -6,11 +6,17 @@ import { adviceOf, subjectsOf, UpgradeError } from "../../errors/upgrade-error";
 import { type ValidationError, invalidInputsError } from "../../inputs/validation-error";
 import { lastRunFailed } from "../../model/diagnosis";
 import type { Finding, Refusal } from "../../model/plan";
-import { mergeByNode } from "../../model/text";
+import { groupBy } from "../../model/text";
+import { findingText } from "../../findings/describe";
+import { digestFindings, rowsPerBlocker } from "../../findings/digest";
+import { countRows } from "../../findings/rows";
 import { PortError } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
 import type { parseRequest } from "../../inputs/parse-request";
 import type { Request } from "../../model/request";
+
+export { describeFinding } from "../../findings/describe";
+export { mergeFindings } from "../../findings/merge";
 
 /**
  * A check failure. `property` is empty because the engine would print its value, even a secret one
@@ -52,18 +58,25 @@ export function failuresOfRefusals(refusals: readonly Refusal[]): CheckProblem[]
   return refusals.map(({ code, message, node }) => ({ text: message, code, subjects: [node] }));
 }
 
-/** Merges findings that differ only in their node. */
-export function mergeFindings(findings: readonly Finding[]): readonly Finding[] {
-  return mergeByNode(findings, ({ code, severity, message, remedy }) =>
-    joinMessages([code, severity, message, remedy], " "),
-  );
+/** What the blockers may take of a refusal's screen, besides `rowsPerBlocker`. */
+const blockerRows = 10;
+
+/** One failure for each kind of blocker, or for each of its remedies if there is room. */
+export function failuresOfBlockers(findings: readonly Finding[]): CheckProblem[] {
+  const blockers = findings.filter(({ severity }) => severity === "blocker");
+  const byCode = groupBy(blockers, ({ code }) => code);
+  const { decisions } = digestFindings(blockers, blockerRows + (rowsPerBlocker - 1) * byCode.size);
+  return decisions.map((finding) => ({
+    text: findingText(finding),
+    code: finding.code,
+    subjects: [finding.node],
+  }));
 }
 
-/** One failure for each blocker. */
-export function failuresOfBlockers(findings: readonly Finding[]): CheckProblem[] {
-  return mergeFindings(findings)
-    .filter(({ severity }) => severity === "blocker")
-    .map(findingAsProblem);
+/** The rows that the problems take beyond what a screen grants each of their codes. Pulumi's prefix takes one. */
+export function excessRows(problems: readonly CheckProblem[]): number {
+  const rows = problems.reduce((sum, problem) => sum + 1 + countRows(describeProblem(problem)), 0);
+  return rows - rowsPerBlocker * new Set(problems.map(({ code }) => code)).size;
 }
 
 /** People open the newest failed job, so its error starts with the failure that has led to it. */
@@ -105,16 +118,6 @@ export function isUnreachable(error: UpgradeError): boolean {
   if (error.code === "CLUSTER_EMPTY" || error.code === "ETCD_WITHOUT_LEADER") return true;
   if (error.code !== "CLUSTER_UNREACHABLE") return false;
   return !(error.cause instanceof PortError) || error.cause.kind === "unreachable";
-}
-
-/** One self-contained line: node, message, remedy and code. */
-export function describeFinding(finding: Finding): Message {
-  return describeProblem(findingAsProblem(finding));
-}
-
-function findingAsProblem({ code, node, message, remedy }: Finding): CheckProblem {
-  const where = node === undefined ? "" : `[${node}] `;
-  return { text: msg`${where}${message} ${withToolCommands(remedy)}`, code, subjects: [node] };
 }
 
 /** Throws UpgradeError if the inputs are invalid or unknown. */

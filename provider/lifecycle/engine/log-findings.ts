@@ -1,11 +1,16 @@
 import { cliCommand } from "../../errors/commands";
-import { msg } from "../../errors/message";
-import { gateClosed, paused } from "../../model/gate";
+import { joinMessages, type Message, msg } from "../../errors/message";
+import { describeFinding } from "../../findings/describe";
+import { digestFindings } from "../../findings/digest";
+import { isEffect } from "../../findings/effects";
+import { explainsUpdate, importanceOf } from "../../findings/importance";
+import { mergeFindings } from "../../findings/merge";
+import { countRows } from "../../findings/rows";
 import type { Finding } from "../../model/plan";
 import { nodesHeld } from "../../plan/held-nodes";
 import type { Reporter } from "../../ports";
-import { windowsClosed } from "../../preflight/rules/nodes";
-import { describeFinding, mergeFindings } from "./failures";
+
+type Log = Pick<Reporter, "info" | "warn">;
 
 /** The screen that the findings appear on. A caller that names none gets their full text. */
 export type Occasion = "preview" | "refusal" | "update" | "rollback" | undefined;
@@ -15,11 +20,8 @@ export function showsNotes(occasion: Occasion): boolean {
   return occasion === undefined || occasion === "preview";
 }
 
-/** These say why nothing happens, or what a reboot activates besides the plan. */
-const neverRoutine: readonly string[] = [gateClosed, paused, windowsClosed, "configuration-staged"];
-
-/** These predict the effects of a drain, which matter only once the upgrade may start. */
-const forecasts: readonly string[] = ["last-replica", "no-room-elsewhere"];
+/** What Pulumi's table, outputs and counts leave of 40 rows. */
+export const previewRows = 24;
 
 /** These repeat the failure that the user is rolling back. */
 const reasonsToRollBack: readonly string[] = ["last-run-failed", "health-check-closed"];
@@ -27,41 +29,77 @@ const reasonsToRollBack: readonly string[] = ["last-run-failed", "health-check-c
 /** The run logs these itself, so that its report has them. */
 const loggedByRun: readonly string[] = ["overruled", "repair-declared"];
 
-/** Logs warnings, then notes, each where it can be acted on. Blockers become failures instead. */
+/**
+ * Logs what to decide, the expected effects, and then the notes, each where it can be acted on. Blockers become failures
+ * instead. A preview and a refusal take at most `maxRows`. An update's log may be the only record, so it is not cut.
+ */
 export function logFindings(
-  reporter: Pick<Reporter, "info" | "warn">,
+  reporter: Log,
   findings: readonly Finding[],
   occasion?: Occasion,
+  maxRows = previewRows,
 ): void {
-  const merged = mergeFindings(findings);
-  const warnings = merged.filter(({ severity }) => severity === "warning");
-  const notes = merged.filter(({ severity }) => severity === "note");
-  let isShortened = false;
-  for (const finding of [...warnings, ...notes]) {
-    const form = formOf(finding, occasion);
-    if (form !== "full") isShortened = true;
-    if (form === "omitted") continue;
-    const text = form === "full" ? describeFinding(finding) : summarize(finding);
-    if (finding.severity === "warning") reporter.warn(text);
-    else reporter.info(text);
+  const relevant = findings.filter(({ severity }) => severity !== "blocker");
+  if (occasion === undefined) {
+    for (const finding of mergeFindings(relevant)) logFinding(reporter, finding);
+    return;
   }
-  if (isShortened && (occasion === "preview" || occasion === "refusal"))
-    reporter.info(msg`All findings in full: ${cliCommand("plan")}`);
+  const shown = relevant.filter((finding) => isShown(finding, occasion)).map(withoutRoutineRemedy);
+  const hasPointer = occasion === "preview" || occasion === "refusal";
+  const headings = 1 + Number(shown.some(isEffect));
+  const digest = digestFindings(shown, hasPointer ? maxRows - headings : Infinity);
+  for (const finding of digest.decisions) logFinding(reporter, finding);
+  if (digest.effects.length > 0)
+    reporter.info(joinMessages(["During the upgrade:", ...digest.effects], "\n"));
+  for (const finding of digest.notes) logFinding(reporter, finding);
+  if (digest.rest !== "") reporter.info(digest.rest);
+  if (!hasPointer) return;
+  const hasMore =
+    occasion === "preview"
+      ? digest.isShortened || digest.notes.length > 0
+      : digest.isShortened || findings.length > relevant.length;
+  if (hasMore) reporter.info(detailsPointer);
 }
 
-function formOf({ code, severity }: Finding, occasion: Occasion): "full" | "summary" | "omitted" {
-  if (occasion === undefined || neverRoutine.includes(code)) return "full";
-  if (occasion === "refusal" && forecasts.includes(code)) return "omitted";
-  if (occasion === "rollback" && reasonsToRollBack.includes(code)) return "omitted";
-  if (occasion === "update" && loggedByRun.includes(code)) return "omitted";
-  if (severity === "warning") return "full";
+export const detailsPointer: Message = msg`All findings in full, with each object and its node: ${cliCommand("plan", { words: ["--details"] })}`;
+
+function logFinding(reporter: Log, finding: Finding): void {
+  const text = describeFinding(finding);
+  if (finding.severity === "warning") reporter.warn(text);
+  else reporter.info(explainsUpdate.includes(finding.code) ? text : msg`note: ${text}`);
+}
+
+function isShown(finding: Finding, occasion: Occasion): boolean {
+  const { code, severity } = finding;
+  if (explainsUpdate.includes(code)) return true;
+  // The effects of a drain matter only once the upgrade may start.
+  if (isEffect(finding)) return occasion !== "refusal";
+  if (occasion === "rollback" && reasonsToRollBack.includes(code)) return false;
+  if (occasion === "update" && loggedByRun.includes(code)) return false;
   // Without the holds, an update that succeeds would look as if every node ran the requested versions.
-  return showsNotes(occasion) || code === nodesHeld ? "summary" : "omitted";
+  return severity === "warning" || showsNotes(occasion) || code === nodesHeld;
 }
 
-/** Drops the remedy. A later sentence of the message often has the consequence. */
-function summarize({ code, node, message }: Finding): string {
-  const [firstLine = ""] = message.split("\n", 1);
-  const where = node === undefined ? "" : `[${node}] `;
-  return `note: ${where}${firstLine} (${code})`;
+function withoutRoutineRemedy(finding: Finding): Finding {
+  if (finding.severity !== "note" || importanceOf(finding) === "vital") return finding;
+  return { ...finding, message: finding.message.split("\n", 1).join(""), remedy: "" };
+}
+
+/** Counts the rows that are logged through it, so that the findings can take the rest of the screen. */
+export function countingRows<Counted extends Log>(
+  reporter: Counted,
+): Counted & { readonly rows: () => number } {
+  let rows = 0;
+  return {
+    ...reporter,
+    info: (line, kind) => {
+      if (kind !== "progress") rows += countRows(line);
+      reporter.info(line, kind);
+    },
+    warn: (line) => {
+      rows += countRows(msg`warning: ${line}`);
+      reporter.warn(line);
+    },
+    rows: () => rows,
+  };
 }

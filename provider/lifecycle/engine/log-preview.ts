@@ -13,6 +13,7 @@ import { hasClusterChanges, type Planned } from "../../model/plan";
 import type { Request } from "../../model/request";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
 import { unusedRetryWarnings } from "../../plan/fallbacks";
+import { fullSummary } from "../../plan/lines/describe";
 import { rowNames } from "../../plan/lines/row-names";
 import { windowsClosed } from "../../preflight/rules/nodes";
 import type { Dependencies, Progress } from "../dependencies";
@@ -56,7 +57,7 @@ export function logPending(
   const isBlocked = findings.some(({ severity }) => severity === "blocker");
   if (planned.kind === "refused" || isBlocked || planned.plan.hops.length === 0) return;
   progress.addRows?.(rowNames(planned.plan, snapshot.nodes));
-  const [summary = ""] = planned.plan.lines;
+  const summary = fullSummary(planned.plan, findings);
   // The engine shows these again when the run is over, so they must still be true then.
   const mustWait = findings.some(({ code }) => [windowsClosed, gateClosed, paused].includes(code));
   if (storedUid !== undefined || mustWait) {

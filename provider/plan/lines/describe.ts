@@ -1,6 +1,7 @@
 import type { Fallback } from "../../model/fallback";
 import {
   describeMove,
+  type Finding,
   type Hop,
   type PendingChange,
   type Plan,
@@ -10,7 +11,7 @@ import type { StepDurations } from "../../model/state";
 import type { PlanInput } from "../plan-hops";
 import { describeHop, type Detail, type HopPosition } from "./describe-hop";
 import { describeDrift, describeLocks } from "./drift";
-import { approximately, hopDuration, type Pace, paceOf } from "./estimate";
+import { addedDuration, approximately, hopDuration, type Pace, paceOf } from "./estimate";
 import { fitClauses, fitLine } from "./fit-line";
 import { extensionChanges, imageChanges } from "./image-changes";
 import { counted, groupBy } from "../../model/text";
@@ -57,15 +58,8 @@ function describeWith(
   { changes, hops, pace, context }: Outline,
   detail: Detail,
 ): readonly string[] {
-  const summary =
-    hops.length === 0
-      ? []
-      : [
-          describeSummary(
-            hops.map(({ hop }) => hop),
-            pace,
-          ),
-        ];
+  const planned = hops.map(({ hop }) => hop);
+  const summary = hops.length === 0 ? [] : [describeSummary(planned, pace)];
   return [
     ...summary,
     ...describeDrift(context, detail),
@@ -183,6 +177,19 @@ function profileLines(changes: readonly PendingChange[]): readonly string[] {
 /** `10 hops, 20 reboots of 5 nodes, ~1 h 10 min: Kubernetes 1.30.4 → 1.36.1, Talos 1.9.5 → 1.13.0`. */
 export function describeSummary(hops: readonly Hop[], pace: Pace): string {
   const duration = hops.reduce((sum, hop) => sum + hopDuration(hop, pace), 0);
+  return summaryWith(hops, duration);
+}
+
+/** The plan's first line, with the time that the findings add to its estimate. */
+export function fullSummary(
+  { hops, lines: [summary = ""], estimatedMs }: Plan,
+  findings: readonly Finding[],
+): string {
+  const added = addedDuration(findings);
+  return estimatedMs === undefined || added === 0 ? summary : summaryWith(hops, estimatedMs + added);
+}
+
+function summaryWith(hops: readonly Hop[], duration: number): string {
   const parts = [
     ...(hops.length === 1 ? [] : [counted(hops.length, "hop")]),
     ...rebootsOf(hops),

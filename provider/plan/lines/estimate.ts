@@ -1,4 +1,4 @@
-import { type Hop, type Plan, type UpgradeNode, isRebootOnly } from "../../model/plan";
+import { type Finding, type Hop, type Plan, type UpgradeNode, isRebootOnly } from "../../model/plan";
 import type { Parallelism, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { ReportedNode, StepDurations } from "../../model/state";
@@ -148,6 +148,11 @@ export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
 export function planDuration({ hops }: Pick<Plan, "hops">, context: PaceContext): number {
   const pace = paceOf(context);
   return hops.reduce((sum, hop) => sum + hopDuration(hop, pace), 0);
+}
+
+/** Milliseconds that the preflight checks expect on top of that. */
+export function addedDuration(findings: readonly Finding[]): number {
+  return findings.reduce((sum, { addedMs = 0 }) => sum + addedMs, 0);
 }
 
 /** The run lowers the concurrency if the other nodes lack capacity. That is transient, so the estimate ignores it. */

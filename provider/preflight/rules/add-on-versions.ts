@@ -27,6 +27,7 @@ export function outdatedAddOns({ plan, pods = [], request }: Facts): readonly Fi
       severity: "warning",
       message: `${name} ${running.minor} supports Kubernetes ${running.range.replace("-", "to")}, but the plan has the hop ${hop.from} → ${hop.to}.`,
       remedy: upgradeAdvice(name, newer, { first: hops[0] ?? hop, hop }),
+      objects: [{ name: `${name} ${running.minor}` }],
     };
   });
 }

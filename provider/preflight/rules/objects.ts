@@ -67,6 +67,13 @@ export function staleObjects(facts: Facts): readonly Finding[] {
     remedy: isPruned
       ? "If something still needs it, remove prune-manifests from allow."
       : "No action is needed. If its manifest has a URL, check that the nodes can still download it.",
+    objects: [
+      {
+        kind: object.kind,
+        name: nameOf(object),
+        reason: isPruned ? `it is deleted${dependents.get(object.kind) ?? ""}` : "it stays",
+      },
+    ],
   }));
 }
 

@@ -7,10 +7,11 @@ import {
   pdbRemedy,
 } from "../../disruption/pdb-advice";
 import type { BlockingPdb, PdbCoverage } from "../../disruption/pdb-outlook";
-import { type Finding, takesLegacyPath } from "../../model/plan";
+import { type Finding, type FindingObject, takesLegacyPath } from "../../model/plan";
 import { hasPreparingHook } from "../../model/request";
 import { counted, listed, nameOf } from "../../model/text";
 import { operatorOf } from "../../ports/inspection";
+import { podObjects } from "../affected-workloads";
 import { assessNodes, awaitsRepair, type NodeAssessment } from "../assess-nodes";
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { describeSurgeObstacles, isOpenedBySurge, surgeAdvice } from "../surge";
@@ -80,6 +81,7 @@ function unschedulableFinding(
     code: "drain-has-no-place",
     node,
     message: `PodDisruptionBudget ${nameOf(pdb)} allows ${counted(pdb.disruptionsAllowed, "disruption")}, but the drain must evict ${listed(pods.map(nameOf).toSorted())}, and no other node can run a replacement.`,
+    objects: [pdbObject(coverage, node)],
     ...verdict(facts, { pdb, advice: noPlaceRemedy(coverage, facts.request), isCertain: isAlone }),
   };
 }
@@ -90,6 +92,7 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
     code: "drain-blocked-by-budget",
     node,
     message: `${describeBlockingPdb(blocking)}.`,
+    objects: [pdbObject(blocking, node)],
   };
   if (outlook === "degraded" && opensAfterRepair(blocking, node, facts)) {
     const remedy =
@@ -103,7 +106,7 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
     if (isOpenedBySurge(facts, node, blocking)) advice = msg`${surgeAdvice(workloads)} ${advice}`;
     if (outlook === "degraded") advice = withRepairAdvice(advice, facts);
     const ofDeployments = pods.filter((pod) => isKind(workloadOf(pod), "Deployment"));
-    const message = finding.message + describeSurgeObstacles(facts, node, ofDeployments);
+    const message = finding.message + describeSurgeObstacles(facts, ofDeployments);
     return { ...finding, message, ...verdict(facts, { pdb, advice, isCertain }) };
   }
   const remedy =
@@ -112,6 +115,11 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
         "Make sure that the operator releases these pods when their node is cordoned.")
       : "pulumi up waits for that before it changes anything.";
   return { ...finding, severity: "warning", remedy };
+}
+
+function pdbObject({ pdb, pods }: PdbCoverage, node: string): FindingObject {
+  const reason = `it covers ${pods.map(nameOf).join(", ")}`;
+  return { kind: "PodDisruptionBudget", name: nameOf(pdb), node, reason };
 }
 
 function opensAfterRepair({ pdb }: BlockingPdb, node: string, facts: Facts): boolean {
@@ -132,6 +140,7 @@ export function overlappingPdbs(facts: Facts): readonly Finding[] {
         severity: isAllowed ? "warning" : "blocker",
         node: assessment.node,
         message: `Kubernetes cannot evict a pod that has more than one PodDisruptionBudget. ${pdbs} cover ${listed(pods.map(nameOf))}.`,
+        objects: podObjects(pods),
         remedy: msg`Narrow the selectors of ${pdbs} until only one covers each pod. ${otherwise}`,
       };
     }),

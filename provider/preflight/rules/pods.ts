@@ -9,16 +9,17 @@ import {
 import { obstaclesOfKind, type ProtectedPod } from "../../disruption/assess-node";
 import { findRunningWork, type RunningWork } from "../../disruption/running-work";
 import { configSetCommand } from "../../errors/commands";
-import { msg } from "../../errors/message";
+import { joinMessages, msg } from "../../errors/message";
 import { isSelected } from "../../model/kubernetes-objects";
-import { type Finding, takesLegacyPath } from "../../model/plan";
+import { type Effect, type Finding, type FindingObject, takesLegacyPath } from "../../model/plan";
 import { hasPreparingHook, longestDrainMs } from "../../model/request";
 import { counted, describeDuration, groupBy, listed, nameOf } from "../../model/text";
 import type { PlacedPodFacts } from "../../ports/inspection";
+import { podObjects, providedBy, workloadObjects } from "../affected-workloads";
 import { assessNodes } from "../assess-nodes";
-import { type Facts, isSingleNode, nodeMoves, drainedNodes } from "../facts";
+import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { schedulerFor, strandedPodFinder } from "../placement";
-import { describeSurgeObstacles, helpedBySurge, plannedSurge, surgeAdvice } from "../surge";
+import { describeSurgeObstacles, helpedBySurge, surgeAdvice, surgingPods, whyNoReplacement } from "../surge";
 import { needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
 import { leavesByMigrating } from "../../disruption/migrations";
@@ -30,8 +31,10 @@ export function refusedPods(facts: Facts): readonly Finding[] {
       outlook === "finishing" ? outlook : setting,
     );
     return Object.entries(refusals).flatMap(([cause, describe]) => {
-      const names = [...new Set(byCause.get(cause)?.map(({ pod }) => nameOf(pod)))];
-      return names.length === 0 ? [] : [{ node: assessment.node, ...describe(listed(names)) }];
+      const pods = [...new Set(byCause.get(cause)?.map(({ pod }) => pod))];
+      if (pods.length === 0) return [];
+      const finding = describe(listed(pods.map(nameOf)));
+      return { ...finding, node: assessment.node, objects: podObjects(pods) };
     });
   });
 }
@@ -67,13 +70,13 @@ export function insufficientCapacity(facts: Facts): readonly Finding[] {
   return assessNodes(facts).flatMap(({ node, evicted, outages }) => {
     // Bare pods are not recreated.
     const recreated = evicted.filter((pod) => pod.controller !== undefined && !pod.terminating);
-    const names = unschedulablePods(recreated)
+    const pods = unschedulablePods(recreated)
       .filter(
         ({ pod, cause }) =>
           cause === "resources" || (cause === "rules" && outages.has(workloadName(pod))),
       )
-      .map(({ pod }) => nameOf(pod))
-      .toSorted();
+      .map(({ pod }) => pod);
+    const names = pods.map(nameOf).toSorted();
     if (names.length === 0) return [];
     return {
       code: "no-room-elsewhere",
@@ -82,6 +85,7 @@ export function insufficientCapacity(facts: Facts): readonly Finding[] {
       message: `The other nodes have no capacity for ${counted(names.length, "pod")} while this one is down: ${listed(names)}.`,
       remedy:
         "Add a node, free requested resources, or widen the pods' node selectors and affinity. Otherwise these pods wait until the node is back.",
+      objects: workloadObjects(pods, (pod) => ({ effect: "no-room", ...providedBy(pod, facts) })),
     };
   });
 }
@@ -100,8 +104,12 @@ export function localVolumes(facts: Facts): readonly Finding[] {
       severity: "warning",
       node,
       message: `Persistent volumes of ${listed(bound.map(nameOf))} are on this node only, so these pods are down until it is back.`,
-      remedy:
-        "Make sure that their services tolerate the outage during a reboot, or run a replica on another node.",
+      remedy: "Make sure that their services tolerate the outage during a reboot.",
+      objects: workloadObjects(bound, (pod) => ({
+        effect: "down-with-node",
+        reason: "its volume is on this node only",
+        ...providedBy(pod, facts),
+      })),
     };
   });
 }
@@ -142,11 +150,17 @@ export function applicationEffects(facts: Facts): readonly Finding[] {
       ...(pods.some(switchesOver) ? ["the primary switches over"] : []),
       ...(pods.some(isLocal) ? ["each replica is down while its node reboots"] : []),
     ];
+    const objects = (effect: Effect, own: readonly PodFacts[]): readonly FindingObject[] =>
+      [...new Set(own.map(({ node }) => node))].map((node) => ({ name, node, effect }));
     return {
       code: "application-disrupted",
       severity: "note",
       message: `${name}: ${effects.join(", and ")}.`,
       remedy: "Clients of these pods have to reconnect.",
+      objects: [
+        ...objects("switchover", pods.filter(switchesOver)),
+        ...objects("replica-down", pods.filter(isLocal)),
+      ],
     };
   });
 }
@@ -162,17 +176,41 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
     if (lost.length === 0) return [];
     const replicas = lost.flatMap((workload) => outages.get(workload) ?? []);
     const helped = helpedBySurge(facts, node, lost);
-    const remedy = "Run a second replica on another node, or expect these services to pause.";
+    const scalable = [...new Set(replicas.filter((pod) => mayScale(pod, facts)).map(workloadName))];
+    const advice = [
+      "Expect these services to pause.",
+      ...(scalable.length === 0 ? [] : [`Run a second replica of ${listed(scalable)} to avoid that.`]),
+      ...(helped.length === 0 ? [] : [surgeAdvice(helped)]),
+    ];
     return {
       code: "last-replica",
       severity: "warning",
       node,
-      message: `All ready replicas of ${listed(lost)} are on this node. The drain evicts them, or they go down with it.${describeSurgeObstacles(facts, node, replicas)}`,
-      remedy: helped.length === 0 ? remedy : msg`${remedy} ${surgeAdvice(helped)}`,
+      message: `All ready replicas of ${listed(lost)} are on this node. The drain evicts them, or they go down with it.${describeSurgeObstacles(facts, replicas)}`,
+      remedy: joinMessages(advice, " "),
       pauses: lost,
+      objects: workloadObjects(replicas, (pod) => ({
+        effect: "down",
+        reason: whyNoReplacement(facts, pod) ?? "all its ready replicas are on this node",
+        ...providedBy(pod, facts),
+      })),
+      ...(helped.length > 0 && { tip: surgeTip }),
     };
   });
 }
+
+const surgeTip = msg`To start a replacement of a Deployment before its eviction: ${configSetCommand("drain.surge", true)}`;
+
+/** False where a second replica could write to the same files, or the owner has ruled it out with Recreate. */
+function mayScale(pod: PlacedPodFacts, { deployments }: Facts): boolean {
+  const deployment = deployments?.get(workloadName(pod));
+  if (deployment === undefined || pod.claims.length > 0) return false;
+  const { obstacle = "", singleton = "" } = deployment;
+  return ![obstacle, singleton].some((reason) => runsOnce.includes(reason));
+}
+
+/** `placement` is found before the strategy, and so may hide Recreate. */
+const runsOnce = ["volume", "recreate", "placement", "single-writer", "fixed-address"];
 
 /** Work on a node that is drained. Pods that may not be evicted have their own finding. */
 export function runningWork(facts: Facts): readonly Finding[] {
@@ -209,9 +247,9 @@ function workFinding(
 ): readonly Finding[] {
   const names = [...new Set(work.map(({ pod }) => workloadName(pod)))].toSorted();
   if (names.length === 0) return [];
-  return [
-    { code: "job-killed", message: `Work is running on this node: ${listed(names)}.`, ...finding },
-  ];
+  const message = `Work is running on this node: ${listed(names)}.`;
+  const objects = workloadObjects(work.map(({ pod }) => pod));
+  return [{ code: "job-killed", message, objects, ...finding }];
 }
 
 /** Applications that an eviction shuts down or cannot move, such as virtual machines. A hook may stop them first. */
@@ -224,13 +262,14 @@ export function unmovableApplications(facts: Facts): readonly Finding[] {
       if (eviction !== "stops" && eviction !== "refused") return [];
       const remedy =
         findAdvice(knownAddOns(request), pod, "eviction") ?? "Move or stop it before the upgrade.";
+      const objects = workloadObjects([pod]);
       if (eviction === "stops") {
         const message = `${workloadName(pod)} does not migrate, so the drain shuts it down.`;
-        return [{ code: "application-stopped", severity: "warning", node, message, remedy }];
+        return [{ code: "application-stopped", severity: "warning", node, message, remedy, objects }];
       }
       const message = `${workloadName(pod)} cannot migrate and refuses its eviction, so the drain would time out.`;
       const severity = hasPreparingHook(request) ? "warning" : "blocker";
-      return [{ code: "eviction-refused", severity, node, message, remedy }];
+      return [{ code: "eviction-refused", severity, node, message, remedy, objects }];
     }),
   );
 }
@@ -252,6 +291,7 @@ export function migrationsWithoutTarget(facts: Facts): readonly Finding[] {
       node: pod.node,
       message: `${workloadName(pod)} leaves only by migrating, and no other node can run it, so the drain would time out.`,
       remedy: `Provide another node that meets its selectors and has room for it. ${findAdvice(addOns, pod, "eviction") ?? "Or stop it before the upgrade."}`,
+      objects: workloadObjects([pod]),
     }));
 }
 
@@ -278,6 +318,9 @@ function gracePeriodFinding(pod: PlacedPodFacts, node: string, limitSeconds: num
     node,
     message: `Pod ${nameOf(pod)} may take ${pod.gracePeriodSeconds} s to stop, but the drain waits only ${limitSeconds} s.`,
     remedy: msg`If the pod needs that long, wait longer: ${configSetCommand("drain.waitSeconds", pod.gracePeriodSeconds)}.`,
+    objects: [
+      { kind: "Pod", name: nameOf(pod), node, reason: `it may take ${pod.gracePeriodSeconds} s` },
+    ],
   };
 }
 
@@ -308,25 +351,22 @@ export function evictedDespiteLeave({ plan, pods = [], request }: Facts): readon
       message: `drain.leave does not keep ${listed(names)} on ${listed(nodeNames)}: up to 1.12 Talos evicts such pods itself when it upgrades a node.`,
       remedy:
         "Expect them to be evicted. Talos respects their PodDisruptionBudgets for five minutes, then reboots the node with any remaining pods.",
+      objects: podObjects(evicted),
     },
   ];
 }
 
-const maxSurgesListed = 20;
-
 /** One note for all Deployments that will have an additional pod during a drain. */
 export function surgedWorkloads(facts: Facts): readonly Finding[] {
-  const outcomes = drainedNodes(facts).flatMap(({ name }) => [...plannedSurge(facts, name)]);
-  const surged = outcomes
-    .filter(([, outcome]) => outcome === "surges")
-    .map(([workload]) => workload);
-  if (surged.length === 0) return [];
+  const pods = surgingPods(facts);
+  if (pods.length === 0) return [];
   return [
     {
       code: "runs-twice",
       severity: "note",
-      message: `drain.surge runs a second pod next to the old one for ${listed([...new Set(surged)].toSorted(), maxSurgesListed)}.`,
+      message: `drain.surge runs a second pod next to the old one for ${listed([...new Set(pods.map(workloadName))].toSorted())}.`,
       remedy: "If an application must never run twice, give it the strategy Recreate.",
+      objects: workloadObjects(pods, () => ({ effect: "runs-twice" })),
     },
   ];
 }

@@ -4,7 +4,7 @@ import { warnOfRemainingWork } from "../drain/await-work";
 import { pullReplicaImages, pullingAhead } from "../drain/pull-replica-images";
 import { cordon } from "../drain/cordon";
 import { requireNoCoveredPod } from "../drain/drain-guards";
-import { awaitOtherReplicas, namesOf, unavailableWorkloads } from "../drain/last-replicas";
+import { awaitOtherReplicas, unavailableWorkloads } from "../drain/last-replicas";
 import { watchPauses } from "../drain/watch-pauses";
 import { factsOfNode, runHooks } from "../hooks";
 import { renewBackup, renewBackupBeforeDrain } from "../etcd/backup";
@@ -65,7 +65,7 @@ export function hasBeenDrained(run: RunState, node: string): boolean {
 }
 
 /**
- * Upgrades one node, after warning about workloads whose last ready replica runs on it.
+ * Upgrades one node, after naming the workloads whose last ready replica runs on it.
  *
  * @throws UpgradeError from `awaitOtherReplicas` and `upgradeNode`.
  */
@@ -106,9 +106,11 @@ async function upgradeAndWatch(
   const { reporter } = run.ports;
   const workloads = isInPlace(change) ? [] : await unavailableWorkloads(run, node, last);
   const outages = await certainOutages(run, node, workloads);
+  // The update has begun with the table of these effects, and the report has the length of each outage.
   if (outages.length > 0) {
-    reporter.warn(
-      `${node}: runs the last ready replica of ${namesOf(outages)}, which will be unavailable until a replacement is ready`,
+    reporter.info(
+      `${node}: runs the last ready replica of ${listed(outages.map(describeWorkload))}, which will be unavailable until a replacement is ready`,
+      "progress",
     );
   }
   const endWatch = watchPauses(

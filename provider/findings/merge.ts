@@ -1,0 +1,100 @@
+import { withToolCommands } from "../errors/commands";
+import { splitCommands } from "../errors/layout";
+import { fromParts, joinMessages, type Message, toParts } from "../errors/message";
+import { render } from "../errors/render";
+import { combineEdits } from "../errors/screen";
+import type { Finding, FindingObject } from "../model/plan";
+import { groupBy, listed, withoutNode } from "../model/text";
+
+type Group = readonly [Finding, ...Finding[]];
+
+const maxNames = 10;
+
+/**
+ * Merges the findings that have the same code, severity and advice, over their nodes and objects. A merged finding has
+ * the message of the first, the objects of all, and the commands of all.
+ */
+export function mergeFindings(findings: readonly Finding[]): readonly Finding[] {
+  return [...groupBy(findings, mergeKey).values()].map((group) =>
+    group.length === 1 ? group[0] : { ...mergeMessages(group), remedy: mergeRemedies(group) },
+  );
+}
+
+/** Without objects, only the message says what a finding is about, so it must be the same too. */
+function mergeKey(finding: Finding): string {
+  const { code, severity, node, objects, remedy } = finding;
+  const { prose } = splitCommands(withToolCommands(remedy));
+  const advice = prose.map((text) => withoutNode(render(text), node));
+  return JSON.stringify([code, severity, advice, objects === undefined && statementOf(finding)]);
+}
+
+function statementOf({ message, node }: Finding): string {
+  return withoutNode(message, node);
+}
+
+/** The first finding, followed by the names of the nodes or objects that the others are about. */
+export function mergeMessages([first, ...others]: Group, limit = maxNames): Finding {
+  const isSame = others.every((each) => statementOf(each) === statementOf(first));
+  const named = new Set([first.node, ...namesOf(first)]);
+  const unnamed = (finding: Finding): readonly string[] => {
+    const names = isSame ? [] : namesOf(finding).filter((name) => !named.has(name));
+    return names.length > 0 || named.has(finding.node) ? names : [finding.node ?? ""];
+  };
+  const names = [...new Set(others.flatMap(unnamed))].filter((name) => name !== "");
+  const objects = [first, ...others].flatMap(objectsOf);
+  const merged = { ...first, ...(objects.length > 0 && { objects }) };
+  if (names.length === 0 && isSame) return merged;
+  const lead = isSame ? "The same applies to" : "Also affected:";
+  const sentence =
+    names.length === 0
+      ? `And ${others.length} more of this kind.`
+      : `${lead} ${listed(names, limit)}.`;
+  return { ...merged, message: `${first.message.replace(/(?<![.!?])$/, ".")} ${sentence}` };
+}
+
+function namesOf({ objects = [] }: Finding): readonly string[] {
+  return objects.map(({ name }) => name);
+}
+
+/** A finding without objects is about its node. */
+export function objectsOf({ objects, node }: Finding): readonly FindingObject[] {
+  return objects ?? (node === undefined ? [] : [{ kind: "Node", name: node }]);
+}
+
+/**
+ * The shared prose, with the commands of all findings in their place. Of commands that differ only in their node, the
+ * first is kept: pasted together, they could take down several nodes at once.
+ */
+function mergeRemedies(group: Group): Message {
+  const remedies = group.map(({ remedy, node }) => ({
+    node,
+    ...splitCommands(withToolCommands(remedy)),
+  }));
+  const pieces = (remedies[0]?.prose ?? []).flatMap((prose, index) => {
+    const alternatives = remedies.flatMap(({ node, commands: { [index]: command } }) =>
+      command === undefined ? [] : { command, key: withoutNode(render(command), node) },
+    );
+    const distinct = [...groupBy(alternatives, ({ key }) => key).values()];
+    return [prose, joinCommands(distinct.map(([{ command }]) => command))];
+  });
+  return joinMessages(pieces, "");
+}
+
+/** Edits that add up, such as entries for `allow`, become one command. */
+function joinCommands(commands: readonly Message[]): Message {
+  const joined: Message[] = [];
+  for (const command of commands) {
+    const combined = combine(joined.at(-1) ?? "", command);
+    if (combined === undefined) joined.push(command);
+    else joined.splice(-1, 1, combined);
+  }
+  return joinMessages(joined, "\n");
+}
+
+function combine(left: Message, right: Message): Message | undefined {
+  const [earlier, later, ...rest] = [...toParts(left), ...toParts(right)];
+  if (rest.length > 0 || typeof earlier !== "object" || typeof later !== "object") return undefined;
+  if (earlier.kind !== "config" || later.kind !== "config") return undefined;
+  const change = earlier.path === later.path ? combineEdits(earlier.change, later) : undefined;
+  return change && fromParts([{ ...later, change }]);
+}
