@@ -2,7 +2,7 @@ import { withToolCommands } from "../provider/errors/commands";
 import { joinMessages, mapText, type Message, msg } from "../provider/errors/message";
 import type { CurrentStack } from "../provider/errors/render";
 import { renderScreen } from "../provider/errors/screen";
-import { readLastFailure } from "../provider/lifecycle/engine/last-failure";
+import { type LastFailure, readLastFailure } from "../provider/lifecycle/engine/last-failure";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../provider/model/snapshot";
 import { unlessPortError } from "../provider/ports";
 import { readLeftovers } from "../provider/run/advice/leftovers";
@@ -45,12 +45,12 @@ import type { PendingInstallation } from "../provider/model/fallback";
 import { installationFindings } from "../provider/plan/pending-installations";
 import { isContained } from "../provider/model/containment";
 
-/** For people: what runs, who is at work, what is pending, and the last backup. */
+/** For people: the last failure, what runs, who is at work, what is pending, and the last backup. */
 export function describeStatus(status: Status, now: number, stack?: CurrentStack): string {
   const sections = [
+    failureText(status),
     runningText(status),
     upgradeText(status, now),
-    failureText(status),
     pendingText(status, now),
     ...installationTexts(status, now),
     ...status.held.map((hold) => `${printable(describeHold(hold))}.\n`),
@@ -100,7 +100,11 @@ function upgradeText({ lease, unfinished, snapshot }: Status, now: number): Mess
 }
 
 function failureText({ lastFailure }: Status): Message {
-  return lastFailure === undefined ? "" : msg`${describeLastFailure(lastFailure)}\n`;
+  if (lastFailure === undefined) return "";
+  const { message, errorCode } = lastFailure;
+  const hasCode = errorCode === undefined || message.includes(errorCode);
+  const coded = hasCode ? message : `${message} (${errorCode})`;
+  return msg`${describeLastFailure({ ...lastFailure, message: coded })}\n`;
 }
 
 function pendingText(status: Status, now: number): Message {
@@ -178,7 +182,9 @@ export function statusAsJson(status: Status, now: number): object {
     clusterUid: snapshot.clusterUid,
     verdict,
     pending: planned?.kind === "refused" ? null : (status.pending[0] ?? null),
-    lastFailure: lastFailure ? { message: lastFailure.message, remedy: lastFailure.remedy } : null,
+    lastFailure: lastFailure
+      ? { code: lastFailure.errorCode ?? null, message: lastFailure.message, remedy: lastFailure.remedy }
+      : null,
     held: status.held,
     installations: status.installations,
     contained: snapshot.nodes.filter(isContained).map(({ name }) => name),
@@ -222,7 +228,7 @@ export interface Status {
   /** Credentials that need renewal, and what runs have left in the cluster. */
   readonly warnings: readonly Finding[];
   /** The cause of the last failure, and the next step. */
-  readonly lastFailure?: Finding | undefined;
+  readonly lastFailure?: LastFailure | undefined;
   readonly held: readonly Hold[];
   readonly installations: readonly PendingInstallation[];
   readonly pause: Pause | undefined;

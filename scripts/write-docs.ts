@@ -67,6 +67,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   return new Map([
     ...(await Promise.all(formatted)),
     ["docs/upgrade.svg", upgradePicture()],
+    ["docs/preview.svg", previewPicture()],
     ["docs/rollback.svg", rollbackPicture()],
     [renovatePresetPath, await format(preset, { parser: "json", printWidth: 100 })],
     [pluginSchemaPath, await format(schema, { parser: "json", printWidth: 100 })],
@@ -76,6 +77,13 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
 /** A screen of the real `pulumi up` on the sandbox, copied from a terminal. */
 function upgradePicture(): string {
   return drawTerminal(readText("scripts/demo/upgrade-screen.txt").trimEnd().split("\n"), 100);
+}
+
+/** The recorded preview of a simulated cluster with 190 workloads. */
+function previewPicture(): string {
+  const screen = readText("test/simulation/screens/large-preview.txt").trimEnd();
+  const lines = screen.split("\n").flatMap((line) => wrapLine(line, 100));
+  return drawTerminal(["$ pulumi preview  # on a simulated cluster", ...lines], 100);
 }
 
 /** The recorded screen of a simulated run, up to its advice. */

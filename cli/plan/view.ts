@@ -146,7 +146,7 @@ type HopAsJson = Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards"> & {
 };
 
 /** `node` is null for a cluster-wide finding. */
-type FindingAsJson = Omit<Finding, "node" | "recommendedTalos" | "remedyInRetry" | "tip"> & {
+type FindingAsJson = Omit<Finding, "node" | "recommendedTalos" | "remedyInRetry" | "tip" | "headline"> & {
   readonly node: string | null;
 };
 

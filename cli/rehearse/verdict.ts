@@ -1,6 +1,7 @@
 import { cliCommand, placeholder, pulumiUp } from "../../provider/errors/commands";
 import { type Message, msg } from "../../provider/errors/message";
 import { type CurrentStack, render } from "../../provider/errors/render";
+import { addedDuration } from "../../provider/plan/lines/estimate";
 import { mergeFindings } from "../../provider/lifecycle/engine/failures";
 import type { Finding, Refusal, Severity } from "../../provider/model/plan";
 import { counted, describeDuration, listed } from "../../provider/model/text";
@@ -87,7 +88,10 @@ export function predictsPause({ code }: Pick<Finding, "code">): boolean {
 export function assess({ preflight, simulated }: Evidence, stack?: CurrentStack): Rehearsal {
   const summary =
     simulated &&
-    summarize(simulated.copy, simulated.simulation.results, preflight?.etcdVoters, stack);
+    withAddedTime(
+      summarize(simulated.copy, simulated.simulation.results, preflight?.etcdVoters, stack),
+      addedDuration(preflight?.findings ?? []),
+    );
   const findings = [
     ...(preflight === undefined ? [preflightSkipped] : preflightFindings(preflight)),
     ...(simulated && summary ? simulationFindings({ ...simulated, summary, preflight }) : []),
@@ -131,6 +135,15 @@ const preflightSkipped = finding(
   "The preflight checks need the live cluster, so their findings were not checked.",
   "Run rehearse without --from before the upgrade.",
 );
+
+/** The copy has one image for all pods, and no volume to move, so the preflight checks estimate that time. */
+function withAddedTime(summary: Summary, addedMs: number): Summary {
+  const { upgrade } = summary;
+  if (upgrade === undefined) return summary;
+  const durationMs = upgrade.durationMs + addedMs;
+  const [shortestMs, longestMs] = [upgrade.shortestMs + addedMs, upgrade.longestMs + addedMs];
+  return { ...summary, upgrade: { ...upgrade, durationMs, shortestMs, longestMs } };
+}
 
 function preflightFindings({ refusals, findings, tried }: Preflight): readonly DraftFinding[] {
   return [

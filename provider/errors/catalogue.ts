@@ -45,7 +45,7 @@ export function explain(
   values: object,
 ): { readonly title: string; readonly why: Message; readonly next: Message } {
   const { title, why, next, accept } = catalogue[code] as ErrorEntry<object>;
-  const { wayBack = "", moreAdvice = "", allowed, allowedFor } = values as ErrorValues;
+  const { headline, wayBack = "", moreAdvice = "", allowed, allowedFor } = values as ErrorValues;
   // After `withAllowed`, advice that names a hazard ends with the command that allows it.
   const own =
     typeof allowed === "string"
@@ -53,7 +53,7 @@ export function explain(
       : next(values);
   const advice = [msg`${wayBack}`, own, msg`${moreAdvice}`, accept?.(values) ?? ""];
   return {
-    title,
+    title: typeof headline === "string" ? headline : title,
     why: why(values),
     next: joinMessages(
       advice.filter((each) => each !== ""),

@@ -70,6 +70,11 @@ export class UpgradeError extends Error {
     return copy(this, { values: { allowed: allow.join(" "), allowedFor: versions.join(" ") } });
   }
 
+  /** A copy that starts with this sentence instead of its title, if there is one. @internal */
+  withHeadline(headline: string | undefined): UpgradeError {
+    return copy(this, { values: headline ? { headline } : {} });
+  }
+
   /** A copy whose advice starts with the way back, if there is one. @internal */
   withWayBack(wayBack: Message | undefined): UpgradeError {
     return copy(this, { values: wayBack ? { wayBack } : {} });

@@ -155,7 +155,7 @@ function shorten(findings: Kind["findings"], form: Form): readonly Finding[] {
 function clip(merged: Finding, findings: Kind["findings"], rows: number): Finding {
   const names = new Set(findings.flatMap(({ objects }) => objects?.map(({ name }) => name) ?? []));
   const count = names.size > 0 ? names.size : findings.length;
-  const total = count > 1 ? ` ${count} in all.` : "";
+  const total = count > 1 && merged.severity !== "note" ? ` ${count} are affected.` : "";
   const [sentence = ""] = findings[0].message.split(/(?<=\.) (?=[A-Z])|\n/, 1);
   const words = sentence.slice(0, rows * screenColumns).split(" ");
   const withMessage = (text: string): Finding => ({ ...merged, message: text + total, remedy: "" });

@@ -35,6 +35,9 @@ export const explainsUpdate: readonly string[] = [
 
 const requiredActions: readonly string[] = [...explainsUpdate, "application-needs-action"];
 
+/** As notes, these still announce the loss of the way back, or a node that may not start. */
+const risks: readonly string[] = ["no-rollback", "time-sync-uses-nts"];
+
 /** Most previews have some of these notes, whatever the release changes. */
 const routineNotes: readonly string[] = [
   "image-pulls",
@@ -50,5 +53,6 @@ export function importanceOf({ code, severity }: Finding): Importance {
   if (severity === "blocker") return "blocker";
   if (requiredActions.includes(code)) return "vital";
   if (severity === "warning") return losses.includes(code) ? "vital" : "warning";
+  if (risks.includes(code)) return "warning";
   return routineNotes.includes(code) ? "routine" : "note";
 }

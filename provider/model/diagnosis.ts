@@ -2,10 +2,19 @@
 export interface Diagnosis {
   /** The code of the error that `cause` describes. */
   readonly code: string;
-  /** Whole sentences on one line, without advice. */
+  /** What every screen begins with. Absent in the records of releases up to 0.8.0, whose `cause` includes it. */
+  readonly headline?: string | undefined;
+  /** The evidence: whole sentences on one line, without advice. */
   readonly cause: string;
   /** The failure was also seen on a node that did not have the hop's change. */
   readonly failsWithoutChange?: true | undefined;
+  /** Only health checks that guard the next change have failed, such as one for a volume that is being rebuilt. */
+  readonly isOfGuards?: true | undefined;
+}
+
+/** The headline and the evidence, on one line. */
+export function describeDiagnosis({ headline = "", cause }: Diagnosis): string {
+  return `${headline} ${cause}`.trim();
 }
 
 export const maxCauseLength = 1_000;

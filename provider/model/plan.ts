@@ -246,6 +246,8 @@ export interface Finding {
   readonly node?: string | undefined;
   /** What was seen, one sentence. */
   readonly message: string;
+  /** The start of `message`, if a refusal prints it on a line of its own. */
+  readonly headline?: string | undefined;
   /** What to do next, one sentence. */
   readonly remedy: Message;
   /** Replaces `remedy` in a retry, whose own error prints the way back. Some of its commands must run only once. */

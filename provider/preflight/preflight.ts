@@ -54,6 +54,7 @@ import {
 import { failClosedWebhooks } from "./rules/webhooks";
 import { announcementsWithoutBackend } from "./rules/load-balancers";
 import { ephemeralData } from "./rules/ephemeral-data";
+import { imagePulls } from "./rules/image-pulls";
 import { nodesUnderPressure } from "./rules/pressure";
 import { irreversibleMinor, undrainedKubelets } from "./rules/kubernetes-minors";
 import {
@@ -114,6 +115,7 @@ export const rules: readonly Rule[] = [
   fasterWorkers,
   lastReplicas,
   surgedWorkloads,
+  imagePulls,
   evictedDespiteLeave,
   runningWork,
   unmovableApplications,

@@ -9,7 +9,7 @@ import { isReportName, rehearsalPath } from "./cluster-files";
 import { parseSummary } from "../state/legacy-text";
 import type { UpgradeError } from "../errors/upgrade-error";
 import { render } from "../errors/render";
-import { catalogue } from "../errors/catalogue";
+import { explain } from "../errors/catalogue";
 
 const time = z.string().refine((text) => !Number.isNaN(Date.parse(text)));
 const system = z.looseObject({
@@ -184,12 +184,12 @@ export function withoutStaleAdvice(runs: readonly ReportedRun[]): ReportedRun[] 
 }
 
 /** An error in one line, without its advice. */
-export function summarizeError({ code, explanation }: UpgradeError): string {
+export function summarizeError({ code, values, explanation }: UpgradeError): string {
   const why = render(explanation).replaceAll("\n", " ");
   // The reason of RUN_STOPPED repeats its title.
   return code === "RUN_STOPPED"
     ? `${why} (${code})`
-    : `${catalogue[code].title} Why: ${why} (${code})`;
+    : `${explain(code, values).title} Why: ${why} (${code})`;
 }
 
 /** Whether the last run completed without an error. */

@@ -1,4 +1,5 @@
 import type { Message } from "../errors/message";
+import { failingGuards } from "./failure/error-kinds";
 import { UpgradeError } from "../errors/upgrade-error";
 import { leadershipFingerprint } from "../model/etcd";
 import { schematicIn } from "../model/images";
@@ -377,6 +378,7 @@ export async function healthChecksPass(
         checks: describe(failed),
         failingChecks: failed.map(({ check }) => nameOfCheck(check)).join(),
       },
+      ...(failed.every(({ check }) => check.guardOnly) && { cause: failingGuards }),
     });
   return {
     what: "your health checks",

@@ -2,8 +2,8 @@ import { describeCrash } from "../errors/crash";
 import { msg, joinMessages, type Message } from "../errors/message";
 import { type UpgradeError, withoutChanges } from "../errors/upgrade-error";
 import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
-import { diagnose, factsOfFailure, withFailedVersion, recordDiagnosis } from "./advice/diagnose";
-import { explainFailure, type Explanation } from "./advice/explain-failure";
+import { diagnose, factsOfFailure, recordDiagnosis } from "./advice/diagnose";
+import { explainFailure } from "./advice/explain-failure";
 import { hasRolledBack } from "./advice/failure-facts";
 import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
 import { withUnevictedPods } from "./drain/pods";
@@ -21,6 +21,7 @@ import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-st
 import { steps, hopSteps } from "./steps";
 import { withEvidence } from "./node/evidence";
 import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
+import { describeDiagnosis, type Diagnosis } from "../model/diagnosis";
 import { isContained } from "../model/containment";
 import { containmentAdvice } from "./node/containment";
 import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
@@ -248,20 +249,22 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   const facts = factsOf(run, started);
   const nodes = [...facts.before.nodes, ...facts.snapshot.nodes];
   // The last observation may be the first to show the other writer.
-  const cause = withFailedVersion(run, blameOtherWriter(run, error));
+  const cause = blameOtherWriter(run, error);
   const diagnosis = await diagnose(run, cause);
   await cleanUp(run, "The failure was not recorded", recordDiagnosis(run, cause, diagnosis));
   const failure = factsOfFailure(run, cause, { diagnosis, isObserved });
-  const explanation = await explainFailure(failure, run.ports.kubernetes);
+  const next = await explainFailure(failure, run.ports.kubernetes);
   const notes = [
     refusedRollbacks(run),
     containmentAdvice(run),
     describeCrash(cause, run.toolVersion),
   ].filter((each) => each !== undefined);
+  const isOwnCause = diagnosis.code === cause.code;
   const described = cause
+    .withHeadline(isOwnCause ? diagnosis.headline : undefined)
     .withAllowed(allowEntries(run.request), run.request.allowScope?.versions)
     .withCondition(isObserved ? describeCondition(run.snapshot) : "unknown, it cannot be read")
-    .withWayBack(leadingAdvice(explanation, diagnosis.code === cause.code))
+    .withWayBack(isOwnCause ? next : next && earlierFailureAdvice(diagnosis, next))
     .withAdvice(joinMessages(notes, "\n"))
     .withChanged(facts.changed.length > 0 ? facts.changed : changedEarlier(run), nodes);
   const complete = withEvidence(run, described);
@@ -279,10 +282,8 @@ async function cleanUp({ ports }: RunState, problem: string, work: Promise<void>
 }
 
 /** An error that is about something else, such as a refusal, must say what its way back is for. */
-function leadingAdvice({ cause, next }: Explanation, isOwnCause: boolean): Message | undefined {
-  return isOwnCause || next === undefined
-    ? next
-    : msg`An earlier run has failed too. ${cause}\n${next}`;
+function earlierFailureAdvice(diagnosis: Diagnosis, next: Message): Message {
+  return msg`An earlier run has failed too. ${describeDiagnosis(diagnosis)}\n${next}`;
 }
 
 function factsOf(run: RunState, started: number): RunFacts {

@@ -1,4 +1,5 @@
 import { isAbsolute } from "node:path";
+import { describeDiagnosis } from "../model/diagnosis";
 import { holderIdentity, holderOf } from "../model/holder";
 import { lineOf, listed } from "../model/text";
 import type { LeaseRecord } from "./run-record";
@@ -15,7 +16,9 @@ export function describePreviousRun(record: LeaseRecord): string {
 /** What an earlier run was doing and where its backup is, as one sanitized line. */
 export function describeUnfinishedRun(record: LeaseRecord, { omitsFailure = false } = {}): string {
   const { run, startedAt, step, backup, nodes, diagnosis, failure } = record;
-  const began = `The previous run did not finish: ${holderOf({ holder: holderIdentity(run) })}, started ${timeText(startedAt)}.`;
+  const subject =
+    omitsFailure && failure !== undefined ? "The run that failed" : "The previous run did not finish";
+  const began = `${subject}: ${holderOf({ holder: holderIdentity(run) })}, started ${timeText(startedAt)}.`;
   const at = step === undefined ? "" : ` It was at step ${stepText(step)}.`;
   const names = nodes.map(({ node }) => lineOf(node));
   const left =
@@ -26,7 +29,7 @@ export function describeUnfinishedRun(record: LeaseRecord, { omitsFailure = fals
   if (omitsFailure) return summary;
   const failed =
     failure === undefined ? [] : [`It ${describeFailure(failure, record.failedChecks)}.`];
-  const causes = diagnosis ? [diagnosis.cause] : regressionLines(record.hop);
+  const causes = diagnosis ? [describeDiagnosis(diagnosis)] : regressionLines(record.hop);
   return [summary, ...failed, ...causes].join(" ");
 }
 

@@ -105,10 +105,14 @@ const holder = z.object({
   runId: word,
 });
 
+const sentences = z.string().transform((text) => boundedLine(text, maxCauseLength));
+
 const diagnosis = z.object({
   code: z.string().regex(/^\w{1,64}$/),
-  cause: z.string().transform((text) => boundedLine(text, maxCauseLength)),
+  headline: orAbsent(sentences),
+  cause: sentences,
   failsWithoutChange: orAbsent(z.literal(true)),
+  isOfGuards: orAbsent(z.literal(true)),
 });
 
 function upTo<Item>(max: number, item: z.ZodType<Item>): z.ZodType<Item[]> {

@@ -180,9 +180,13 @@ function findingsOf(
       message: `${describeRisks(similar)}${outcome}.`,
       remedy: msg`${remedy} For details: ${risk.command}.`,
       objects: similar.map(({ volume = node, reason }) => ({ name: volume, node, reason })),
+      ...(risk.drain === "moves-copy" && { addedMs: replicaMoveMs }),
     };
   });
 }
+
+/** An assumption: Longhorn copies a node's replicas at the same time, and their size is not read. */
+const replicaMoveMs = 120_000;
 
 const codes = {
   "only-copy": "volume-with-one-copy",

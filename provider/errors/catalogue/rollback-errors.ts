@@ -8,11 +8,11 @@ import { acceptAdvice } from "./accept-advice";
 export const rollbackErrors = {
   ROLLED_BACK: {
     title: "A change failed and was rolled back.",
-    why: ({ change = optional(), undone = "", failure = msg``, untested = optional() }) => {
+    why: ({ undone = "", failure = msg``, untested = optional() }) => {
       const result = untested
         ? `The run rolled back ${undone}, and has not tried ${untested} there again.`
         : `It works again since the run rolled back ${undone}.`;
-      return msg`${change && `The upgrade to ${change} failed. `}${failure} ${result}`;
+      return msg`${failure} ${result}`;
     },
     next: ({ released = optional() }) =>
       released

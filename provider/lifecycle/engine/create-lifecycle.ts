@@ -11,11 +11,13 @@ import { historyAfterObservation } from "../../state/version-history";
 import { parseRequest } from "../../inputs/parse-request";
 import { unknownValue } from "../../inputs/unknown-values";
 import { fieldsOf, isFields, textIn } from "../../model/fields";
+import { lastRunFailed } from "../../model/diagnosis";
 import { type Gate, openOutage } from "../../model/gate";
 import { hasClusterChanges, type Finding, type Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
 import { assertKnownCluster } from "../../observe/identity";
 import { toLiveState } from "../../observe/summary";
+import { addedDuration } from "../../plan/lines/estimate";
 import { timeOfDay } from "../../ports";
 import { weakRole } from "../../preflight/rules/access";
 import { describeDroppedDefaults } from "../../settings/dropped-defaults";
@@ -122,8 +124,8 @@ export function createLifecycle(shared: Dependencies): Lifecycle {
     const versionHistory = history && withRestarts(history, call.inputs["__restarts"]);
     const stored = state && { ...state, versionHistory };
     cache.clear();
-    const { closedGate, unreachable, blockers } = last ?? {};
-    return upgrade({ ...call, stored, closedGate, unreachable, blockers }, dependencies);
+    const { closedGate, unreachable, blockers, addedMs } = last ?? {};
+    return upgrade({ ...call, stored, closedGate, unreachable, blockers, addedMs }, dependencies);
   };
   return {
     check: providerCall((given, olds, { __run: run, __secretSettings: _notStored, ...news }) => {
@@ -183,6 +185,7 @@ interface Checked {
   unreachable?: UpgradeError;
   /** The blockers with which the update must fail, once it has released the contained nodes. */
   blockers?: readonly Refusal[];
+  addedMs?: number;
 }
 
 /** The completed inputs and their validation failures. */
@@ -285,6 +288,7 @@ async function checkRequest(
     const findings = preview.findings.map((finding) => warnIfPostponed(finding, preview));
     if (checked !== undefined && findings.some((each, index) => each !== preview.findings[index]))
       checked.closedGate = preview.gate;
+    if (checked !== undefined) checked.addedMs = addedDuration(findings);
     const problems = findProblems({ ...preview, findings });
     const occasion = occasionOf(checked, preview, problems);
     logPending(progress, preview, { storedUid, owner: checked?.owner, occasion });
@@ -337,11 +341,12 @@ async function checkRequest(
 
 function occasionOf(
   checked: Checked | undefined,
-  { planned }: Preview,
+  { planned, findings }: Preview,
   problems: readonly CheckProblem[],
 ): Occasion {
   if (checked?.isPreview !== true && checked?.isUpdate !== true) return undefined;
-  if (problems.length > 0) return "refusal";
+  if (problems.length > 0)
+    return findings.some(({ code }) => code === lastRunFailed) ? "after-failure" : "refusal";
   if (checked.isPreview) return "preview";
   return isRollback(planned.plan.hops[0]) ? "rollback" : "update";
 }

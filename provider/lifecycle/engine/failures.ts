@@ -1,4 +1,4 @@
-import { type Message, msg, redactMessage } from "../../errors/message";
+import { joinMessages, type Message, msg, redactMessage } from "../../errors/message";
 import { withToolCommands } from "../../errors/commands";
 import { openScreen, type Screen } from "../../errors/screen";
 import { explain } from "../../errors/catalogue";
@@ -127,7 +127,8 @@ export function requireRequest(parsed: ReturnType<typeof parseRequest>): Request
   return parsed.request;
 }
 
-/** The cause and the next step, for the top of a refusal. */
-export function describeLastFailure({ message, remedy }: Finding): Message {
-  return msg`${message}\n${withToolCommands(remedy)}`;
+/** The headline, the evidence and the next step, for the top of a refusal. */
+export function describeLastFailure({ headline = "", message, remedy }: Finding): Message {
+  const lines = [headline, message.slice(headline.length).trimStart(), withToolCommands(remedy)];
+  return joinMessages(lines.filter((line) => line !== ""), "\n");
 }

@@ -1,6 +1,6 @@
 import { chain, configSetCommand, pulumiUp } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
-import type { Diagnosis } from "../../model/diagnosis";
+import { type Diagnosis, lastRunFailed } from "../../model/diagnosis";
 import type { TargetVersions } from "../../model/gate";
 import type { Finding, Plan, Planned } from "../../model/plan";
 import type { Request } from "../../model/request";
@@ -9,7 +9,6 @@ import { describeTarget } from "../../model/target-versions";
 import type { Unresolved } from "../../model/unresolved";
 import type { KubernetesApi } from "../../ports";
 import { explainFailure } from "../../run/advice/explain-failure";
-import { mayBeOfChange } from "../../run/advice/failure-facts";
 import { describeFailure, regressionLines } from "../../state/describe-run";
 import { findRepair, versionsToRetry } from "../../state/repair";
 
@@ -21,37 +20,45 @@ interface LaterJob {
   readonly unresolved: Unresolved;
 }
 
+export interface LastFailure extends Finding {
+  /** Undefined for a run that was killed. */
+  readonly errorCode: string | undefined;
+}
+
 /** The explanation of an earlier run's failure, for previews, refusals and commands. Undefined if there is none. */
 export async function readLastFailure(
   { request, snapshot, planned, unresolved }: LaterJob,
   kubernetes: Pick<KubernetesApi, "objects">,
-): Promise<Finding | undefined> {
-  const { hopAtStart: hop, failure, failedChecks } = unresolved;
-  const diagnosis = storedDiagnosis(unresolved, planned);
+): Promise<LastFailure | undefined> {
+  const { hopAtStart: hop, failure } = unresolved;
+  // A killed run and earlier releases have stored none.
+  const diagnosis = unresolved.diagnosis ?? {
+    code: failure ?? "",
+    cause: regressionLines(hop).join(" "),
+  };
   const plan = planned?.plan ?? { hops: [] };
-  const facts = { request, snapshot, plan, hop, diagnosis };
-  const { cause, next } = await explainFailure(facts, kubernetes);
+  const isPlanRefused = planned?.kind === "refused";
+  const facts = { request, snapshot, plan, hop, diagnosis, isPlanRefused };
+  const next = await explainFailure(facts, kubernetes);
+  if (failure === undefined && diagnosis.cause === "" && next === undefined) return undefined;
   const mayRun = planned?.kind === "plan";
-  if (failure === undefined && cause === "" && next === undefined) return undefined;
-  const code = unresolved.diagnosis?.code ?? failure;
-  const ending = code === undefined ? "has not finished" : describeFailure(code, failedChecks);
   return {
-    code: "last-run-failed",
+    code: lastRunFailed,
     severity: "warning",
-    message: `The previous run ${ending}. ${cause}`.trimEnd(),
+    errorCode: diagnosis.code || undefined,
+    headline: diagnosis.headline,
+    message: describeEnding(diagnosis, unresolved),
     remedy: !mayRun && next !== undefined ? next : remedyFor(unresolved, plan, next),
     remedyInRetry: remedyFor(unresolved, plan, undefined),
   };
 }
 
-/** A killed run and earlier releases have stored none. A node that they have changed may still be unhealthy. */
-function storedDiagnosis(
-  { diagnosis, failure = "", hopAtStart: hop }: Unresolved,
-  planned: Planned | undefined,
-): Diagnosis {
-  const stored = diagnosis ?? { code: failure, cause: regressionLines(hop).join(" ") };
-  const needsNodes = planned?.kind === "refused" && !mayBeOfChange(stored);
-  return needsNodes ? { ...stored, code: "PLAN_REFUSED" } : stored;
+/** Begins as the run's own error did. */
+function describeEnding({ code, headline, cause }: Diagnosis, { failedChecks }: Unresolved): string {
+  if (headline !== undefined)
+    return `${headline} ${cause === "" ? "The previous run ended with that." : `In the previous run: ${cause}`}`;
+  const ending = code === "" ? "has not finished" : describeFailure(code, failedChecks);
+  return `The previous run ${ending}. ${cause}`.trimEnd();
 }
 
 /** The request may already be the way back, or a fix. */

@@ -13,7 +13,7 @@ import type { Reporter } from "../../ports";
 type Log = Pick<Reporter, "info" | "warn">;
 
 /** The screen that the findings appear on. A caller that names none gets their full text. */
-export type Occasion = "preview" | "refusal" | "update" | "rollback" | undefined;
+export type Occasion = "preview" | "refusal" | "after-failure" | "update" | "rollback" | undefined;
 
 /** Routine notes can be acted on only before the upgrade starts. */
 export function showsNotes(occasion: Occasion): boolean {
@@ -25,6 +25,17 @@ export const previewRows = 24;
 
 /** These repeat the failure that the user is rolling back. */
 const reasonsToRollBack: readonly string[] = ["last-run-failed", "health-check-closed"];
+
+/** What a failed run may have left. Forecasts would only bury its explanation in the refusal that follows. */
+const leftByRuns: readonly string[] = [
+  "etcd-restored",
+  "installation-pending",
+  "node-contained",
+  "pod-detached",
+  "run-leftover",
+  "upgrade-under-way",
+  "upgrader-at-work",
+];
 
 /** The run logs these itself, so that its report has them. */
 const loggedByRun: readonly string[] = ["overruled", "repair-declared"];
@@ -53,12 +64,8 @@ export function logFindings(
     reporter.info(joinMessages(["During the upgrade:", ...digest.effects], "\n"));
   for (const finding of digest.notes) logFinding(reporter, finding);
   if (digest.rest !== "") reporter.info(digest.rest);
-  if (!hasPointer) return;
-  const hasMore =
-    occasion === "preview"
-      ? digest.isShortened || digest.notes.length > 0
-      : digest.isShortened || findings.length > relevant.length;
-  if (hasMore) reporter.info(detailsPointer);
+  const hasMore = digest.isShortened || digest.notes.length > 0 || findings.length > shown.length;
+  if (hasPointer && hasMore) reporter.info(detailsPointer);
 }
 
 export const detailsPointer: Message = msg`All findings in full, with each object and its node: ${cliCommand("plan", { words: ["--details"] })}`;
@@ -72,6 +79,7 @@ function logFinding(reporter: Log, finding: Finding): void {
 function isShown(finding: Finding, occasion: Occasion): boolean {
   const { code, severity } = finding;
   if (explainsUpdate.includes(code)) return true;
+  if (occasion === "after-failure") return leftByRuns.includes(code);
   // The effects of a drain matter only once the upgrade may start.
   if (isEffect(finding)) return occasion !== "refusal";
   if (occasion === "rollback" && reasonsToRollBack.includes(code)) return false;

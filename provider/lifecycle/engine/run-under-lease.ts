@@ -1,7 +1,9 @@
 import { type Plan } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { StepDurations, UpgradeReport } from "../../model/state";
-import { countCompleted, progressFormatter, planDuration } from "../../plan/lines/estimate";
+import type { ProgressEvent } from "../../model/progress-event";
+import { hopDuration, paceOf } from "../../plan/lines/estimate";
+import { type Overview, progressLine } from "../../plan/lines/progress-line";
 import { rowNames } from "../../plan/lines/row-names";
 import { type Ports, type Talosctl, type Reporter } from "../../ports";
 import type { Stopping } from "../../ports/external";
@@ -35,6 +37,7 @@ interface ApprovedUpgrade extends InitialPlan {
   readonly stopping: Stopping;
   readonly gateCheck: GateCheck;
   readonly plan: Plan;
+  readonly addedMs?: number | undefined;
   /** Its `stopping` applies to changes of the cluster, so it also respects the maintenance windows. */
   readonly release: ReleaseFirst;
 }
@@ -98,32 +101,43 @@ async function openDisplay(upgrade: LeasedUpgrade, dependencies: Dependencies): 
   });
   const rows = rowNames(plan, snapshot.nodes);
   progress.addRows?.(rows);
-  const recorder = await openReport(upgrade, notifyChanged, dependencies);
-  const overviewOf = progressFormatter(
-    (remaining) => planDuration(remaining, { snapshot, request, durations }),
-    countCompleted(plan, snapshot, recorder.nodes),
-  );
+  const show = (next: Overview | undefined): void => {
+    if (next === undefined) return;
+    overview = next.text;
+    progress.overview(next.text, next.count);
+  };
+  const onEvent = (event: ProgressEvent): void => {
+    if (event.kind === "phase-started") notifyChanged();
+    if (event.kind === "node-upgraded") show(line.onUpgraded(event));
+  };
+  const recorder = await openReport(upgrade, onEvent, dependencies);
+  const pace = paceOf({ snapshot, request, durations });
+  const line = progressLine({
+    plan,
+    snapshot,
+    found: recorder.nodes,
+    estimate: (hop) => hopDuration(hop, pace),
+    addedMs: upgrade.addedMs ?? 0,
+  });
   return {
     recorder,
     showPlan: (remaining) => {
       activity.setPlan(remaining, [...rows.keys()]);
-      const { text, count } = overviewOf(remaining);
-      overview = text;
-      progress.overview(text, count);
+      show(line.onPlan(remaining));
     },
   };
 }
 
 function openReport(
   { request, snapshot, cluster, activity, stored, leased }: LeasedUpgrade,
-  onPhase: () => void,
+  onEvent: Reporter["emit"],
   dependencies: Dependencies,
 ): Promise<ReportRecorder> {
   const reporter: Reporter = {
     ...activity.reporter,
     emit: (event) => {
       activity.reporter.emit(event);
-      if (event.kind === "phase-started") onPhase();
+      onEvent(event);
     },
   };
   const earlier = { unfinished: leased.state.unfinished, stored: stored?.report };

@@ -61,6 +61,8 @@ export interface UpgradeCall {
   readonly unreachable?: UpgradeError | undefined;
   /** The blockers that `check` let through, so that contained nodes are released before the update fails with them. */
   readonly blockers?: readonly Refusal[] | undefined;
+  /** What the preflight checks of `check` have added to the plan's estimate. */
+  readonly addedMs?: number | undefined;
 }
 
 interface Upgraded {

@@ -1,7 +1,7 @@
 import { type Finding, type Hop, type Plan, type UpgradeNode, isRebootOnly } from "../../model/plan";
 import type { Parallelism, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import type { ReportedNode, StepDurations } from "../../model/state";
+import type { StepDurations } from "../../model/state";
 import type { NodePatch } from "../../model/changes/parts";
 import { kubeletPatches } from "../../model/changes/node-patches";
 import { minorDistance } from "../../model/version";
@@ -166,57 +166,4 @@ function workerConcurrency(
       ? parallelism.count
       : Math.floor((workers * parallelism.percent) / 100);
   return Math.max(1, Math.min(requested, workers - 1));
-}
-
-/**
- * Formats the progress of a run: `2/5 done, ~4 min`. Each upgrade of a node and each of Kubernetes counts as one; new
- * work raises the total, and a node that is rolled back no longer counts as done.
- * `doneBefore` counts the work of the interrupted run that this one resumes.
- */
-export function progressFormatter(
-  estimate: (plan: Pick<Plan, "hops">) => number,
-  doneBefore = 0,
-): (plan: Pick<Plan, "hops">) => { readonly text: string; readonly count: string } {
-  let done = doneBefore;
-  let before: ReadonlySet<string> = new Set();
-  const seen = new Set<string>();
-  return (plan) => {
-    const pending = plan.hops.flatMap(workKeys);
-    const left = pending.length;
-    const undone = pending.filter((key) => seen.has(key) && !before.has(key)).length;
-    const finished = Math.max(0, before.size + undone - left);
-    done = Math.max(0, done + finished - undone);
-    before = new Set(pending);
-    for (const key of pending) seen.add(key);
-    const count = `${done}/${done + left} done`;
-    return { count, text: left === 0 ? count : `${count}, ${approximately(estimate(plan))}` };
-  };
-}
-
-function workKeys({ kind, to, changes }: Hop): readonly string[] {
-  return changes.map((change) => `${kind} ${to} ${"node" in change ? change.node : ""}`);
-}
-
-/**
- * Counts the completed work of a resumed upgrade: the nodes, and Kubernetes, that have changed since the first run
- * observed them (`found`) and are no longer in the plan.
- */
-export function countCompleted(
-  { hops }: Pick<Plan, "hops">,
-  { nodes }: ClusterSnapshot,
-  found: readonly ReportedNode[],
-): number {
-  const kubernetes = "";
-  const systems = new Map(found.map(({ name, before }) => [name, before]));
-  const done = new Set<string>();
-  for (const { name, talosVersion, schematic, kubeletVersion } of nodes) {
-    const before = systems.get(name);
-    if (before === undefined) continue;
-    if (before.kubeletVersion !== kubeletVersion) done.add(kubernetes);
-    if (before.talosVersion !== talosVersion || before.schematic !== (schematic?.id ?? ""))
-      done.add(name);
-  }
-  for (const change of hops.flatMap(({ changes }) => changes))
-    done.delete("node" in change ? change.node : kubernetes);
-  return done.size;
 }

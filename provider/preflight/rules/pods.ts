@@ -8,6 +8,7 @@ import {
 } from "../../add-ons/match";
 import { obstaclesOfKind, type ProtectedPod } from "../../disruption/assess-node";
 import { findRunningWork, type RunningWork } from "../../disruption/running-work";
+import { providedBy } from "../../disruption/shared-services";
 import { configSetCommand } from "../../errors/commands";
 import { joinMessages, msg } from "../../errors/message";
 import { isSelected } from "../../model/kubernetes-objects";
@@ -15,7 +16,7 @@ import { type Effect, type Finding, type FindingObject, takesLegacyPath } from "
 import { hasPreparingHook, longestDrainMs } from "../../model/request";
 import { counted, describeDuration, groupBy, listed, nameOf } from "../../model/text";
 import type { PlacedPodFacts } from "../../ports/inspection";
-import { podObjects, providedBy, workloadObjects } from "../affected-workloads";
+import { podObjects, workloadObjects } from "../affected-workloads";
 import { assessNodes } from "../assess-nodes";
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { schedulerFor, strandedPodFinder } from "../placement";
@@ -85,7 +86,7 @@ export function insufficientCapacity(facts: Facts): readonly Finding[] {
       message: `The other nodes have no capacity for ${counted(names.length, "pod")} while this one is down: ${listed(names)}.`,
       remedy:
         "Add a node, free requested resources, or widen the pods' node selectors and affinity. Otherwise these pods wait until the node is back.",
-      objects: workloadObjects(pods, (pod) => ({ effect: "no-room", ...providedBy(pod, facts) })),
+      objects: workloadObjects(pods, (pod) => ({ effect: "no-room", ...providedBy(pod, facts.webhooks) })),
     };
   });
 }
@@ -108,7 +109,7 @@ export function localVolumes(facts: Facts): readonly Finding[] {
       objects: workloadObjects(bound, (pod) => ({
         effect: "down-with-node",
         reason: "its volume is on this node only",
-        ...providedBy(pod, facts),
+        ...providedBy(pod, facts.webhooks),
       })),
     };
   });
@@ -192,7 +193,7 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
       objects: workloadObjects(replicas, (pod) => ({
         effect: "down",
         reason: whyNoReplacement(facts, pod) ?? "all its ready replicas are on this node",
-        ...providedBy(pod, facts),
+        ...providedBy(pod, facts.webhooks),
       })),
       ...(helped.length > 0 && { tip: surgeTip }),
     };

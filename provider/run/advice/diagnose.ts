@@ -1,28 +1,36 @@
 import { catalogue } from "../../errors/catalogue";
 import { redact } from "../../errors/redact";
 import { render } from "../../errors/render";
-import { type UpgradeError, hasCode, withValues } from "../../errors/upgrade-error";
+import { type UpgradeError, hasCode } from "../../errors/upgrade-error";
 import { begunRollouts } from "../../model/changes/kubernetes-change";
+import { recordedParts } from "../../model/changes/parts";
 import { type Diagnosis, maxCauseLength } from "../../model/diagnosis";
 import { isFailing } from "../../model/regression";
 import { boundedLine } from "../../model/text";
 import type { BegunHop, ChangedNode } from "../../model/unresolved";
 import { upgradesOf } from "../../state/way-back";
 import { recordFailure, recordSuspectRollouts } from "../begun-hop";
-import { hasKind, causesOf } from "../failure/error-kinds";
+import { hasKind, causesOf, isOfGuards } from "../failure/error-kinds";
 import { isConfirmed } from "../failure/judge";
 import { areAllApiServersFailing } from "../failure/only-api-server";
 import { concludedRegressions, failedNodes } from "../failure/regressions";
-import type { RunState } from "../run-state";
+import { type RollbackOutcome, rollbackOutcome } from "../rollback/outcomes";
+import { isRolledBack, type RunState } from "../run-state";
 import { isStop } from "../stopping";
 import { suspectsEarlierHop } from "./explain-failure";
-import { type FailureFacts, mayBeOfChange } from "./failure-facts";
+import { type FailureFacts, hasRolledBack, mayBeOfChange } from "./failure-facts";
+import { headlineOf } from "./headline";
 import { failsOnUnchangedNodes } from "./unchanged-nodes";
 
 /** What the run record keeps of this failure. */
 export async function diagnose(run: RunState, error: UpgradeError): Promise<Diagnosis> {
-  const cause = boundedLine(causesOf(error).map(describeCause).join(" "), maxCauseLength);
-  const own = { code: error.code, cause };
+  const causes = causesOf(error).map((each) => describeCause(each, error));
+  const own: Diagnosis = {
+    code: error.code,
+    headline: findHeadline(run, error) ?? catalogue[error.code].title,
+    cause: boundedLine(causes.join(" "), maxCauseLength),
+    ...(causesOf(error).every(isOfGuards) && { isOfGuards: true }),
+  };
   const earlier = run.progress.begun.length === 0 ? run.unresolved.diagnosis : undefined;
   if (isStop(error)) return own;
   // A retry that fails on its backup, for example, has learned nothing about the change.
@@ -46,37 +54,61 @@ export async function recordDiagnosis(
     recordSuspectRollouts(run, begunRollouts(run.progress.recordedHop?.kubernetes));
   // The removal of a failed node holds its version, and autoscalers remove a node that its rollback has emptied.
   const isReleased = (node: string): boolean =>
-    error.values["released"] !== undefined && run.progress.cleared.has(node);
+    rollbackOf(run, error)?.isHeld === false && run.progress.cleared.has(node);
   const nodes = failedNodes(run).filter((node) => !isReleased(node));
   await recordFailure(run, error, { diagnosis, nodes });
 }
 
-/** Lets the error of a rollback start with the version that has failed. */
-export function withFailedVersion({ progress }: RunState, error: UpgradeError): UpgradeError {
-  const { recordedHop: hop, restoredVersions } = progress;
-  if (!hasCode(error, "ROLLED_BACK") || !hop?.isUpgrade) return error;
-  // A Talos hop undoes Kubernetes only after its own rollback has not helped.
-  const isOfKubernetes = hop.kind === "kubernetes" || restoredVersions.size > 0;
-  const change = isOfKubernetes ? `Kubernetes ${(hop.kubernetes ?? hop).to}` : `Talos ${hop.to}`;
-  return withValues(error, { change });
+/** The rollback that the error is the result of. */
+function rollbackOf(run: RunState, error: UpgradeError): RollbackOutcome | undefined {
+  return hasRolledBack(error) ? rollbackOutcome(run) : undefined;
 }
 
-function describeCause({ code, explanation }: UpgradeError): string {
-  const { title } = catalogue[code];
+/** Undefined if the error is about something else than what the run has observed of its change. */
+function findHeadline(run: RunState, error: UpgradeError): string | undefined {
+  const { recordedHop: hop, restoredVersions } = run.progress;
+  const rollback = rollbackOf(run, error);
+  const isOfRegression = hasCode(error, "CHANGE_BREAKS_NODE", "CHANGE_BREAKS_PODS");
+  if (hop === undefined || (rollback === undefined && !isOfRegression)) return undefined;
+  const regressions = concludedRegressions(run);
+  // A Talos hop undoes Kubernetes only after its own rollback has not helped.
+  if (hop.kind === "kubernetes" || restoredVersions.size > 0) {
+    const change = `Kubernetes ${(hop.kubernetes ?? hop).to}`;
+    return headlineOf({ change, regressions, rollback, restoredNodes: [] });
+  }
+  const restoredNodes = hop.nodes.map(({ node }) => node).filter((node) => isRolledBack(run, node));
+  const suspects = [...failedNodes(run), ...restoredNodes];
+  const changed = hop.nodes.find(({ node }) => suspects.includes(node));
+  const change = changed && describeBoot(changed, hop);
+  return change && headlineOf({ change, regressions, rollback, restoredNodes });
+}
+
+function describeBoot(changed: ChangedNode, { to }: BegunHop): string {
+  const names = recordedParts(changed, to).map(({ kind }) =>
+    kind === "system" ? `Talos ${to}` : "a new machine configuration",
+  );
+  return names.join(" with ") || "a reboot";
+}
+
+/** The headline is the title of the run's own error. The failures of parallel workers each need theirs. */
+function describeCause({ code, explanation }: UpgradeError, own: UpgradeError): string {
+  const title = code === own.code ? "" : catalogue[code].title;
   // Anyone who may read the Lease would see a hook's output. A refusal is derived again, with its own commands.
   if (code === "HOOK_FAILED" || code === "PLAN_REFUSED") return title;
-  const why = redact(render(explanation));
-  return code === "ROLLED_BACK" ? why : `${title} ${why}`;
+  return `${title} ${redact(render(explanation))}`;
 }
 
 /** Whether the failure has outlasted a counter-test, an automatic rollback or a requested one. */
 function hasPersisted(run: RunState, error: UpgradeError): boolean {
   const { recordedHop: hop } = run.progress;
+  const rollback = rollbackOf(run, error);
   const regressions = concludedRegressions(run).filter(isFailing);
-  // Any node that still has the change can fail a health check.
-  const isOfCheck = regressions.some(({ signal }) => signal === "health-check");
-  if (isOfCheck && error.values["remaining"] !== undefined) return false;
-  if (error.code === "ROLLBACK_DID_NOT_HELP" && error.values["released"] !== undefined) return true;
+  if (rollback?.hasHelped === false) {
+    // Any node that still has the change can fail a health check.
+    const isOfCheck = regressions.some(({ signal }) => signal === "health-check");
+    if (isOfCheck && rollback.isPartial) return false;
+    if (!rollback.isHeld) return true;
+  }
   if (
     regressions.length > 0 &&
     regressions.every(({ evidence }) => evidence.withoutChange === "keeps-failing")

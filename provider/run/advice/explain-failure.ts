@@ -20,30 +20,37 @@ import { restoreConfigurations, stagedWarning } from "./previous-configurations"
 import { restoreSystems, isTalosIrreversible } from "./previous-systems";
 import { requestPreviousKubernetes, requestPreviousVersions } from "./previous-versions";
 
-export interface Explanation {
-  readonly cause: string;
-  /** What to do first. Undefined if the advice of the error itself is all there is. It never accepts the failure. */
-  readonly next: Message | undefined;
-}
-
 type ObjectReader = Pick<KubernetesApi, "objects">;
 
-/** The explanation that the first error, later jobs, `status`, the pull request and webhooks all show. */
+/**
+ * What to do first, as the first error, later jobs, `status`, the pull request and webhooks all show it. Undefined if the
+ * advice of the error itself is all there is. It never accepts the failure.
+ */
 export async function explainFailure(
   facts: FailureFacts,
   kubernetes: ObjectReader,
-): Promise<Explanation> {
+): Promise<Message | undefined> {
   const { nodes, unreadable } = facts.snapshot;
-  const lines = (await nextSteps(facts, kubernetes)).filter((line) => line !== undefined);
-  const next = withAddresses(joinMessages(lines, "\n"), [...nodes, ...unreadable]);
-  return { cause: facts.diagnosis.cause, next: lines.length === 0 ? undefined : next };
+  const wayBack = (await nextSteps(facts, kubernetes)).filter((line) => line !== undefined);
+  const lines = facts.diagnosis.isOfGuards ? waitingFirst(wayBack) : wayBack;
+  if (lines.length === 0) return undefined;
+  return withAddresses(joinMessages(lines, "\n"), [...nodes, ...unreadable]);
+}
+
+/** A guard fails for a while after any reboot, and going back takes more of them. */
+function waitingFirst(wayBack: readonly Message[]): readonly Message[] {
+  const wait =
+    "Wait until the check passes. It only guards the next change, and the next run then continues.";
+  if (wayBack.length === 0) return [wait];
+  return [wait, msg`If it keeps failing because of the upgrade: ${joinMessages(wayBack, "\n")}`];
 }
 
 type Steps = readonly (Message | undefined)[];
 
 async function nextSteps(facts: FailureFacts, kubernetes: ObjectReader): Promise<Steps> {
-  const { hop, diagnosis, failedNow = [] } = facts;
-  if (hop === undefined || (failedNow.length === 0 && !mayBeOfChange(diagnosis))) return [];
+  const { hop, diagnosis, failedNow = [], isPlanRefused = false } = facts;
+  const needsWayBack = failedNow.length > 0 || isPlanRefused || mayBeOfChange(diagnosis);
+  if (hop === undefined || !needsWayBack) return [];
   if (diagnosis.failsWithoutChange) {
     // Such a test says nothing about the parts of Kubernetes that all nodes share.
     const shared = clusterWideChange(hop);

@@ -21,6 +21,8 @@ export interface FailureFacts {
   readonly before?: ClusterSnapshot;
   /** The next run would find no Kubernetes API, and the failure may not be recorded either. */
   readonly isUnreachable?: boolean;
+  /** Whatever the last run has failed on, a node that it has changed may be why no run can start. */
+  readonly isPlanRefused?: boolean;
 }
 
 /** The node, if it is known as it is now. What it runs shows which remedies have been applied. */

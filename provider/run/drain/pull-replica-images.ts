@@ -1,6 +1,6 @@
 import { isSelected } from "../../model/kubernetes-objects";
-import { groupBy } from "../../model/text";
-import { PortError } from "../../ports";
+import { groupBy, listed } from "../../model/text";
+import { PortError, unlessPortError } from "../../ports";
 import type { SchedulingFacts } from "../../ports/scheduling";
 import { pendingTurns } from "../progress";
 import { perRun, type RunState } from "../run-state";
@@ -17,6 +17,9 @@ import {
   workloadOf,
   type WorkloadRef,
 } from "../../workloads/workload";
+import { findOwnObstacle, isServingReplica } from "../../disruption/surge/plan-surge";
+import { readDeployments } from "../../disruption/surge/read-deployments";
+import { providedBy } from "../../disruption/shared-services";
 import { findLastReplicas } from "./last-replicas";
 import type { UpgradeNode } from "../../model/plan";
 
@@ -63,10 +66,12 @@ export async function pullReplicaImages(
     return;
   }
   const deadline = clock.now() + run.request.drain.timeoutMs;
-  const needed = choosePulls(run, { node, workloads, facts });
+  const needed = await inOrderOfNeed(run, choosePulls(run, { node, workloads, facts }));
+  const mayStart = (): boolean => clock.now() < deadline && !run.stopping.signal.aborted;
   await onEachNode(needed, async (pull) => {
-    if (clock.now() < deadline && !run.stopping.signal.aborted) await pullOnce(run, pull);
+    if (mayStart()) await pullOnce(run, pull);
   });
+  reportSkipped(run, node, needed);
   const obstacles: StartObstacle[] = [];
   for (const each of needed) {
     const { pod, image } = each;
@@ -79,8 +84,44 @@ export async function pullReplicaImages(
   refuseObstacles(run, node, obstacles);
 }
 
+/** First the images of the pods that will be down, because the time may not suffice for all. A surge hides its pull. */
+async function inOrderOfNeed(
+  { ports, request }: RunState,
+  needed: readonly NeededImage[],
+): Promise<readonly NeededImage[]> {
+  const images = new Set(needed.map(({ image }) => image));
+  if (images.size * pullOptions.deadlineMs <= request.drain.timeoutMs) return needed;
+  const selected = needed
+    .map(({ pod }) => pod)
+    .filter((pod) => isServingReplica(pod) && isSelected(request.drain.surge, pod.labels));
+  // The drain checks permissions, admission and capacity. A wrong guess here only changes the order.
+  const reads = {
+    objects: ports.kubernetes.objects,
+    mayPatchPods: () => Promise.resolve(true),
+    dryRunDetachment: () => Promise.resolve(undefined),
+  };
+  const deployments = (await unlessPortError(readDeployments(reads, selected))) ?? new Map();
+  const view = { request, deployments, replicas: new Map() };
+  const rank = ({ pod }: NeededImage): number => {
+    if (selected.includes(pod) && findOwnObstacle(pod, view) === undefined) return 2;
+    return providedBy(pod).provides === undefined ? 1 : 0;
+  };
+  return needed.toSorted((left, right) => rank(left) - rank(right));
+}
+
+function reportSkipped(run: RunState, node: string, needed: readonly NeededImage[]): void {
+  const isSkipped = ({ pulls }: NeededImage): boolean =>
+    pulls.length > 0 && pulls.every((pull) => !pulledImages(run).has(`${pull.node} ${pull.image}`));
+  const workloads = new Set(needed.filter(isSkipped).map(({ pod }) => workloadName(pod)));
+  if (workloads.size === 0 || run.stopping.signal.aborted) return;
+  run.ports.reporter.info(
+    `${node}: drain.timeoutSeconds leaves no time to pull the images of ${listed([...workloads])} in advance`,
+    "progress",
+  );
+}
+
 /**
- * Pulls for the last replicas of the node that may come next, while `verify` waits for a rebooted control-plane node.
+ * Pulls for the last replicas of the node that may come next, while `verify` waits for a rebooted node.
  * Only a pull that succeeds counts, so `pullReplicaImages` repeats and evaluates any other.
  */
 export async function pullingAhead(
@@ -90,7 +131,9 @@ export async function pullingAhead(
 ): Promise<void> {
   const cancellation = new AbortController();
   const signal = AbortSignal.any([cancellation.signal, run.stopping.signal]);
-  const pulls = Promise.allSettled([pullForNextNodes(run, rebooted, signal)]);
+  let isVerified = false;
+  const mayStart = (): boolean => !isVerified && !signal.aborted;
+  const pulls = Promise.allSettled([pullForNextNodes(run, rebooted, { signal, mayStart })]);
   try {
     await verify();
   } catch (error) {
@@ -98,6 +141,8 @@ export async function pullingAhead(
     cancellation.abort();
     throw error;
   } finally {
+    // Later pulls would overlap with nothing, and the next node has its own limit for them.
+    isVerified = true;
     await pulls;
   }
 }
@@ -105,19 +150,16 @@ export async function pullingAhead(
 async function pullForNextNodes(
   run: RunState,
   rebooted: string,
-  signal: AbortSignal,
+  { signal, mayStart }: { readonly signal: AbortSignal; readonly mayStart: () => boolean },
 ): Promise<void> {
-  const { kubernetes, talosctl, clock } = run.ports;
-  // A registry that hangs costs the time of one pull.
-  const deadline = clock.now() + pullOptions.deadlineMs;
+  const { kubernetes, talosctl } = run.ports;
   for (const node of nextNodes(run, rebooted)) {
     const workloads = await findLastReplicas(run, node, []);
     if (workloads.length === 0) continue;
     const facts = await kubernetes.scheduling(namespacesOf(workloads));
-    const needed = choosePulls(run, { node, workloads, facts, rebooted });
+    const needed = await inOrderOfNeed(run, choosePulls(run, { node, workloads, facts, rebooted }));
     await onEachNode(needed, async ({ node: name, address, image }) => {
-      if (signal.aborted || clock.now() >= deadline) return;
-      if (pulledImages(run).has(`${name} ${image}`)) return;
+      if (!mayStart() || pulledImages(run).has(`${name} ${image}`)) return;
       const { exitCode } = await talosctl.pullImage(address, image, { ...pullOptions, signal });
       if (exitCode === 0) pulledImages(run).add(`${name} ${image}`);
     });
@@ -127,7 +169,9 @@ async function pullForNextNodes(
 /** The order of the control-plane nodes is not known yet. */
 function nextNodes(run: RunState, rebooted: string): readonly string[] {
   const waiting = (kind: UpgradeNode["kind"]): readonly string[] =>
-    pendingTurns(run, kind).flatMap(({ node }) => (node === rebooted ? [] : node));
+    pendingTurns(run, kind).flatMap(({ node }) =>
+      node === rebooted || run.progress.nodes.inFlight.has(node) ? [] : node,
+    );
   const controlPlane = waiting("upgrade-control-plane-node");
   return controlPlane.length > 0 ? controlPlane : waiting("upgrade-worker").slice(0, 1);
 }

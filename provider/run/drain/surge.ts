@@ -62,7 +62,7 @@ export async function withReplacements<Result>(
   }
 }
 
-/** Also warns of the last replicas that get no replacement. Throws PortError. */
+/** Also names the last replicas that get no replacement. Throws PortError. */
 async function chooseSurges(run: RunState, node: string): Promise<readonly Surge[]> {
   const { request, progress } = run;
   const { kubernetes, reporter } = run.ports;
@@ -83,17 +83,22 @@ async function chooseSurges(run: RunState, node: string): Promise<readonly Surge
   const plan = await planner.plan({ node, pods, pdbs }, isLast);
 
   const surges: Surge[] = [];
+  const pausing: { workload: string; reason: string }[] = [];
   for (const [workload, here] of groupBy(pods, workloadName)) {
     const outcome = plan.get(workload);
     if (outcome === "surges") {
       const pod = here.find(({ isDetached }) => isDetached) ?? here[0];
       surges.push({ pod, readyBefore: ready.get(workload)?.length ?? here.length });
     } else if (outcome !== undefined && isLast(workload) && !leaveInTurn(here, request)) {
-      reporter.warn(
-        `${node}: runs the last ready replica of ${workload}, and no replacement starts first: ${surgeObstacles[outcome]}`,
-      );
+      pausing.push({ workload, reason: surgeObstacles[outcome] });
     }
   }
+  // The update has begun with the table of these effects.
+  for (const [reason, group] of groupBy(pausing, (each) => each.reason))
+    reporter.info(
+      `${node}: runs the last ready replica of ${listed(group.map(({ workload }) => workload))}, and no replacement starts first: ${reason}`,
+      "progress",
+    );
   return surges;
 }
 
@@ -128,7 +133,7 @@ export function countingDetachedPods(run: RunState): Ports {
 }
 
 /**
- * Leaves out the Deployments that the drain tries to keep available. It warns of those itself if it cannot.
+ * Leaves out the Deployments that the drain tries to keep available. It names those itself if it cannot.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED.
  */

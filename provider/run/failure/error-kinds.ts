@@ -70,6 +70,13 @@ export function hasKind(error: unknown, ...wanted: readonly ErrorKind[]): boolea
   return causesOf(error).some(({ code }) => wanted.some((kind) => kind === kindOfCode(code)));
 }
 
+/** The cause of HEALTH_CHECK_CLOSED if every failing check has `guardOnly`. */
+export const failingGuards = Symbol("only guards fail");
+
+export function isOfGuards({ cause }: UpgradeError): boolean {
+  return cause === failingGuards;
+}
+
 /** Whether the error describes how a reboot has ended. */
 export function isOfBoot(error: unknown): boolean {
   return hasKind(error, "bad-boot", "stuck", "fell-back");

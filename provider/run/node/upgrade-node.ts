@@ -190,8 +190,10 @@ async function changeSystem(turn: NodeTurn): Promise<void> {
   await takeOutOfService(turn);
   await install(turn);
   await reboot(turn);
-  if (turn.node.role === "worker") return verifyAndReturn(turn);
-  // It can pull once it is ready, and its static pods take a while longer.
+  // Workers that take their turns together would pull for the same next one.
+  if (turn.node.role === "worker" && turn.run.progress.nodes.inFlight.size > 1)
+    return verifyAndReturn(turn);
+  // It can pull once it is ready, and its pods take a while longer.
   await awaitNodeReady(turn.run, turn.change, turn.bootId);
   await pullingAhead(turn.run, turn.node.name, () => verifyAndReturn(turn));
 }

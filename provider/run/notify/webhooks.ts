@@ -54,8 +54,8 @@ export function webhookRequest(webhook: Webhook, notification: Notification): Ex
   const { summary, ...facts } = withoutSecretValues(notification);
   const { cluster, stack, error } = facts;
   const subject = stack === undefined ? cluster : `${cluster} (stack ${stack})`;
-  let message = `${subject}: ${summary}`;
-  if (error !== undefined) message += `\n${error}`;
+  // A notification shows only the start, which must be the headline of a failure.
+  const message = `${subject}: ${error === undefined ? summary : `${error}\n(${summary})`}`;
   // Slack and Mattermost display `text`. Other receivers can use the remaining fields.
   const body = { text: escapeForChat(message), ...facts };
   const request = { method: "POST", url, headers, body, deadlineMs } as const;

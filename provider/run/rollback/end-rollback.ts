@@ -7,7 +7,7 @@ import { isCleared, isConfirmed, type ObservedRegression, originOf } from "../fa
 import { recordedRegressions, reportRegression } from "../failure/regressions";
 import { toUpgradeError } from "../run-result";
 import type { RunState } from "../run-state";
-import { problemOf, summarize } from "./outcomes";
+import { noteRollbackOutcome, problemOf, summarize } from "./outcomes";
 
 /** What is known of one version after its rollback. */
 export interface HoldFacts {
@@ -73,11 +73,15 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
   const futile = changes
     .flatMap(({ regressions }) => regressions)
     .filter((each) => !hasRecovered(each));
-  if (!verdicts.includes("held")) recordFutileTests(run, futile.map(originOf));
+  const isHeld = verdicts.includes("held");
+  if (!isHeld) recordFutileTests(run, futile.map(originOf));
+  const remaining = changes.flatMap((change) => change.remaining);
+  const hasHelped = problem === undefined;
+  noteRollbackOutcome(run, { hasHelped, isHeld, isPartial: remaining.length > 0 });
   const values = {
     failure,
     undone: changes.flatMap(({ undone }) => undone).join(", and ") || "nothing",
-    ...(!verdicts.includes("held") && { released: "yes" }),
+    ...(!isHeld && { released: "yes" }),
   };
   if (problem === undefined) {
     // From now on the rejected change holds the hop back, and that has its own way to be accepted.
@@ -86,7 +90,6 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
       values: { ...values, ...(untested.length > 0 && { untested: listed(untested) }) },
     });
   }
-  const remaining = changes.flatMap((change) => change.remaining);
   return new UpgradeError("ROLLBACK_DID_NOT_HELP", {
     values: {
       ...values,

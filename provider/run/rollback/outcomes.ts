@@ -1,8 +1,30 @@
 import { explain } from "../../errors/catalogue";
 import { type Message, msg } from "../../errors/message";
+import { render } from "../../errors/render";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { perRun, type RunState } from "../run-state";
 import { isStop } from "../stopping";
+
+/** How the run's rollback has ended. */
+export interface RollbackOutcome {
+  /** Nothing fails any more. */
+  readonly hasHelped: boolean;
+  /** Later runs refuse the change. */
+  readonly isHeld: boolean;
+  /** Something still runs the change. */
+  readonly isPartial: boolean;
+}
+
+const ended = perRun((): { outcome?: RollbackOutcome } => ({}));
+
+export function noteRollbackOutcome(run: RunState, outcome: RollbackOutcome): void {
+  ended(run).outcome = outcome;
+}
+
+/** Undefined unless the run has finished a rollback. */
+export function rollbackOutcome(run: RunState): RollbackOutcome | undefined {
+  return ended(run).outcome;
+}
 
 const refusals = perRun((): string[] => []);
 
@@ -27,15 +49,16 @@ export async function problemOf(verification: Promise<void>): Promise<UpgradeErr
   }
 }
 
-/** The error as a part of another one. */
+/** The error as a part of another one, whose code is the only one that the user sees. */
 export function summarize({ code, values, explanation }: UpgradeError): Message {
   if (code === "CLUSTER_CALL_FAILED") return explanation;
   // What the error presumes about its cause is outdated once a rollback has tested that.
   const { node = "a changed node", workload, symptom, others } = values;
   if (symptom !== undefined) {
     const more = others === undefined ? "" : msg` Also failing: ${others}.`;
-    const subject = workload === undefined ? msg`On ${node}` : msg`${workload} on ${node}`;
-    return msg`${subject}: ${symptom}.${more} (${code})`;
+    if (workload !== undefined) return msg`${workload} on ${node}: ${symptom}.${more}`;
+    const namesNode = render(msg`${symptom}`).includes(render(msg`${node}`));
+    return msg`${namesNode ? "" : msg`On ${node}: `}${symptom}.${more}`;
   }
-  return msg`${explain(code, values).title} ${explanation} (${code})`;
+  return msg`${explain(code, values).title} ${explanation}`;
 }

@@ -254,7 +254,11 @@ interface HealthCheck {
  * that passed or does not apply is OK or SKIP (pkg/cluster/check/check.go, v1.9 to v1.14).
  */
 export function failingHealthCheck(output: string): HealthCheck | undefined {
-  const lines = output.split("\n").flatMap((line) => {
+  // Several errors are a list below the status (v1.13.9 pkg/cluster/check/nodes.go, service.go).
+  const joined = output
+    .replace(/\d+ errors? occurred:\s*\* /g, "")
+    .replace(/\s*\n\s*\* /g, "; ");
+  const lines = joined.split("\n").flatMap((line) => {
     const match = /waiting for ([^:]+): (.*)$/.exec(line.trim());
     return match?.[1] === undefined || match[2] === undefined
       ? []

@@ -47,11 +47,16 @@ function readReport(since) {
   return report("--json", "ignore") === "" ? "" : report("--markdown");
 }
 
-/** The details come from the cluster and from users, so they are indented: Markdown interprets nothing in a code block. */
-function writeSummary(result, details, report) {
-  const lines = details.flatMap((detail) => detail.split(/[\r\n]+/)).map((line) => `    ${line}`);
+/** Details come from the cluster and from users, so they are indented: Markdown interprets nothing in a code block. */
+function indent(details) {
+  return details.flatMap((detail) => detail.split(/[\r\n]+/)).map((line) => `    ${line}`);
+}
+
+/** The job's log has the errors already, so only the summary gets them. */
+function writeSummary(result, { details = [], errors = [], report }) {
+  const lines = indent([...details, ...errors]);
   const parts = [`**${result}** Stack: \`${env.STACK}\``, lines.join("\n"), report];
-  console.log([result, ...lines].join("\n"));
+  console.log([result, ...indent(details)].join("\n"));
   fs.appendFileSync(
     env.GITHUB_STEP_SUMMARY ?? "summary.md",
     `${parts.filter(Boolean).join("\n\n")}\n`,
@@ -154,13 +159,16 @@ async function up() {
   await followLog(() => pulumi.exitCode === null && pulumi.signalCode === null);
 
   const report = readReport(since);
-  if (pulumi.exitCode === 0) return writeSummary(...describeSuccess(), report);
+  if (pulumi.exitCode === 0) {
+    const [result, details] = describeSuccess();
+    return writeSummary(result, { details, report });
+  }
   // A report has the error already.
   const errors = report === "" ? readErrors() : [];
   if (!isCancelled && wasStopped())
-    return writeSummary("Not yet: the run stopped early. A later one continues.", errors, report);
+    return writeSummary("Not yet: the run stopped early. A later one continues.", { errors, report });
   process.exitCode = 1;
-  writeSummary(isCancelled ? "Cancelled." : "Failed.", errors, report);
+  writeSummary(isCancelled ? "Cancelled." : "Failed.", { errors, report });
 }
 
 function isAlive(pid) {
@@ -179,7 +187,7 @@ async function wait() {
   if (!fs.existsSync(runFile)) return;
   const { pid, since } = JSON.parse(fs.readFileSync(runFile, "utf8"));
   await followLog(() => isAlive(pid));
-  writeSummary("Cancelled.", [], readReport(since));
+  writeSummary("Cancelled.", { report: readReport(since) });
 }
 
 await (process.argv[2] === "--wait" ? wait() : up());

@@ -121,7 +121,7 @@ function reasonsOf(error: unknown): readonly Reason[] {
   // The failure of the previous run precedes the refusals, and is not one of them.
   const refusals = String(values["list"])
     .split(/\n(?=\[[\w-]+\])/)
-    .filter((line, index) => index > 0 || !line.startsWith("The previous run "));
+    .filter((line, index) => index > 0 || line.startsWith("["));
   return refusals.map((line) => ({
     code: /^\[([\w-]+)\]/.exec(line)?.[1] ?? ("PLAN_REFUSED" satisfies ErrorCode),
     values: {},

@@ -1,76 +1,9 @@
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { openScreen } from "../../../provider/errors/screen";
-import { createLifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import { projectRoot } from "../../../scripts/project-root";
-import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { pastedSettings } from "../../support/paste";
 import { withSettings } from "../runner/config-commands";
-import { startProcess } from "../runner/engine-process";
-import { talosconfig } from "../runner/fixture";
-import { up } from "../runner/pulumi";
-import { simulatedStack } from "../simulated-stack";
-
-const running = { talosVersion: "1.13.4", kubernetesVersion: "1.35.1" };
-
-/** `preview` and `up` return what Pulumi prints under Diagnostics for the resource. */
-async function adoptedStack(options: CreateClusterOptions) {
-  const { sim, files, state, settle } = simulatedStack({ ...running, ...options });
-  const run = async (isPreview: boolean, request: Properties): Promise<string> => {
-    const lines: string[] = [];
-    const process = { sim, files, name: `job-${sim.clock.now()}`, onLine: () => undefined };
-    const { dependencies } = startProcess(process);
-    const lifecycle = createLifecycle({
-      ...dependencies,
-      openProgress: (urn, screen = openScreen(undefined)) => ({
-        ...dependencies.openProgress(urn),
-        info: (line, kind) => {
-          if (kind !== "progress") lines.push(screen(line));
-        },
-        warn: (line) => void lines.push(`warning: ${screen(line)}`),
-      }),
-    });
-    const news = {
-      ...running,
-      talosconfig: await talosconfig(),
-      backup: { directory: "/backups" },
-      drain: { surge: true },
-      __provider: "simulated",
-      __urn: "urn:pulumi:prod::clusters::pulumi-nodejs:dynamic/talos:Talos::cluster",
-      __run: { isPreview },
-      ...request,
-    };
-    if (isPreview) {
-      const { failures } = await settle(lifecycle.check(state.inputs, news));
-      lines.push(...failures.map(({ reason }) => `error: ${reason}`));
-    } else {
-      const outcome = await settle(up(lifecycle, state, news));
-      if (outcome.kind !== "done")
-        lines.push(...outcome.reasons.map(({ text }) => `error: ${text}`));
-    }
-    return `${lines.join("\n")}\n`;
-  };
-  await run(false, {});
-  return {
-    sim,
-    preview: (request: Properties) => run(true, request),
-    up: (request: Properties) => run(false, request),
-  };
-}
-
-/** RECORD=1 rewrites the file. What depends on the simulator's timing is replaced. */
-function assertRecorded(name: string, screen: string): void {
-  const steady = screen
-    .replace(/demo-\d+-\d+T\d+Z/g, "demo-…")
-    .replace(/\b[\da-f]{8}\b|(?<=-)[\da-f]{9,10}-\w{5}\b/g, "…")
-    .replace(/\d+(?= bytes| keys)|(?<=revision )\d+|(?<=Done in )[^:]+/g, "…");
-  const path = join(projectRoot(), "test/simulation/screens", `${name}.txt`);
-  if (process.env["RECORD"] === "1") writeFileSync(path, steady);
-  assert.equal(steady, readFileSync(path, "utf8"));
-}
+import { adoptedStack, rowsOf } from "./adopted-stack";
+import { assertRecorded } from "./recorded";
 
 describe("the screens that users read most", () => {
   it("a refusal on a small cluster, whose pasted commands resolve it", async () => {
@@ -116,9 +49,32 @@ describe("the screens that users read most", () => {
       workloads: [{ namespace: "shop", name: "web", replicas: 2, minAvailable: 1 }],
     });
     injectDefect(stack.sim, { kind: "pod-network-down", talosVersion: "1.13.14" });
-    assertRecorded(
-      "automatic-rollback",
-      await stack.up({ talosVersion: "1.13.14", rollbackOnFailure: true }),
-    );
+    const request = { talosVersion: "1.13.14", rollbackOnFailure: true };
+    const failure = await stack.up(request);
+    assertRecorded("automatic-rollback", failure);
+    const nextJob = await stack.up(request);
+    assertRecorded("next-job", nextJob);
+    assert.ok(rowsOf(nextJob) <= 12);
+    const headline = /^error: (.*)/m.exec(failure)?.[1] ?? assert.fail();
+    assert.ok(nextJob.startsWith(`error: ${headline}`));
+    assert.ok((await stack.status(request)).startsWith(headline));
+    for (const screen of [failure, nextJob])
+      assert.equal(screen.match(/\b[A-Z]+(?:_[A-Z]+)+\b/g)?.length, 1, screen);
+  });
+
+  it("a failed check that only guards, whose first advice is to wait in every job", async () => {
+    const stack = await adoptedStack({});
+    const expr = '!status.nodeInfo.osImage.contains("1.13.14")';
+    const check = { apiVersion: "v1", kind: "Node", expr, timeout: "30s", guardOnly: true };
+    const request = { talosVersion: "1.13.14", healthChecks: [check] };
+    assert.match(await stack.up(request), /^Do next: Wait[^]*talosVersion 1\.13\.4/m);
+    assert.match(await stack.status(request), /^.*\n.*\nWait[^]*talosVersion 1\.13\.4/);
+  });
+
+  it("the progress line, which moves during a Kubernetes hop", async () => {
+    const stack = await adoptedStack({});
+    await stack.up({ kubernetesVersion: "1.35.12" });
+    const counts = new Set(stack.overviews.flatMap((line) => /^(\d+)\/9 /.exec(line)?.[1] ?? []));
+    assert.equal([...counts].join(""), "0123456789");
   });
 });

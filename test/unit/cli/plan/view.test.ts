@@ -73,9 +73,11 @@ describe("describeView", () => {
       `2 hops, 1 reboot
 hop 1 of 2: Kubernetes 1.34.1 → 1.35.1
 
-Findings
+Before you upgrade
 blocker  [worker-1] PodDisruptionBudget shop/web allows no disruptions. Add a replica to shop/web. (drain-blocked-by-budget)
 warning  Cannot check whether the image exists. The nodes pull it first. (image-unknown)
+
+Notes
 note     Cannot check whether the image exists. The nodes pull it first. (image-unknown)
 `,
     );

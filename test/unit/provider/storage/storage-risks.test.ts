@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { mergeFindings } from "../../../../provider/findings/merge";
 import { render } from "../../../../provider/errors/render";
 import type { Fields } from "../../../../provider/model/fields";
 import type { UpgradeNode } from "../../../../provider/model/plan";
@@ -373,7 +374,7 @@ describe("previewStorage", () => {
     assert.match(render(forced?.remedy ?? ""), toPause);
   });
 
-  it("merges a finding that applies to several nodes", async () => {
+  it("reports a risk of several nodes so that screens merge it", async () => {
     const osd = (nodeName: string) => ({
       metadata: { namespace: "rook", labels: { app: "rook-ceph-osd" } },
       spec: { nodeName },
@@ -381,10 +382,10 @@ describe("previewStorage", () => {
     const CephCluster = [{ metadata: { namespace: "rook" } }];
     const ceph: Objects = { CephCluster, Pod: ["w-1", "w-2"].map(osd) };
     const found = await preview({ objects: ({ kind }) => Promise.resolve(ceph[kind]) });
-    const message = "w-1, w-2: Rook reports no Ceph status …";
+    const message = "Rook reports no Ceph status … w-2.";
     assertLike(
-      found.map((each) => [each.node, each.message]),
-      [[undefined, message]],
+      mergeFindings(found).map((each) => [each.node, each.message]),
+      [["w-1", message]],
     );
   });
 

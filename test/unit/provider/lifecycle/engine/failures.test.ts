@@ -66,5 +66,3 @@ describe("describeFinding", () => {
     assert.match(render(describeFinding(finding("note"))), /^The budget/);
   });
 });
-
-describe("describeFinding", () => {});

@@ -5,15 +5,16 @@ import { logFindings } from "../../../../../provider/lifecycle/engine/log-findin
 import { gateClosed } from "../../../../../provider/model/gate";
 
 describe("logFindings", () => {
-  const occasions = [undefined, "preview", "refusal", "update", "rollback"] as const;
+  const occasions = [undefined, "preview", "refusal", "after-failure", "update", "rollback"] as const;
   for (const [severity, code, expected] of [
-    ["blocker", "any", "- - - - -"],
-    ["warning", "any", "ABC ABC ABC ABC ABC"],
-    ["warning", "last-replica", "ABC ABC - ABC ABC"],
-    ["warning", "last-run-failed", "ABC ABC ABC ABC -"],
-    ["note", "any", "ABC AB - - -"],
-    ["note", "nodes-held", "ABC AB AB AB AB"],
-    ["note", gateClosed, "ABC ABC ABC ABC ABC"],
+    ["blocker", "any", "- - - - - -"],
+    ["warning", "any", "ABC ABC ABC - ABC ABC"],
+    ["warning", "run-leftover", "ABC ABC ABC ABC ABC ABC"],
+    ["warning", "last-run-failed", "ABC ABC ABC - ABC -"],
+    ["note", "any", "ABC AB - - - -"],
+    ["note", "application-needs-action", "ABC ABC - - - -"],
+    ["note", "nodes-held", "ABC AB AB - AB AB"],
+    ["note", gateClosed, "ABC ABC ABC ABC ABC ABC"],
   ] as const)
     it(`logs these sentences of the ${severity} ${code} on each occasion: ${expected}`, () => {
       const logged = occasions.map((occasion) => {

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import type { Hop, UpgradeNode } from "../../../../../provider/model/plan";
 import {
   approximately,
-  progressFormatter,
   hopDuration,
   nodesDuration,
   type Pace,
@@ -66,49 +65,6 @@ describe("assumedPace", () => {
       [estimate(3, 1), estimate(50, 1), estimate(50, 10)],
       ["~10 min", "~54 min", "~26 min"],
     );
-  });
-});
-
-/** Each argument is a hop, with one letter for each pending node. */
-const plansOf = (...hops: readonly string[]) => ({
-  hops: hops.map(
-    (nodes) => ({ changes: Array.from(nodes, (node) => ({ node })) }) as unknown as Hop,
-  ),
-});
-
-describe("progressFormatter", () => {
-  function textFormatter(...given: Parameters<typeof progressFormatter>) {
-    const format = progressFormatter(...given);
-    return (plan: Parameters<typeof format>[0]) => format(plan).text;
-  }
-
-  it("reports progress across all hops and the remaining time", () => {
-    const format = textFormatter(({ hops }) => hops.length * 120_000);
-    assert.equal(format(plansOf("k", "abcde")), "0/6 done, ~4 min");
-    assert.equal(format(plansOf("abcde")), "1/6 done, ~2 min");
-    assert.equal(format(plansOf("cde")), "3/6 done, ~2 min");
-    assert.equal(format(plansOf()), "6/6 done");
-  });
-
-  it("continues the count of an earlier run", () => {
-    const format = textFormatter(() => 60_000, 2);
-    assert.equal(format(plansOf("cde")), "2/5 done, ~1 min");
-    assert.equal(format(plansOf("de")), "3/5 done, ~1 min");
-  });
-
-  it("counts nodes that join during the run", () => {
-    const format = textFormatter(() => 60_000);
-    format(plansOf("ab"));
-    assert.equal(format(plansOf("b")), "1/2 done, ~1 min");
-    assert.equal(format(plansOf("bcd")), "1/4 done, ~1 min");
-  });
-
-  it("does not count a node that was rolled back", () => {
-    const format = textFormatter(() => 60_000);
-    format(plansOf("abcd"));
-    assert.equal(format(plansOf("bcd")), "1/4 done, ~1 min");
-    assert.equal(format(plansOf("abcd")), "0/4 done, ~1 min");
-    assert.equal(format(plansOf("bcd")), "1/4 done, ~1 min");
   });
 });
 

@@ -6,6 +6,7 @@ import type { BegunHop } from "../../../../../provider/model/unresolved";
 import { withoutFailedRecommendations } from "../../../../../provider/plan/failed-versions";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
+import type { FailureFacts } from "../../../../../provider/run/advice/failure-facts";
 import { explainFailure } from "../../../../../provider/run/advice/explain-failure";
 
 const node = "demo-worker-1";
@@ -30,6 +31,7 @@ const upgrade: BegunHop = {
 interface Case {
   readonly hop?: Partial<BegunHop>;
   readonly diagnosis?: Partial<Diagnosis>;
+  readonly facts?: Partial<FailureFacts>;
   /** The Talos version that the advice requests. */
   readonly offers: string | undefined;
 }
@@ -42,6 +44,11 @@ const cases: Readonly<Record<string, Case>> = {
     offers: undefined,
   },
   "a failed hook": { diagnosis: { code: "HOOK_FAILED" }, offers: undefined },
+  "a failed hook, if the plan is refused since": {
+    diagnosis: { code: "HOOK_FAILED" },
+    facts: { isPlanRefused: true },
+    offers: running,
+  },
   "a fix whose previous version has failed too": { hop: { replaces: running }, offers: undefined },
   "the way back from a failed version": {
     hop: { from: newer, to: running, isUpgrade: false, nodes: [{ ...changed, from: newer }] },
@@ -55,8 +62,8 @@ describe("explainFailure", () => {
       const hop = { ...upgrade, ...given.hop };
       const request = buildRequest({ talosVersion: hop.to, kubernetesVersion: undefined });
       const diagnosis = { code: "CHECKS_FAILED", cause: "", ...given.diagnosis };
-      const facts = { request, snapshot, plan: { hops: [] }, hop, diagnosis };
-      const { next = "" } = await explainFailure(facts, { objects: () => assert.fail() });
+      const facts = { request, snapshot, plan: { hops: [] }, hop, diagnosis, ...given.facts };
+      const next = (await explainFailure(facts, { objects: () => assert.fail() })) ?? "";
       assert.equal(/talosVersion'? (\S+)/.exec(render(next))?.[1], given.offers);
     });
 });

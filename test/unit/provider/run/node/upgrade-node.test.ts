@@ -16,7 +16,7 @@ import { backup } from "../steps/perform";
 const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
 
 describe("upgradeNodeAlone", () => {
-  it("warns about a last replica, and waits until it is ready again", async () => {
+  it("names a last replica, and waits until it is ready again", async () => {
     const { sim, start, settle } = simulate({
       sim: { workers: 1, kubernetesVersion: "1.35.1", workloads: [solo] },
       request: { nodes: ["demo-worker-1"] },
@@ -27,10 +27,9 @@ describe("upgradeNodeAlone", () => {
     const [change] = pendingNodes(run, "upgrade-worker");
     assert.ok(change !== undefined);
     await settle(upgradeNodeAlone(run, change, 1_800_000));
-    const warnings = engine.ports.reporter.lines.filter(({ kind }) => kind === "warn");
     assert.match(
-      warnings.map(({ text }) => text).join(),
-      /^demo-worker-1: .*last ready replica of Deployment default\/solo, .*unavailable/,
+      engine.ports.reporter.lines.map(({ text }) => text).join("\n"),
+      /^demo-worker-1: .*last ready replica of Deployment default\/solo, .*unavailable/m,
     );
     const [deployment] = sim.kubernetes.list("Deployment", "default");
     assert.equal((deployment?.status as { readyReplicas: number }).readyReplicas, 1);

@@ -172,6 +172,14 @@ describe("failingHealthCheck", () => {
     });
   });
 
+  it("keeps the errors that Talos lists below the status", () => {
+    const list = '2 errors occurred:\n\t* node "a" has too little memory\n\t* node "b" too\n\n';
+    assert.deepEqual(failingHealthCheck(`waiting for memory: ${list}healthcheck error: timeout`), {
+      name: "memory",
+      status: 'node "a" has too little memory; node "b" too',
+    });
+  });
+
   it("is undefined if the last check passed, or none was started", () => {
     assert.equal(failingHealthCheck(output.split("\n").slice(0, 3).join("\n")), undefined);
     assert.equal(failingHealthCheck("error: no route to host"), undefined);
