@@ -40,7 +40,7 @@ const risks: readonly string[] = ["no-rollback", "time-sync-uses-nts"];
 
 /** Most previews have some of these notes, whatever the release changes. */
 const routineNotes: readonly string[] = [
-  "image-pulls",
+  "drain-duration",
   "image-unknown",
   "manifest-pruned",
   "pod-network-unchecked",

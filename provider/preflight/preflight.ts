@@ -54,7 +54,7 @@ import {
 import { failClosedWebhooks } from "./rules/webhooks";
 import { announcementsWithoutBackend } from "./rules/load-balancers";
 import { ephemeralData } from "./rules/ephemeral-data";
-import { imagePulls } from "./rules/image-pulls";
+import { drainDuration } from "./rules/drain-duration";
 import { nodesUnderPressure } from "./rules/pressure";
 import { irreversibleMinor, undrainedKubelets } from "./rules/kubernetes-minors";
 import {
@@ -115,7 +115,7 @@ export const rules: readonly Rule[] = [
   fasterWorkers,
   lastReplicas,
   surgedWorkloads,
-  imagePulls,
+  drainDuration,
   evictedDespiteLeave,
   runningWork,
   unmovableApplications,

@@ -20,6 +20,7 @@ import {
 import { findOwnObstacle, isServingReplica } from "../../disruption/surge/plan-surge";
 import { readDeployments } from "../../disruption/surge/read-deployments";
 import { providedBy } from "../../disruption/shared-services";
+import { isPermanentPullFailure, pause, pullRetryDelaysMs } from "../images/retry-pull";
 import { findLastReplicas } from "./last-replicas";
 import type { UpgradeNode } from "../../model/plan";
 
@@ -71,6 +72,7 @@ export async function pullReplicaImages(
   await onEachNode(needed, async (pull) => {
     if (mayStart()) await pullOnce(run, pull);
   });
+  await retryFailedPulls(run, needed, deadline);
   reportSkipped(run, node, needed);
   const obstacles: StartObstacle[] = [];
   for (const each of needed) {
@@ -107,6 +109,31 @@ async function inOrderOfNeed(
     return providedBy(pod).provides === undefined ? 1 : 0;
   };
   return needed.toSorted((left, right) => rank(left) - rank(right));
+}
+
+/** Each image has had its attempt by now, so that one faltering registry does not use up the time of the others. */
+async function retryFailedPulls(
+  run: RunState,
+  needed: readonly NeededImage[],
+  deadline: number,
+): Promise<void> {
+  const { ports, stopping } = run;
+  const mayPass = (pull: Pull): boolean => failureOf(run, pull) === "transient";
+  // One node that cannot reach the registry is not worth minutes before every drain.
+  const isOnNoNode = ({ pulls }: NeededImage): boolean =>
+    pulls.some(mayPass) && pulls.every((pull) => failureOf(run, pull) !== undefined);
+  for (const [round, delayMs] of pullRetryDelaysMs.entries()) {
+    const isDue = needed.some((each) => (round < 3 ? each.pulls.some(mayPass) : isOnNoNode(each)));
+    if (!isDue || ports.clock.now() + delayMs >= deadline) return;
+    if ((await pause(ports.clock, delayMs, stopping.signal)) === "aborted") return;
+    const retried = new Set<string>();
+    await onEachNode(needed, async (pull) => {
+      const key = `${pull.node} ${pull.image}`;
+      if (!mayPass(pull) || retried.has(key) || ports.clock.now() >= deadline) return;
+      retried.add(key);
+      await attemptPull(run, pull, pullOptions.deadlineMs);
+    });
+  }
 }
 
 function reportSkipped(run: RunState, node: string, needed: readonly NeededImage[]): void {
@@ -197,8 +224,8 @@ async function onEachNode(
 /** A node that has a copy reports success without asking the registry (Talos v1.13.0 internal/app/images/images.go). */
 async function isUnobtainable(run: RunState, { pod, image, pulls }: NeededImage): Promise<boolean> {
   const [first] = pulls;
-  // A large image may only be slow, and a registry may have failed for a moment.
-  if (first !== undefined && pulls.every((pull) => failureOf(run, pull) === "other"))
+  // A large image may only be slow.
+  if (first !== undefined && pulls.every((pull) => failureOf(run, pull) === "transient"))
     await attemptPull(run, first, run.request.timeouts.recoveryMs);
   const failed = pulls.filter((pull) => failureOf(run, pull) !== undefined);
   if (failed.length === 0) return false;
@@ -271,7 +298,7 @@ function choosePulls(
 const pulledImages = perRun(() => new Set<string>());
 
 /** How the last pull of each has failed. */
-const failures = perRun(() => new Map<string, "not-found" | "other">());
+const failures = perRun(() => new Map<string, "not-found" | "refused" | "transient">());
 
 function failureOf(run: RunState, { node, image }: Omit<Pull, "address">): string | undefined {
   return failures(run).get(`${node} ${image}`);
@@ -302,6 +329,6 @@ async function attemptPull(
   failures(run).delete(key);
   if (result.exitCode === 0 || stopping.signal.aborted) return;
   if (isImageNotFound(`${result.stderr}\n${result.stdout}`)) failures(run).set(key, "not-found");
-  else if (!cloudRegistry.test(image)) failures(run).set(key, "other");
+  else if (!cloudRegistry.test(image)) failures(run).set(key, isPermanentPullFailure(result) ? "refused" : "transient");
   ports.reporter.info(`${node}: could not pull ${image}: ${describeOutcome(result)}`, "progress");
 }

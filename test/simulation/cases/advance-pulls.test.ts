@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { installObjects } from "../../../simulator/cluster/add-ons/install-objects";
 import { isNodeCordoned } from "../../../simulator/cluster/add-ons/stateful-operators";
+import { armFault } from "../../../simulator/cluster/faults";
 import { nodeNameOf } from "../../../simulator/cluster/kubernetes/read-objects";
 import { addOperator } from "../../../simulator/cluster/reconcile";
 import { adoptedStack } from "../screens/adopted-stack";
@@ -27,6 +28,20 @@ describe("the pulls before a drain", () => {
     const ofApps = pulled?.filter((image) => image.includes("/example/")) ?? [];
     assert.ok(ofApps.includes("docker.io/example/wiki:1") && ofApps.length < 6, ofApps.join());
   });
+
+  for (const [outageMs, ending] of [
+    [90_000, /^Done in/m],
+    [3_600_000, /^Code: POD_CANNOT_RESTART/m],
+  ] as const)
+    it(`are retried on Talos 1.14, during an outage of ${outageMs / 1000} s`, async () => {
+      const versions = { talosVersion: "1.14.7", kubernetesVersion: "1.36.8" };
+      const { sim, up } = await adoptedStack({ ...versions, workers: 2, workloads: [] });
+      installObjects(sim, [recreatedApp({ namespace: "apps", name: "wiki" })]);
+      const [home] = sim.kubernetes.list("Pod", "apps").map(nodeNameOf);
+      const other = home === "demo-worker-1" ? "demo-worker-2" : "demo-worker-1";
+      sim.clock.after(outageMs, armFault(sim, { kind: "pull-fails", node: other }));
+      assert.match(await up({ ...versions, talosVersion: "1.14.8", nodes: [home] }), ending);
+    });
 
   it("are part of the estimate, which is then within 30 % of the run", async () => {
     const { sim, up } = await adoptedStack({ controlPlanes: 3, workers: 0, workloads: [] });

@@ -30,13 +30,14 @@ describe("the explanation of a failure", () => {
     const first = await stack.up(request);
     const later = await stack.up(request);
     assert.deepEqual([first.code, later.code], ["ROLLED_BACK", "NODE_FELL_BACK_BEFORE"]);
-    const posts = stack.posts.filter((post) => post.includes("ROLLED_BACK"));
+    const posts = stack.posts.filter((post) => /ROLLED_BACK|NODE_FELL_BACK_BEFORE/.test(post));
     assert.equal(posts.length, 2);
     const cause = /^Why: (.*)/m.exec(first.text)?.[1] ?? assert.fail();
-    assert.ok(cause.includes("CHANGE_BREAKS_NODE"));
+    const [headline = ""] = first.text.split("\n");
+    assert.match(headline, /^Talos 1\.13\.4 .*pod network/);
     const commands = [await printStatus(stack, request), await printPullRequest(stack, request)];
     for (const text of [first.text, later.text, ...commands, ...posts]) {
-      assert.ok(text.includes(cause), text);
+      assert.ok(text.includes(headline) && text.indexOf(headline) < text.indexOf(cause), text);
       assert.equal(settingsIn(text)[0], "talosVersion", text);
       assert.ok(!settingsIn(text).includes("kubernetesVersion"), text);
     }

@@ -14,10 +14,10 @@ import { talosconfig } from "../runner/fixture";
 import { up } from "../runner/pulumi";
 import { simulatedStack } from "../simulated-stack";
 
-const running = { talosVersion: "1.13.4", kubernetesVersion: "1.35.1" };
-
 /** `preview` and `up` return what Pulumi prints under Diagnostics for the resource. */
 export async function adoptedStack(options: CreateClusterOptions) {
+  const { talosVersion = "1.13.4", kubernetesVersion = "1.35.1" } = options;
+  const running = { talosVersion, kubernetesVersion };
   const { sim, files, state, settle, wait } = simulatedStack({ ...running, ...options });
   const start = () =>
     startProcess({ sim, files, name: `job-${sim.clock.now()}`, onLine: () => undefined })

@@ -129,9 +129,9 @@ describe("upgrade", () => {
   const oneNode = (facts: object, base = buildSnapshot()) => withNode(base, "demo-worker-1", facts);
   const newKubernetes = buildSnapshot({ kubernetesVersion: "1.35.1" });
   for (const [wanted, reached, count] of [
-    [{ kubernetesVersion: "1.35.1" }, oneNode({ kubeletVersion: "1.35.1" }), "0/1"],
+    [{ kubernetesVersion: "1.35.1" }, oneNode({ kubeletVersion: "1.35.1" }), "1/9"],
     [{ talosVersion: "1.13.0" }, oneNode({ talosVersion: "1.13.0" }), "1/5"],
-    [request, oneNode({ talosVersion: "1.13.0" }, newKubernetes), "2/6"],
+    [request, oneNode({ talosVersion: "1.13.0" }, newKubernetes), "10/14"],
   ] as const)
     it(`counts only the previous run's changes as done: ${count}`, async () => {
       mkdirSync(join(sim.directory, "backups"));
