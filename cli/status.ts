@@ -183,7 +183,11 @@ export function statusAsJson(status: Status, now: number): object {
     verdict,
     pending: planned?.kind === "refused" ? null : (status.pending[0] ?? null),
     lastFailure: lastFailure
-      ? { code: lastFailure.errorCode ?? null, message: lastFailure.message, remedy: lastFailure.remedy }
+      ? {
+          code: lastFailure.errorCode ?? null,
+          message: lastFailure.message,
+          remedy: lastFailure.remedy,
+        }
       : null,
     held: status.held,
     installations: status.installations,

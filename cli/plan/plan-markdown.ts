@@ -11,7 +11,12 @@ import type { Node } from "../../provider/model/node";
 import { counted, groupBy } from "../../provider/model/text";
 import { minorOf } from "../../provider/model/version";
 import { describeHold } from "../../provider/plan/held-nodes";
-import { addedDuration, approximately, hopDuration, type Pace } from "../../provider/plan/lines/estimate";
+import {
+  addedDuration,
+  approximately,
+  hopDuration,
+  type Pace,
+} from "../../provider/plan/lines/estimate";
 import {
   blocks,
   code,

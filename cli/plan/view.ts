@@ -146,7 +146,10 @@ type HopAsJson = Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards"> & {
 };
 
 /** `node` is null for a cluster-wide finding. */
-type FindingAsJson = Omit<Finding, "node" | "recommendedTalos" | "remedyInRetry" | "tip" | "headline"> & {
+type FindingAsJson = Omit<
+  Finding,
+  "node" | "recommendedTalos" | "remedyInRetry" | "tip" | "headline"
+> & {
   readonly node: string | null;
 };
 
@@ -171,16 +174,18 @@ export function viewAsJson(view: PlanView): ViewAsJson {
       nearest: nearest ?? null,
     })),
     drift: drift.map(({ name, text }) => ({ node: name, text })),
-    findings: findings.map(({ code, severity, node, message, remedy, pauses, objects, addedMs }) => ({
-      code,
-      severity,
-      node: node ?? null,
-      message,
-      remedy,
-      ...(pauses && { pauses }),
-      ...(objects && { objects }),
-      ...(addedMs !== undefined && { addedMs }),
-    })),
+    findings: findings.map(
+      ({ code, severity, node, message, remedy, pauses, objects, addedMs }) => ({
+        code,
+        severity,
+        node: node ?? null,
+        message,
+        remedy,
+        ...(pauses && { pauses }),
+        ...(objects && { objects }),
+        ...(addedMs !== undefined && { addedMs }),
+      }),
+    ),
     held: view.held,
     gate: view.gate ?? null,
   };

@@ -78,7 +78,9 @@ function resourceFindings(resource: AddOnResource, { drain }: Request): readonly
   if (!isBusy(resource)) return [];
   const message = `${title} is in progress.`;
   const remedy = `No action is needed. ${waits} for it to finish before a node that it needs is drained.`;
-  return [{ code: "application-busy", severity: "note", message, remedy, objects: [{ name: title }] }];
+  return [
+    { code: "application-busy", severity: "note", message, remedy, objects: [{ name: title }] },
+  ];
 }
 
 function restartNotes(pods: readonly PodFacts[], request: Request): readonly Finding[] {

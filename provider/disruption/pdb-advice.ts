@@ -30,6 +30,7 @@ export function describeBlockingPdb({ pdb, pods, outlook }: BlockingPdb): string
 export function pdbRemedy(
   blocking: BlockingPdb,
   request: AllowFields & Pick<Request, "addOns">,
+  mayScale = blocking.pods.every(({ mountedClaims }) => mountedClaims === undefined),
 ): Message {
   const { pdb, outlook } = blocking;
   const inspect = `kubectl describe pdb ${pdb.name} --namespace ${pdb.namespace}`;
@@ -64,7 +65,12 @@ export function pdbRemedy(
         )
       );
     case "never":
-      return advice ?? orForce("Run more replicas than the PDB requires, or relax it.");
+      return (
+        advice ??
+        orForce(
+          mayScale ? "Run more replicas than the PDB requires, or relax it." : "Relax the PDB.",
+        )
+      );
   }
 }
 

@@ -3,7 +3,8 @@ import type { PodFacts } from "../workloads/pod";
 import { workloadOf } from "../workloads/workload";
 import { type FailClosedWebhook, servesWebhook } from "./webhooks";
 
-const dnsServers = /^(?:rke2-)?(?:coredns|kube-dns|blocky|pi-?hole|adguard-?(?:home)?|unbound|technitium|powerdns|dnsmasq)$/;
+const dnsServers =
+  /^(?:rke2-)?(?:coredns|kube-dns|blocky|pi-?hole|adguard-?(?:home)?|unbound|technitium|powerdns|dnsmasq)$/;
 const ingressControllers =
   /^(?:rke2-)?(?:ingress-nginx|nginx-ingress|traefik|haproxy-ingress|kubernetes-ingress|envoy|kong|istio-ingressgateway|cloudflared)$/;
 const nameLabels = ["app.kubernetes.io/name", "app", "k8s-app"];

@@ -219,8 +219,8 @@ export function withVersion(entry: string, versions: readonly string[]): string 
   return version !== undefined && lacksVersion(entry) ? `${entry}@${version}` : entry;
 }
 
-/** What the entries permit, for how long and at which risk. Completes "To …". */
-export function describeEntries(entries: readonly string[]): string {
+/** What the entries permit, for how long and at which risk. Completes "To …". Names at most `limit` objects of a kind. */
+export function describeEntries(entries: readonly string[], limit = Infinity): string {
   const permissions = new Map<string, string[]>();
   for (const entry of new Set(entries)) {
     const { kind, subject } = splitEntry(entry);
@@ -235,5 +235,9 @@ export function describeEntries(entries: readonly string[]): string {
     const isContinued = verb !== false && earlier[0]?.startsWith(verb) === true;
     permissions.set(terms, [...earlier, isContinued ? subject : permitted]);
   }
-  return [...permissions].map(([terms, all]) => `${all.join(" and ")}${terms}`).join("; and ");
+  const named = (all: readonly string[]): readonly string[] =>
+    all.length > limit ? [...all.slice(0, limit), `${all.length - limit} more`] : all;
+  return [...permissions]
+    .map(([terms, all]) => `${named(all).join(" and ")}${terms}`)
+    .join("; and ");
 }

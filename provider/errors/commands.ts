@@ -98,7 +98,12 @@ export function addedEntries(message: Message): readonly string[] {
 
 /** An `allowCommand`, after what its entries permit and risk. */
 export function explainAllow(command: Message): Message {
-  return msg`To ${describeEntries(addedEntries(command)) || "accept this"}: ${command}`;
+  return msg`${allowLead(command)}${command}`;
+}
+
+/** The words with which `explainAllow` introduces the command. They name at most `limit` objects of a kind. */
+export function allowLead(command: Message, limit?: number): string {
+  return `To ${describeEntries(addedEntries(command), limit) || "accept this"}: `;
 }
 
 /** The words `add "x" to allow`, for code that does not know what is allowed already. See `withAllowCommand`. */

@@ -34,7 +34,8 @@ export function splitCommands(message: Message): { prose: Message[]; commands: M
   const prose: Message[] = [];
   const commands: Message[] = [];
   let position = 0;
-  const take = ({ length }: string): Message => sliceMessage(message, position, (position += length));
+  const take = ({ length }: string): Message =>
+    sliceMessage(message, position, (position += length));
   const found = findCommands(renderParts(toParts(message), undefined, new Set()));
   for (const { before, text } of found.commands) {
     prose.push(take(before));

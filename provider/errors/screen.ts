@@ -53,6 +53,7 @@ export function combineEdits(
       kind: "merge",
       entries: [...earlier.entries, ...change.entries],
       without: [...earlier.without, ...change.without],
+      added: [...(earlier.added ?? []), ...(change.added ?? [])],
     };
   }
   if (earlier?.kind === "set" && change.kind === "set" && path.endsWith("Seconds"))

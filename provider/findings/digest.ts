@@ -86,7 +86,8 @@ export function digestFindings(findings: readonly Finding[], maxRows: number): D
       if (kind.findings[0].code !== lastRunFailed) kinds[index] = inForm(kind.findings, form);
     }
   }
-  const isNote = ({ importance }: Kind): boolean => importance === "note" || importance === "routine";
+  const isNote = ({ importance }: Kind): boolean =>
+    importance === "note" || importance === "routine";
   return {
     decisions: kinds.filter((kind) => !isNote(kind)).flatMap(({ shown }) => shown),
     effects,

@@ -1,6 +1,6 @@
-import { withToolCommands } from "../errors/commands";
+import { addedEntries, allowLead, withToolCommands } from "../errors/commands";
 import { splitCommands } from "../errors/layout";
-import { fromParts, joinMessages, type Message, toParts } from "../errors/message";
+import { fromParts, joinMessages, type Message, sliceMessage, toParts } from "../errors/message";
 import { render } from "../errors/render";
 import { combineEdits } from "../errors/screen";
 import type { Finding, FindingObject } from "../model/plan";
@@ -9,6 +9,9 @@ import { groupBy, listed, withoutNode } from "../model/text";
 type Group = readonly [Finding, ...Finding[]];
 
 const maxNames = 10;
+
+/** The command names all. */
+const maxPermissions = 3;
 
 /**
  * Merges the findings that have the same code, severity and advice, over their nodes and objects. A merged finding has
@@ -23,9 +26,30 @@ export function mergeFindings(findings: readonly Finding[]): readonly Finding[] 
 /** Without objects, only the message says what a finding is about, so it must be the same too. */
 function mergeKey(finding: Finding): string {
   const { code, severity, node, objects, remedy } = finding;
-  const { prose } = splitCommands(withToolCommands(remedy));
-  const advice = prose.map((text) => withoutNode(render(text), node));
+  const advice = splitRemedy(remedy).map(({ prose, isExplained }) => [
+    withoutNode(render(prose), node),
+    isExplained,
+  ]);
   return JSON.stringify([code, severity, advice, objects === undefined && statementOf(finding)]);
+}
+
+/** A command of a remedy, and the prose before it. The last piece has no command. */
+interface Piece {
+  readonly prose: Message;
+  readonly command: Message | undefined;
+  /** What its entries for `allow` permit has been cut from the prose, because that follows from the command. */
+  readonly isExplained: boolean;
+}
+
+function splitRemedy(remedy: Message): readonly Piece[] {
+  const { prose, commands } = splitCommands(withToolCommands(remedy));
+  return prose.map((text, index) => {
+    const command = commands[index];
+    const lead = allowLead(command ?? "");
+    const isExplained = render(text).endsWith(lead);
+    const end = isExplained ? render(text).length - lead.length : Infinity;
+    return { prose: sliceMessage(text, 0, end), command, isExplained };
+  });
 }
 
 function statementOf({ message, node }: Finding): string {
@@ -66,18 +90,22 @@ export function objectsOf({ objects, node }: Finding): readonly FindingObject[] 
  * first is kept: pasted together, they could take down several nodes at once.
  */
 function mergeRemedies(group: Group): Message {
-  const remedies = group.map(({ remedy, node }) => ({
-    node,
-    ...splitCommands(withToolCommands(remedy)),
-  }));
-  const pieces = (remedies[0]?.prose ?? []).flatMap((prose, index) => {
-    const alternatives = remedies.flatMap(({ node, commands: { [index]: command } }) =>
-      command === undefined ? [] : { command, key: withoutNode(render(command), node) },
-    );
+  const remedies = group.map(({ remedy, node }) => ({ node, pieces: splitRemedy(remedy) }));
+  const merged = splitRemedy(group[0].remedy).flatMap(({ prose, isExplained }, index) => {
+    const alternatives = remedies.flatMap(({ node, pieces }) => {
+      const command = pieces[index]?.command;
+      return command === undefined ? [] : { command, key: commandKey(command, node) };
+    });
     const distinct = [...groupBy(alternatives, ({ key }) => key).values()];
-    return [prose, joinCommands(distinct.map(([{ command }]) => command))];
+    const commands = joinCommands(distinct.map(([{ command }]) => command));
+    return [prose, isExplained ? allowLead(commands, maxPermissions) : "", commands];
   });
-  return joinMessages(pieces, "");
+  return joinMessages(merged, "");
+}
+
+/** An entry for `allow` takes no node down, and may be named after one. */
+function commandKey(command: Message, node: string | undefined): string {
+  return addedEntries(command).length > 0 ? render(command) : withoutNode(render(command), node);
 }
 
 /** Edits that add up, such as entries for `allow`, become one command. */

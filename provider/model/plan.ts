@@ -266,12 +266,7 @@ export interface Finding {
 
 /** What an upgrade normally does to a workload. */
 export type Effect =
-  | "down"
-  | "down-with-node"
-  | "no-room"
-  | "switchover"
-  | "replica-down"
-  | "runs-twice";
+  "down" | "down-with-node" | "no-room" | "switchover" | "replica-down" | "runs-twice";
 
 export interface FindingObject {
   /** Such as `Deployment`. Absent for what is no Kubernetes object. */

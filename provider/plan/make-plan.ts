@@ -159,7 +159,8 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
     hazards,
     lines: describePlan({ changes, hops }, { ...planInput, ...context, fallbacks }),
   };
-  if (hops.length > 0) plan = { ...plan, estimatedMs: planDuration(plan, { ...planInput, ...context }) };
+  if (hops.length > 0)
+    plan = { ...plan, estimatedMs: planDuration(plan, { ...planInput, ...context }) };
   if (installations.length > 0) plan = { ...plan, installations };
   return refusals.length === 0 ? { kind: "plan", plan } : { kind: "refused", refusals, plan };
 }

@@ -99,10 +99,7 @@ export function plannedSurge(facts: Facts, node: string): SurgePlan {
  * Explains why `drain.surge` does not help the workloads of these pods, in sentences that each start with a space. Empty
  * if the setting is off.
  */
-export function describeSurgeObstacles(
-  facts: Facts,
-  pods: readonly PodFacts[],
-): string {
+export function describeSurgeObstacles(facts: Facts, pods: readonly PodFacts[]): string {
   if (facts.request.drain.surge === undefined) return "";
   const unhelped = [...groupBy(pods, workloadName)].flatMap(([workload, [pod]]) => {
     const reason = whyNoReplacement(facts, pod);
@@ -124,6 +121,17 @@ export function whyNoReplacement(facts: Facts, pod: PodFacts): string | undefine
   const denial = outcome === "admission" ? facts.deployments?.get(workload)?.denial : undefined;
   return surgeObstacles[outcome] + (denial === undefined ? "" : ` (${denial})`);
 }
+
+/** False where another replica could write to the same files, or the owner has ruled one out with Recreate. */
+export function mayScale(pod: PodFacts, { deployments }: Facts): boolean {
+  const { obstacle = "", singleton = "" } = deployments?.get(workloadName(pod)) ?? {};
+  return (
+    pod.mountedClaims === undefined && !runsOnce.includes(obstacle) && !runsOnce.includes(singleton)
+  );
+}
+
+/** `placement` is found before the strategy, and so may hide Recreate. */
+const runsOnce = ["volume", "recreate", "placement", "single-writer", "fixed-address"];
 
 /** The pods that get a replacement before their eviction. */
 export function surgingPods(facts: Facts): readonly PlacedPodFacts[] {

@@ -17,7 +17,9 @@ export function describePreviousRun(record: LeaseRecord): string {
 export function describeUnfinishedRun(record: LeaseRecord, { omitsFailure = false } = {}): string {
   const { run, startedAt, step, backup, nodes, diagnosis, failure } = record;
   const subject =
-    omitsFailure && failure !== undefined ? "The run that failed" : "The previous run did not finish";
+    omitsFailure && failure !== undefined
+      ? "The run that failed"
+      : "The previous run did not finish";
   const began = `${subject}: ${holderOf({ holder: holderIdentity(run) })}, started ${timeText(startedAt)}.`;
   const at = step === undefined ? "" : ` It was at step ${stepText(step)}.`;
   const names = nodes.map(({ node }) => lineOf(node));

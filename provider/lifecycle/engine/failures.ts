@@ -130,5 +130,8 @@ export function requireRequest(parsed: ReturnType<typeof parseRequest>): Request
 /** The headline, the evidence and the next step, for the top of a refusal. */
 export function describeLastFailure({ headline = "", message, remedy }: Finding): Message {
   const lines = [headline, message.slice(headline.length).trimStart(), withToolCommands(remedy)];
-  return joinMessages(lines.filter((line) => line !== ""), "\n");
+  return joinMessages(
+    lines.filter((line) => line !== ""),
+    "\n",
+  );
 }

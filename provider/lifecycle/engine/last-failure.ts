@@ -54,7 +54,10 @@ export async function readLastFailure(
 }
 
 /** Begins as the run's own error did. */
-function describeEnding({ code, headline, cause }: Diagnosis, { failedChecks }: Unresolved): string {
+function describeEnding(
+  { code, headline, cause }: Diagnosis,
+  { failedChecks }: Unresolved,
+): string {
   if (headline !== undefined)
     return `${headline} ${cause === "" ? "The previous run ended with that." : `In the previous run: ${cause}`}`;
   const ending = code === "" ? "has not finished" : describeFailure(code, failedChecks);

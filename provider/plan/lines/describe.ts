@@ -186,7 +186,9 @@ export function fullSummary(
   findings: readonly Finding[],
 ): string {
   const added = addedDuration(findings);
-  return estimatedMs === undefined || added === 0 ? summary : summaryWith(hops, estimatedMs + added);
+  return estimatedMs === undefined || added === 0
+    ? summary
+    : summaryWith(hops, estimatedMs + added);
 }
 
 function summaryWith(hops: readonly Hop[], duration: number): string {

@@ -1,4 +1,10 @@
-import { type Finding, type Hop, type Plan, type UpgradeNode, isRebootOnly } from "../../model/plan";
+import {
+  type Finding,
+  type Hop,
+  type Plan,
+  type UpgradeNode,
+  isRebootOnly,
+} from "../../model/plan";
 import type { Parallelism, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { StepDurations } from "../../model/state";

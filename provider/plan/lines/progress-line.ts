@@ -26,7 +26,9 @@ export interface ProgressLine {
   /** Call with every new plan. */
   readonly onPlan: (plan: Hops) => Overview;
   /** Call when a part of a node has a new version. Undefined for Talos, which the next plan shows. */
-  readonly onUpgraded: (event: Extract<ProgressEvent, { kind: "node-upgraded" }>) => Overview | undefined;
+  readonly onUpgraded: (
+    event: Extract<ProgressEvent, { kind: "node-upgraded" }>,
+  ) => Overview | undefined;
 }
 
 /**
@@ -58,7 +60,8 @@ export function progressLine(start: RunStart): ProgressLine {
     before = new Set(pending);
     for (const key of pending) seen.add(key);
     const count = `${done}/${done + left} done`;
-    const addedMs = start.addedMs * Math.min(1, rebootsIn(plan) / Math.max(1, rebootsIn(start.plan)));
+    const addedMs =
+      start.addedMs * Math.min(1, rebootsIn(plan) / Math.max(1, rebootsIn(start.plan)));
     const ms = plan.hops.reduce((sum, hop) => sum + timeLeft(hop), addedMs);
     return { count, text: left === 0 ? count : `${count}, ${approximately(ms)}` };
   };
@@ -86,7 +89,10 @@ function componentVersions({ nodes }: RunStart["snapshot"]): Map<string, string>
   for (const { name, role, kubeletVersion, components } of nodes) {
     versions.set(`kubelet ${name}`, kubeletVersion);
     if (role === "controlplane")
-      versions.set(`control plane ${name}`, [...new Set(components.map(({ version }) => version))].join());
+      versions.set(
+        `control plane ${name}`,
+        [...new Set(components.map(({ version }) => version))].join(),
+      );
   }
   return versions;
 }
@@ -94,7 +100,9 @@ function componentVersions({ nodes }: RunStart["snapshot"]): Map<string, string>
 /** The work of a resumed upgrade: what has changed since the first run observed it, and is no longer in the plan. */
 function countCompleted({ plan: { hops }, snapshot, found }: RunStart): number {
   const systems = new Map(found.map(({ name, before }) => [name, before]));
-  const pending = new Set(hops.flatMap(({ changes }) => changes.map((each) => ("node" in each ? each.node : ""))));
+  const pending = new Set(
+    hops.flatMap(({ changes }) => changes.map((each) => ("node" in each ? each.node : ""))),
+  );
   const versions = componentVersions(snapshot);
   const target = hops.findLast(({ kind }) => kind === "kubernetes")?.to;
   const done = new Set<string>();

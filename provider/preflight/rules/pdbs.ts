@@ -14,7 +14,7 @@ import { operatorOf } from "../../ports/inspection";
 import { podObjects } from "../affected-workloads";
 import { assessNodes, awaitsRepair, type NodeAssessment } from "../assess-nodes";
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
-import { describeSurgeObstacles, isOpenedBySurge, surgeAdvice } from "../surge";
+import { describeSurgeObstacles, isOpenedBySurge, mayScale, surgeAdvice } from "../surge";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
 import { withRepairAdvice } from "../../plan/declared-repair";
 import { forceEntry, isForced, offerToAllow } from "../../model/allow";
@@ -102,7 +102,8 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
   if (outlook === "never" || outlook === "operator" || outlook === "degraded") {
     const isCertain = outlook === "never" && operatorOf(pdb, pods) === undefined;
     const workloads = pods.map(workloadName);
-    let advice = pdbRemedy(blocking, facts.request);
+    const isScalable = pods.every((pod) => mayScale(pod, facts));
+    let advice = pdbRemedy(blocking, facts.request, isScalable);
     if (isOpenedBySurge(facts, node, blocking)) advice = msg`${surgeAdvice(workloads)} ${advice}`;
     if (outlook === "degraded") advice = withRepairAdvice(advice, facts);
     const ofDeployments = pods.filter((pod) => isKind(workloadOf(pod), "Deployment"));

@@ -20,7 +20,14 @@ import { podObjects, workloadObjects } from "../affected-workloads";
 import { assessNodes } from "../assess-nodes";
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { schedulerFor, strandedPodFinder } from "../placement";
-import { describeSurgeObstacles, helpedBySurge, surgeAdvice, surgingPods, whyNoReplacement } from "../surge";
+import {
+  describeSurgeObstacles,
+  helpedBySurge,
+  mayScale,
+  surgeAdvice,
+  surgingPods,
+  whyNoReplacement,
+} from "../surge";
 import { needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
 import { leavesByMigrating } from "../../disruption/migrations";
@@ -86,7 +93,10 @@ export function insufficientCapacity(facts: Facts): readonly Finding[] {
       message: `The other nodes have no capacity for ${counted(names.length, "pod")} while this one is down: ${listed(names)}.`,
       remedy:
         "Add a node, free requested resources, or widen the pods' node selectors and affinity. Otherwise these pods wait until the node is back.",
-      objects: workloadObjects(pods, (pod) => ({ effect: "no-room", ...providedBy(pod, facts.webhooks) })),
+      objects: workloadObjects(pods, (pod) => ({
+        effect: "no-room",
+        ...providedBy(pod, facts.webhooks),
+      })),
     };
   });
 }
@@ -172,15 +182,20 @@ export function applicationEffects(facts: Facts): readonly Finding[] {
  */
 export function lastReplicas(facts: Facts): readonly Finding[] {
   if (facts.snapshot.nodes.length < 2) return [];
+  // The members of another kind of workload may not expect a peer.
+  const isScalable = (pod: PodFacts): boolean =>
+    facts.deployments?.has(workloadName(pod)) === true && mayScale(pod, facts);
   return assessNodes(facts).flatMap(({ node, outages }) => {
     const lost = [...outages.keys()].toSorted();
     if (lost.length === 0) return [];
     const replicas = lost.flatMap((workload) => outages.get(workload) ?? []);
     const helped = helpedBySurge(facts, node, lost);
-    const scalable = [...new Set(replicas.filter((pod) => mayScale(pod, facts)).map(workloadName))];
+    const scalable = [...new Set(replicas.filter(isScalable).map(workloadName))];
     const advice = [
       "Expect these services to pause.",
-      ...(scalable.length === 0 ? [] : [`Run a second replica of ${listed(scalable)} to avoid that.`]),
+      ...(scalable.length === 0
+        ? []
+        : [`Run a second replica of ${listed(scalable)} to avoid that.`]),
       ...(helped.length === 0 ? [] : [surgeAdvice(helped)]),
     ];
     return {
@@ -201,17 +216,6 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
 }
 
 const surgeTip = msg`To start a replacement of a Deployment before its eviction: ${configSetCommand("drain.surge", true)}`;
-
-/** False where a second replica could write to the same files, or the owner has ruled it out with Recreate. */
-function mayScale(pod: PlacedPodFacts, { deployments }: Facts): boolean {
-  const deployment = deployments?.get(workloadName(pod));
-  if (deployment === undefined || pod.claims.length > 0) return false;
-  const { obstacle = "", singleton = "" } = deployment;
-  return ![obstacle, singleton].some((reason) => runsOnce.includes(reason));
-}
-
-/** `placement` is found before the strategy, and so may hide Recreate. */
-const runsOnce = ["volume", "recreate", "placement", "single-writer", "fixed-address"];
 
 /** Work on a node that is drained. Pods that may not be evicted have their own finding. */
 export function runningWork(facts: Facts): readonly Finding[] {
@@ -266,7 +270,9 @@ export function unmovableApplications(facts: Facts): readonly Finding[] {
       const objects = workloadObjects([pod]);
       if (eviction === "stops") {
         const message = `${workloadName(pod)} does not migrate, so the drain shuts it down.`;
-        return [{ code: "application-stopped", severity: "warning", node, message, remedy, objects }];
+        return [
+          { code: "application-stopped", severity: "warning", node, message, remedy, objects },
+        ];
       }
       const message = `${workloadName(pod)} cannot migrate and refuses its eviction, so the drain would time out.`;
       const severity = hasPreparingHook(request) ? "warning" : "blocker";

@@ -329,6 +329,7 @@ async function attemptPull(
   failures(run).delete(key);
   if (result.exitCode === 0 || stopping.signal.aborted) return;
   if (isImageNotFound(`${result.stderr}\n${result.stdout}`)) failures(run).set(key, "not-found");
-  else if (!cloudRegistry.test(image)) failures(run).set(key, isPermanentPullFailure(result) ? "refused" : "transient");
+  else if (!cloudRegistry.test(image))
+    failures(run).set(key, isPermanentPullFailure(result) ? "refused" : "transient");
   ports.reporter.info(`${node}: could not pull ${image}: ${describeOutcome(result)}`, "progress");
 }

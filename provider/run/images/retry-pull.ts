@@ -34,7 +34,11 @@ export async function pullWithRetries(
 
 const stepMs = 1_000;
 
-export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<"over" | "aborted"> {
+export async function pause(
+  clock: Clock,
+  ms: number,
+  signal?: AbortSignal,
+): Promise<"over" | "aborted"> {
   for (let left = ms; left > 0 && signal?.aborted !== true; left -= stepMs)
     await clock.sleep(stepMs);
   return signal?.aborted === true ? "aborted" : "over";

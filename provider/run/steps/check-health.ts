@@ -255,9 +255,7 @@ interface HealthCheck {
  */
 export function failingHealthCheck(output: string): HealthCheck | undefined {
   // Several errors are a list below the status (v1.13.9 pkg/cluster/check/nodes.go, service.go).
-  const joined = output
-    .replace(/\d+ errors? occurred:\s*\* /g, "")
-    .replace(/\s*\n\s*\* /g, "; ");
+  const joined = output.replace(/\d+ errors? occurred:\s*\* /g, "").replace(/\s*\n\s*\* /g, "; ");
   const lines = joined.split("\n").flatMap((line) => {
     const match = /waiting for ([^:]+): (.*)$/.exec(line.trim());
     return match?.[1] === undefined || match[2] === undefined

@@ -166,7 +166,10 @@ async function up() {
   // A report has the error already.
   const errors = report === "" ? readErrors() : [];
   if (!isCancelled && wasStopped())
-    return writeSummary("Not yet: the run stopped early. A later one continues.", { errors, report });
+    return writeSummary("Not yet: the run stopped early. A later one continues.", {
+      errors,
+      report,
+    });
   process.exitCode = 1;
   writeSummary(isCancelled ? "Cancelled." : "Failed.", { errors, report });
 }

@@ -39,7 +39,7 @@ describe("a fault that shows after a node has passed", () => {
       const { stack, request } = await arrange(change, { rollbackOnFailure: true });
       const { code, text } = await stack.up(request);
       assert.equal(code, "ROLLED_BACK", text);
-      assert.match(text, /CHANGE_BREAKS_PODS/);
+      assert.match(text, /^(?:Talos \S+|A new machine configuration) broke /);
       assert.deepEqual(
         [...changedNodes(stack), ...cordonedNodes(stack), ...taintedNodes(stack.sim)],
         [],

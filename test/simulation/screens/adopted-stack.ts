@@ -75,7 +75,10 @@ export async function adoptedStack(options: CreateClusterOptions) {
       return { view, text: wrapText(summary, 100), details };
     },
     status: async (request: Properties) =>
-      describeStatus(await settle(readStatus(await parse(request), true, start())), sim.clock.now()),
+      describeStatus(
+        await settle(readStatus(await parse(request), true, start())),
+        sim.clock.now(),
+      ),
   };
 }
 

@@ -22,7 +22,9 @@ function many(count: number, code: string, severity: Severity): readonly Finding
 }
 
 function kinds(count: number, severity: Severity): readonly Finding[] {
-  return Array.from({ length: count }, (_, index) => many(20, `${severity}-${index}`, severity)).flat();
+  return Array.from({ length: count }, (_, index) =>
+    many(20, `${severity}-${index}`, severity),
+  ).flat();
 }
 
 function effect(...objects: readonly FindingObject[]): Finding {
@@ -31,7 +33,10 @@ function effect(...objects: readonly FindingObject[]): Finding {
 
 function textOf({ decisions, effects, notes, rest }: Digest): string {
   const findings = [...decisions, ...notes].map((each) => msg`warning: ${describeFinding(each)}`);
-  return [...findings, ...effects, rest].map((line) => render(line)).join("\n").trim();
+  return [...findings, ...effects, rest]
+    .map((line) => render(line))
+    .join("\n")
+    .trim();
 }
 
 const losses = [...many(60, "data-in-emptydir", "warning"), ...many(9, "job-killed", "warning")];

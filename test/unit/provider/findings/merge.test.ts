@@ -1,5 +1,10 @@
 import assert from "node:assert/strict";
-import { allowCommand, configSetCommand, withToolCommands } from "../../../../provider/errors/commands";
+import {
+  allowCommand,
+  configSetCommand,
+  explainAllow,
+  withToolCommands,
+} from "../../../../provider/errors/commands";
 import { type Message, msg } from "../../../../provider/errors/message";
 import { renderScreen } from "../../../../provider/errors/screen";
 import { mergeFindings } from "../../../../provider/findings/merge";
@@ -16,6 +21,7 @@ function onNode(node: string, address: string): Finding {
 }
 
 const accept = (name: string): Message => msg`Accept it: ${allowCommand([], name)}.`;
+const explained = (entry: string): Message => explainAllow(allowCommand([], entry));
 const wait = (seconds: number): Message =>
   msg`Wait: ${configSetCommand("drain.waitSeconds", seconds)}.`;
 const patch = (name: string): Message => `Relax it: kubectl patch pdb ${name}. Then retry.`;
@@ -25,6 +31,10 @@ const cases: Readonly<Record<string, readonly [readonly Finding[], readonly stri
   "adds up entries for allow": [
     [about("a", accept("x")), about("b", accept("y"))],
     [`a b: '["x","y"]'`],
+  ],
+  "says again what the entries of all permit": [
+    [about("a", explained("lose-workload:shop/a")), about("b", explained("lose-workload:shop/b"))],
+    [`a b: '["lose-workload:shop/a","lose-workload:shop/b"]'`],
   ],
   "takes the longest wait": [[about("a", wait(900)), about("b", wait(600))], ["a b: 900"]],
   "keeps the command of each object": [

@@ -5,7 +5,14 @@ import { logFindings } from "../../../../../provider/lifecycle/engine/log-findin
 import { gateClosed } from "../../../../../provider/model/gate";
 
 describe("logFindings", () => {
-  const occasions = [undefined, "preview", "refusal", "after-failure", "update", "rollback"] as const;
+  const occasions = [
+    undefined,
+    "preview",
+    "refusal",
+    "after-failure",
+    "update",
+    "rollback",
+  ] as const;
   for (const [severity, code, expected] of [
     ["blocker", "any", "- - - - - -"],
     ["warning", "any", "ABC ABC ABC - ABC ABC"],
