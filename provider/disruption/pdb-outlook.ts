@@ -2,8 +2,14 @@ import { findPdbRelease, findPrimaryRule, willFinish } from "../add-ons/match";
 import type { AddOn, PrimaryRule } from "../model/add-on";
 import type { Request } from "../model/request";
 import type { PdbFacts } from "../ports";
-import { operatorOf } from "../ports/inspection";
-import type { PodFacts } from "../workloads/pod";
+import { isCoveredBy, operatorOf } from "../ports/inspection";
+import {
+  isServing,
+  lastRunMsOf,
+  lastStartedAt,
+  restartCount,
+  type PodFacts,
+} from "../workloads/pod";
 import { isStalled } from "../workloads/failing-pods";
 
 /** What has to happen before a PodDisruptionBudget that allows no disruption permits the eviction of its pods. */
@@ -57,6 +63,46 @@ export function pdbOutlook(
     return expectedPods - failing > desiredHealthy ? "recovering" : "degraded";
   if (release !== undefined) return release === "if-configured" ? release : "recovering";
   return operatorOf(pdb, pods) === undefined ? "never" : "operator";
+}
+
+/** A container that exits sooner spends most of its time in the kubelet's backoff. */
+const briefRunMs = 60_000;
+const minSteadyMs = 10_000;
+
+function isBetweenCrashes(pod: PodFacts, now: number): boolean {
+  const lastRunMs = lastRunMsOf(pod);
+  const runningMs = now - (lastStartedAt(pod) ?? -Infinity);
+  if (restartCount(pod) === 0 || lastRunMs >= briefRunMs) return false;
+  return runningMs < Math.max(minSteadyMs, 2 * lastRunMs);
+}
+
+/**
+ * The PDBs as they are most of the time. A crashing pod without a probe is Ready for a moment after each start, which opens
+ * its PDB. `now` is the cluster's time.
+ */
+export function duringBackoff(
+  pdbs: readonly PdbFacts[],
+  pods: readonly PodFacts[],
+  now: number,
+): readonly PdbFacts[] {
+  const state = { kind: "waiting", reason: "CrashLoopBackOff" } as const;
+  const crashing = pods
+    .filter((pod) => isServing(pod) && isBetweenCrashes(pod, now))
+    .map((pod) => ({
+      ...pod,
+      ready: false,
+      containers: pod.containers.map((container) => ({ ...container, state })),
+    }));
+  return pdbs.map((pdb) => {
+    const covered = crashing.filter((pod) => isCoveredBy(pod, pdb));
+    if (covered.length === 0) return pdb;
+    return {
+      ...pdb,
+      currentHealthy: Math.max(0, pdb.currentHealthy - covered.length),
+      disruptionsAllowed: Math.max(0, pdb.disruptionsAllowed - covered.length),
+      unreadyPods: [...(pdb.unreadyPods ?? []), ...covered],
+    };
+  });
 }
 
 /** Whether an operator is known to replace or remove the PDB during the drain, so that its pods need no other node. */

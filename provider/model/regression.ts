@@ -73,12 +73,23 @@ export const origins = ["system", "workload", "health-check"] as const;
 
 export type Origin = (typeof origins)[number];
 
-/** Pods that crashed or lost their readiness without the change. */
+/** Pods whose failure may have another cause than the change. With only `template`, they lost their readiness before it. */
 export interface UnsteadyTemplate {
   /** Their `templateKey`. */
   readonly template: string;
   /** Present if their containers kept exiting: how long they ran. */
   readonly runMs?: number | undefined;
-  /** A counter-test has shown that, as opposed to their status. */
+  /** They had crashed before the upgrade, and had recovered. */
+  readonly hasCrashed?: true | undefined;
+  /** One of them was failing before the first change of the upgrade. */
+  readonly wasBroken?: true | undefined;
+  /** A counter-test has seen one fail on an unchanged node. */
   readonly failsWithoutChange?: true | undefined;
+  /** They fail only on changed nodes, and began to do so hours after the change. */
+  readonly hasFailedLate?: true | undefined;
+}
+
+/** Whether a rollback may test a failure of these pods. Having been unsteady only earns them more time. */
+export function isTestableTemplate(known: UnsteadyTemplate | undefined): boolean {
+  return !known?.wasBroken && !known?.failsWithoutChange && !known?.hasFailedLate;
 }

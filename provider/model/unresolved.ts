@@ -21,6 +21,8 @@ export interface BegunHop {
   readonly stack?: string | undefined;
   /** Every upgrade that this stack has begun since its last success, including this hop's, oldest first. */
   readonly upgrades?: readonly BegunUpgrade[] | undefined;
+  /** The cluster's time before the first drain or change of the upgrade, in all its hops. Absent in the records of earlier releases. */
+  readonly upgradeBeganAt?: number | undefined;
   /** False for a rollback, and for a change of the image alone. */
   readonly isUpgrade: boolean;
   /** The newest version of each component that was requested when its last hop began. */

@@ -1,3 +1,4 @@
+import type { BlockingPdb } from "../disruption/pdb-outlook";
 import { allowCommand, chain, pulumiUp } from "../errors/commands";
 import { joinMessages, type Message, msg } from "../errors/message";
 import { allowEntries, repairEntry } from "../model/allow";
@@ -9,6 +10,10 @@ import type { ClusterSnapshot } from "../model/snapshot";
 import { runningVersions } from "../model/target-versions";
 import { ifSameHop } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
+import { failureReason } from "../workloads/failing-pods";
+import { isUnreadySince } from "../workloads/past-failures";
+import type { PodFacts } from "../workloads/pod";
+import { templateKey } from "../workloads/workload";
 import type { CurrentUpgrade } from "./overruled";
 import { findPath } from "./path/find-path";
 import type { Path, PathRequest } from "./path/search-space";
@@ -58,11 +63,16 @@ export function withTalosRepairFirst(
 
 /**
  * Appends how to make the upgrade a repair, for each component that it upgrades. It does not if an unfinished run has
- * begun the next hop, because the new version is then the likelier cause.
+ * begun the next hop, because the new version is then the likelier cause, unless the failure is older than the upgrade.
  */
-export function withRepairAdvice(advice: Message, upgrade: CurrentUpgrade & Cluster): Message {
+export function withRepairAdvice(
+  advice: Message,
+  upgrade: CurrentUpgrade & Cluster,
+  { isOlderFailure = false } = {},
+): Message {
   const { plan, request, snapshot, unresolved } = upgrade;
-  if (ifSameHop(unresolved?.hopAtStart, plan.hops[0]) !== undefined) return advice;
+  const isBegun = ifSameHop(unresolved?.hopAtStart, plan.hops[0]) !== undefined;
+  if (isBegun && !isOlderFailure) return advice;
   const lines = advice === "" ? [] : [advice];
   for (const component of components) {
     const hop = plan.hops.find(({ kind }) => kind === component);
@@ -75,6 +85,23 @@ export function withRepairAdvice(advice: Message, upgrade: CurrentUpgrade & Clus
     );
   }
   return joinMessages(lines, "\n");
+}
+
+/** The same for a PodDisruptionBudget, if it blocks a drain because pods fail. `now` is the cluster's time. */
+export function withPdbRepairAdvice(
+  advice: Message,
+  { pdb, outlook }: BlockingPdb,
+  upgrade: CurrentUpgrade & Cluster & { readonly now: number },
+): Message {
+  const { unreadyPods = [] } = pdb;
+  const isFailing = (pod: PodFacts): boolean => failureReason(pod, upgrade.now) !== undefined;
+  if (outlook !== "degraded" && !unreadyPods.some(isFailing)) return advice;
+  const { unsteadyTemplates = [], upgradeBeganAt = -Infinity } =
+    upgrade.unresolved?.hopAtStart ?? {};
+  const wasBroken = (pod: PodFacts): boolean =>
+    isUnreadySince(pod, upgradeBeganAt) ||
+    unsteadyTemplates.some((each) => each.wasBroken && each.template === templateKey(pod));
+  return withRepairAdvice(advice, upgrade, { isOlderFailure: unreadyPods.some(wasBroken) });
 }
 
 export function repairFindings(hops: readonly Hop[]): readonly Finding[] {

@@ -1,5 +1,6 @@
 import { type Assessment, assessNode, hasRemainingPeer } from "../disruption/assess-node";
 import { groupBy, nameOf } from "../model/text";
+import { duringBackoff } from "../disruption/pdb-outlook";
 import { type PlacedPodFacts, isCoveredBy } from "../ports/inspection";
 import { clusterNodes, type Facts, rebootedNodes, isSingleNode, drainedNodes } from "./facts";
 import { strandedPodFinder } from "./placement";
@@ -30,7 +31,9 @@ function assessAll(facts: Facts): readonly NodeAssessment[] {
   const { request, snapshot, pods = [] } = facts;
   // A killed run's detached pod distorts its PDB. The next run puts it back, and checks the PDB after that.
   const detached = pods.filter(({ isDetached }) => isDetached);
-  const pdbs = (facts.pdbs ?? []).filter((pdb) => !detached.some((pod) => isCoveredBy(pod, pdb)));
+  const pdbs = duringBackoff(facts.pdbs ?? [], pods, facts.now).filter(
+    (pdb) => !detached.some((pod) => isCoveredBy(pod, pdb)),
+  );
   const byNode = groupBy(pods, ({ node }) => node);
   const ready = groupBy(pods.filter(isServing), workloadName);
   const nodeOf = new Map(pods.map((pod) => [nameOf(pod), pod.node]));

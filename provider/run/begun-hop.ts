@@ -61,7 +61,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   const repair = pendingRepair(run);
   const tolerated = checkIds(run, (repair && tolerance(run).failing) ?? []);
   const leadsToRepair = repair !== undefined || planned.plan.hops.some(isRollback);
-  const unsteady = [...(progress.unsteadyTemplates?.values() ?? [])];
+  const unsteady = [...progress.unsteadyTemplates.values()];
   progress.begun.push(change);
   progress.confirmed = undefined;
   updateHop(run, {
@@ -71,6 +71,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
       change: { kind, from: change.from, to: change.to },
       request: run.request,
     }),
+    upgradeBeganAt: progress.recordedHop?.upgradeBeganAt ?? progress.upgradeBeganAt,
     isUpgrade: same?.isUpgrade === true || isOlder(change.from, change.to),
     goal: { ...progress.recordedHop?.goal, ...(goal && { [kind]: goal }) },
     isRepair: repair !== undefined,

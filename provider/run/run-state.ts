@@ -149,8 +149,10 @@ interface Progress {
   readonly nodeBaselines: Map<string, NodeBaseline>;
   /** The `templateKey` of the pods that did not work without the change, until the hop records them. */
   failingTemplates?: readonly string[];
-  /** By `templateKey`. Absent until the run has read the pods. */
-  unsteadyTemplates?: Map<string, UnsteadyTemplate>;
+  /** By `templateKey`. It starts with those of the recorded hop. */
+  readonly unsteadyTemplates: Map<string, UnsteadyTemplate>;
+  /** When the first job of an upgrade has read the pods, until the hop records it. */
+  upgradeBeganAt?: number;
   /** How the data path worked before a Kubernetes hop, until the hop records it. */
   dataPath?: DataPathBaseline;
   readonly nodes: NodeStatuses;
@@ -213,6 +215,7 @@ export function newProgress(): Progress {
     restoredVersions: new Set(),
     workloadBaselines: new Map(),
     nodeBaselines: new Map(),
+    unsteadyTemplates: new Map(),
     fallbacks: new Map(),
     cleared: new Set(),
     nodes: new NodeStatuses(),

@@ -112,6 +112,8 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
   const { kubernetes } = upgrade.ports;
   const { areHooksPending, hopAtStart: hop } = upgrade.unresolved;
   const progress = { ...newProgress(), areHooksOpen: areHooksPending, recordedHop: hop };
+  for (const each of hop?.unsteadyTemplates ?? [])
+    progress.unsteadyTemplates.set(each.template, each);
   const observe = sharedObservations(watchOtherWriters(upgrade, progress));
   const before = await observe();
   const planned = await upgrade.plan(before);

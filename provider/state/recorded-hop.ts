@@ -146,6 +146,7 @@ export const hopSchema = z.object({
   stack: orAbsent(z.string().max(512)),
   upgrades: orAbsent(z.array(upgrade).transform((all) => all.slice(0, maxUpgrades))),
   reverts: orAbsent(revertedHop),
+  upgradeBeganAt: orAbsent(z.int()),
   isUpgrade: flag,
   goal: targetSchema.catch({}),
   isRepair: flag,
@@ -163,7 +164,10 @@ export const hopSchema = z.object({
     z.object({
       template,
       runMs: orAbsent(z.number()),
+      hasCrashed: orAbsent(z.literal(true)),
+      wasBroken: orAbsent(z.literal(true)),
       failsWithoutChange: orAbsent(z.literal(true)),
+      hasFailedLate: orAbsent(z.literal(true)),
     }),
   ).optional(),
   futileTests: validItems(z.enum(origins)).optional(),
@@ -252,13 +256,18 @@ function fitEarlierFailures(all: EarlierFailures): EarlierFailures | undefined {
   return [all, others].find((each) => JSON.stringify(each).length <= 2 * maxTemplatesLength);
 }
 
-/** Those that only flap are dropped first, because they cannot keep an upgrade from finishing. */
+/** Those that only flap are dropped first, and then those whose pods may show by themselves that they were broken. */
 function fitUnsteady(all: readonly UnsteadyTemplate[]): readonly UnsteadyTemplate[] {
-  const onlyFlaps = ({ runMs, failsWithoutChange }: UnsteadyTemplate): boolean =>
-    runMs === undefined && failsWithoutChange === undefined;
+  const rank = (each: UnsteadyTemplate): number => {
+    if (each.failsWithoutChange || each.hasFailedLate) return 0;
+    if (each.runMs !== undefined) return 1;
+    return each.wasBroken ? 2 : 3;
+  };
   let length = 0;
-  return [...all.filter((each) => !onlyFlaps(each)), ...all.filter(onlyFlaps)].filter((each) => {
-    length += JSON.stringify(each).length;
-    return length <= maxTemplatesLength;
-  });
+  return all
+    .toSorted((left, right) => rank(left) - rank(right))
+    .filter((each) => {
+      length += JSON.stringify(each).length;
+      return length <= maxTemplatesLength;
+    });
 }

@@ -1,6 +1,6 @@
 // What a pod's status shows of the time before a run. `now` is the time of day.
 import type { UnsteadyTemplate } from "../model/regression";
-import { isCrashLooping } from "./failing-pods";
+import { isCrashLooping, isStarting } from "./failing-pods";
 import { lastRunMsOf, lastStartedAt, type PodFacts, restartCount } from "./pod";
 
 /** What happened longer ago than this says nothing about the present. */
@@ -24,8 +24,8 @@ export function findUnsteadiness(
   if (hasCrashed && now - startedAt <= 2 * lastRunMs) return { runMs: Math.round(lastRunMs) };
   if (now - readyChangedAt > recentMs || hasRecoveredWithNode(pod, neighbours)) return undefined;
   // Many pods exit once while their sidecar starts.
-  const hasFailed = (hasCrashed && restartCount(pod) > 1) || readyChangedAt - startedAt > startMs;
-  return hasFailed ? {} : undefined;
+  if (hasCrashed && restartCount(pod) > 1) return { hasCrashed };
+  return readyChangedAt - startedAt > startMs ? {} : undefined;
 }
 
 /** A reboot, and before 1.35 the restart of a kubelet, interrupt all pods of a node. */
@@ -48,6 +48,20 @@ export function exitsAsBefore(pod: PodFacts, runMs: number, now: number): boolea
       (state.kind === "terminated" && !ready && lastRunMs < shortRunMs),
   );
   return isBetweenRuns && now - (pod.readyChangedAt ?? -Infinity) <= 1.1 * longestBackoffMs;
+}
+
+/** Whether the pod fails in the way that it has recovered from before: it only lacks its readiness, or it crashes as it did. */
+export function failsAsBefore(pod: PodFacts, before: UnsteadyTemplate, now: number): boolean {
+  const hasExited = pod.containers.some(({ state, lastRunMs }) =>
+    state.kind === "terminated" ? state.exitCode !== 0 : lastRunMs !== undefined,
+  );
+  if (before.hasCrashed && hasExited) return true;
+  return isStarting(pod) && !isCrashLooping(pod, now);
+}
+
+/** Whether the pod has not been ready at any time since then. */
+export function isUnreadySince(pod: PodFacts, time: number): boolean {
+  return !pod.ready && (pod.readyChangedAt ?? Infinity) < time;
 }
 
 /** Whether the pod fails now, and had worked until long after `since`. */

@@ -165,6 +165,7 @@ export const runErrors = {
     title: "A PodDisruptionBudget blocks the drain of a node.",
     why: ({ node = "", reason = "", after = "" }) => `${node}: after ${after}, ${reason}.`,
     next: ({ remedy = msg`Check with: kubectl get pdb -A.` }) => msg`${remedy} Then ${again}`,
+    accept: repairOrAcceptAdvice,
   },
   DRAIN_HAS_NO_PLACE: {
     title: "A PodDisruptionBudget covers a pod that cannot be scheduled on another node.",

@@ -16,7 +16,7 @@ import { assessNodes, awaitsRepair, type NodeAssessment } from "../assess-nodes"
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { describeSurgeObstacles, isOpenedBySurge, mayScale, surgeAdvice } from "../surge";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
-import { withRepairAdvice } from "../../plan/declared-repair";
+import { withPdbRepairAdvice } from "../../plan/declared-repair";
 import { forceEntry, isForced, offerToAllow } from "../../model/allow";
 import type { PdbFacts } from "../../ports";
 
@@ -105,7 +105,7 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
     const isScalable = pods.every((pod) => mayScale(pod, facts));
     let advice = pdbRemedy(blocking, facts.request, isScalable);
     if (isOpenedBySurge(facts, node, blocking)) advice = msg`${surgeAdvice(workloads)} ${advice}`;
-    if (outlook === "degraded") advice = withRepairAdvice(advice, facts);
+    advice = withPdbRepairAdvice(advice, blocking, facts);
     const ofDeployments = pods.filter((pod) => isKind(workloadOf(pod), "Deployment"));
     const message = finding.message + describeSurgeObstacles(facts, ofDeployments);
     return { ...finding, message, ...verdict(facts, { pdb, advice, isCertain }) };
@@ -115,7 +115,7 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
       ? (addOnAdvice(blocking, facts.request, "release") ??
         "Make sure that the operator releases these pods when their node is cordoned.")
       : "pulumi up waits for that before it changes anything.";
-  return { ...finding, severity: "warning", remedy };
+  return { ...finding, severity: "warning", remedy: withPdbRepairAdvice(remedy, blocking, facts) };
 }
 
 function pdbObject({ pdb, pods }: PdbCoverage, node: string): FindingObject {

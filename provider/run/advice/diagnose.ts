@@ -33,6 +33,9 @@ export async function diagnose(run: RunState, error: UpgradeError): Promise<Diag
   };
   const earlier = run.progress.begun.length === 0 ? run.unresolved.diagnosis : undefined;
   if (isStop(error)) return own;
+  // A surge may start the first pod under the new kubelets, before any node has the new Talos.
+  if (hasCode(error, "REPLACEMENT_NOT_READY") && (await failsOnUnchangedNodes(run)))
+    return { ...own, failsWithoutChange: true };
   // A retry that fails on its backup, for example, has learned nothing about the change.
   if (!mayBeOfChange(own) || hasKind(error, "refused"))
     return earlier !== undefined && mayBeOfChange(earlier) ? earlier : own;

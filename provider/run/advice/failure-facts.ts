@@ -39,6 +39,7 @@ export function hasRolledBack({ code }: Pick<Diagnosis, "code">): boolean {
 
 /** False for an error that going back cannot fix, such as a stop or a failed hook. */
 export function mayBeOfChange(diagnosis: Diagnosis): boolean {
+  if (diagnosis.failsWithoutChange) return true;
   if (hasRolledBack(diagnosis) || diagnosis.code === "WORKERS_FAILED") return true;
   const kind = kindOfCode(diagnosis.code);
   return kind !== undefined && kind !== "out-of-reach" && kind !== "stuck";

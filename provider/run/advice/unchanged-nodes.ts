@@ -4,6 +4,8 @@ import { isActive, needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadKey, workloadOf } from "../../workloads/workload";
 import type { RunState } from "../run-state";
 import { clusterNow } from "../cluster-time";
+import { lastSeenReplacements } from "../drain/await-replacements";
+import { concludedRegressions } from "../failure/regressions";
 
 /** A pod that has been unready for less time may only be starting. */
 const startMs = 120_000;
@@ -17,6 +19,12 @@ export async function failsOnUnchangedNodes(run: RunState): Promise<boolean> {
   const version = isFirstDrain ? hop.to : hop?.afterKubernetes;
   if (hop === undefined || version === undefined) return false;
 
+  // The pod of a counter-test is gone if it was a surge's.
+  const hasFailedTest = concludedRegressions(run).some(
+    ({ subject }) => run.progress.unsteadyTemplates.get(subject)?.failsWithoutChange,
+  );
+  if (hasFailedTest) return true;
+
   const unchanged = run.snapshot.nodes
     .filter(
       ({ name, kubernetesReady }) =>
@@ -27,7 +35,7 @@ export async function failsOnUnchangedNodes(run: RunState): Promise<boolean> {
     [...workloadBaselines.values()].flatMap(({ ready }) => Object.keys(ready)),
   );
   const pods = (await unlessPortError(run.ports.kubernetes.listPods({}))) ?? [];
-  return pods
+  return [...pods, ...lastSeenReplacements(run)]
     .filter((pod) => unchanged.includes(pod.node) && expected.has(workloadKey(workloadOf(pod))))
     .some((pod) => failsToStart(run, pod));
 }

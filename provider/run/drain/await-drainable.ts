@@ -2,9 +2,9 @@ import { knownAddOns } from "../../add-ons/catalogue";
 import { willFinish } from "../../add-ons/match";
 import { assessNode, type Obstacle } from "../../disruption/assess-node";
 import { describeBlockingPdb } from "../../disruption/pdb-advice";
-import { type BlockingPdb, statusLagMs } from "../../disruption/pdb-outlook";
+import { type BlockingPdb, duringBackoff, statusLagMs } from "../../disruption/pdb-outlook";
 import { doubleTimeoutCommand } from "../../errors/commands";
-import type { UpgradeError } from "../../errors/upgrade-error";
+import { type UpgradeError, withValues } from "../../errors/upgrade-error";
 import { hasPreparingHook } from "../../model/request";
 import { listed, nameOf } from "../../model/text";
 import { callFailedError } from "../../verify/wait-for";
@@ -19,6 +19,8 @@ import { createSurgePlanner } from "./plan-live-surge";
 import type { PodFacts } from "../../workloads/pod";
 import { failsWithChange } from "../damage";
 import { isForced } from "../../model/allow";
+import { clusterNow } from "../cluster-time";
+import { withPdbRepairAdvice } from "../../plan/declared-repair";
 
 const intervalMs = 10_000;
 
@@ -97,10 +99,12 @@ async function readDelays(run: RunState, state: DrainWait): Promise<readonly Del
   if (phase === "start") await observeWork(run, allPods);
   const firstPods = (state.firstPods ??= new Set(allPods.map(({ uid }) => uid)));
   // The PDBs are read live, because a stale watch could hide a replica that is recovering.
-  const pdbs =
+  const live =
     nodes.length > 1
       ? await kubernetes.pdbs()
       : await kubernetes.pdbs(namespacesOf(allPods), { liveFor: allPods });
+  // A PDB that is open only for a moment would block a later drain, when nodes have rebooted already.
+  const pdbs = phase === "start" ? duringBackoff(live, allPods, clusterNow(run)) : live;
   const isFailing = (pod: PodFacts): boolean => failsWithChange(run, pod);
   const view = { request, nodes: state.view, isFailing };
   const { remainingPdbs } = createSurgePlanner(kubernetes, view);
@@ -137,7 +141,13 @@ function delayFor(
     return { node, reason, limitMs, error: undefined };
   const longer = setting && doubleTimeoutCommand(setting, limitMs);
   const error = blockedError(obstacle, { node, afterMs: limitMs, longer }, request);
-  return { node, reason, limitMs, error };
+  return { node, reason, limitMs, error: offeringRepair(run, obstacle, error) };
+}
+
+function offeringRepair(run: RunState, blocking: BlockingPdb, error: UpgradeError): UpgradeError {
+  const unresolved = { ...run.unresolved, hopAtStart: run.progress.recordedHop };
+  const upgrade = { ...run, unresolved, plan: run.planned.plan, now: clusterNow(run) };
+  return withValues(error, { repair: withPdbRepairAdvice("", blocking, upgrade) });
 }
 
 /** How long to wait for the PDB to allow a disruption; undefined if it does not delay the node in this phase. */

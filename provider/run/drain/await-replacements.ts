@@ -5,7 +5,7 @@ import { describeDuration, listed } from "../../model/text";
 import { longestDrainMs } from "../../model/request";
 import { PortError, unlessPortError } from "../../ports";
 import { asWaiting, type PollResult, waitFor } from "../../verify/wait-for";
-import type { RunState } from "../run-state";
+import { perRun, type RunState } from "../run-state";
 import { beforeDown, stopError } from "../stopping";
 import { type DrainTask, othersInFlight } from "./drain";
 import { overruledError } from "./obstacles";
@@ -29,6 +29,14 @@ export interface Surge {
 }
 
 export type SurgeTask = EarlyEviction & Pick<DrainTask, "findFailure">;
+
+/** By Deployment, as an unfinished surge has last seen them. */
+const replacements = perRun(() => new Map<string, readonly PodFacts[]>());
+
+/** The pods that unfinished surges have waited for. One that has failed is deleted when its surge ends. */
+export function lastSeenReplacements(run: RunState): readonly PodFacts[] {
+  return [...replacements(run).values()].flat();
+}
 
 interface Delay {
   readonly pod: PodFacts;
@@ -156,10 +164,11 @@ function notReadyError({ node, reason, delays, waitedMs }: Failure): UpgradeErro
  * The status is live, and counts a pod only after `minReadySeconds`, but at first it still counts the detached pod. So
  * the pods must agree. Detaches a further pod if no replacement would start otherwise. Throws PortError.
  */
-async function pollSurge(
-  { ports: { kubernetes }, progress }: RunState,
-  { pod, readyBefore }: Surge,
-): Promise<Delay | undefined> {
+async function pollSurge(run: RunState, { pod, readyBefore }: Surge): Promise<Delay | undefined> {
+  const {
+    ports: { kubernetes },
+    progress,
+  } = run;
   const { namespace } = pod;
   const { name } = workloadOf(pod);
   const selection = { apiVersion: "apps/v1", kind: "Deployment", namespace, name };
@@ -181,7 +190,9 @@ async function pollSurge(
   const isElsewhere = ready.some(
     ({ node }) => node !== pod.node && !progress.nodes.inFlight.has(node),
   );
-  if (isAvailable && ready.length >= wanted && isElsewhere) return undefined;
+  const isReplaced = isAvailable && ready.length >= wanted && isElsewhere;
+  replacements(run).set(workloadName(pod), isReplaced ? [] : others);
+  if (isReplaced) return undefined;
   // After a scale-down, the ReplicaSet may be content with its other pods on this node.
   const [sibling] = others;
   if (

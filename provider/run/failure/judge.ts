@@ -98,7 +98,7 @@ export function isRollbackDue(regression: Regression): boolean {
   return isConfirmed(regression) || needsRollbackTest(regression);
 }
 
-function stateOf(evidence: Evidence): RegressionState {
+export function stateOf(evidence: Evidence): RegressionState {
   const { withChange, withoutChange, isWaived } = evidence;
   if (isWaived || withChange === "works" || withoutChange === "keeps-failing") return "cleared";
   return pointsAtChange(evidence) && withoutChange === "works" ? "confirmed" : "open";

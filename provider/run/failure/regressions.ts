@@ -3,6 +3,7 @@ import { getOrCreate } from "../../model/memoize";
 import {
   isFailing,
   isSameRegression,
+  isTestableTemplate,
   type Regression,
   type RegressionKey,
   updateEvidence,
@@ -101,10 +102,10 @@ export function concludeRegression(run: RunState, regression: ObservedRegression
   memory(run).final.set(idOf(regression), { ...regression, evidence });
 }
 
-/** A rollback cannot test what comes and goes by itself, and one that has not helped is not repeated. */
+/** A rollback does not test what also fails without the change or began long after it, and one that has not helped is not repeated. */
 export function isTestable({ progress }: RunState, key: RegressionKey): boolean {
   if (progress.recordedHop?.futileTests?.includes(originOf(key))) return false;
-  return !progress.unsteadyTemplates?.has(key.subject);
+  return isTestableTemplate(progress.unsteadyTemplates.get(key.subject));
 }
 
 /** What it shows that something works after a revert. Unless the system itself has failed, once may be a coincidence. */

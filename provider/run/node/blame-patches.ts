@@ -19,7 +19,7 @@ import { runsChange } from "../observation/changed-nodes";
 import { pollPods } from "../observation/pod-regressions";
 import { wasHealthy } from "../observation/working-templates";
 import type { RunState } from "../run-state";
-import { unsteadinessOf } from "../workloads/earlier-problems";
+import { isTestablePod } from "../workloads/earlier-problems";
 import { findLosses } from "../workloads/workload-baseline";
 import { mayBeSlow } from "../workloads/start-times";
 import { healthCheckRegression } from "./blame-health-checks";
@@ -112,10 +112,7 @@ async function locateLosses(
   await pollPods(run, "ending");
   const losses = await findLosses(run, [...run.progress.workloadBaselines.keys()], {});
   const hasRegressed = (pod: PodFacts): boolean =>
-    wasHealthy(run, pod) &&
-    !unsteadinessOf(run, pod) &&
-    !isPullFailing(pod) &&
-    !mayBeSlow(run, pod);
+    wasHealthy(run, pod) && isTestablePod(run, pod) && !isPullFailing(pod) && !mayBeSlow(run, pod);
   return losses.flatMap(({ node, workloads, resources, unhealthy }) => {
     const unready = workloads.flatMap(({ unreadyPods }) => unreadyPods);
     const hosts = unready

@@ -6,7 +6,7 @@ import { isSystemTemplate, templateKey } from "../../workloads/workload";
 import { expectationOf } from "../checks";
 import { unchangedNodes } from "../observation/changed-nodes";
 import type { RunState } from "../run-state";
-import { unsteadinessOf } from "../workloads/earlier-problems";
+import { isTestablePod } from "../workloads/earlier-problems";
 import { findLosses, probeRecovery } from "../workloads/workload-baseline";
 import type { Shortfall } from "../workloads/workload-recovery";
 import type { NodeTurn } from "./node-turn";
@@ -78,17 +78,14 @@ async function hasFailingPods({ run, change: { node } }: NodeTurn): Promise<bool
     if (!failing.every((pod) => run.progress.upgraded.has(pod.node))) return false;
     return failing.some(
       (pod) =>
-        pod.node === node &&
-        needsEviction(pod) &&
-        wasHealthy(run, pod) &&
-        !unsteadinessOf(run, pod),
+        pod.node === node && needsEviction(pod) && wasHealthy(run, pod) && isTestablePod(run, pod),
     );
   });
 }
 
 /** For a DaemonSet's pod or a static pod, which was ready here before the change. */
 async function failsOnlyHere(run: RunState, { unreadyPods }: Shortfall): Promise<boolean> {
-  const pod = unreadyPods.find((each) => !isPullFailing(each) && !unsteadinessOf(run, each));
+  const pod = unreadyPods.find((each) => !isPullFailing(each) && isTestablePod(run, each));
   if (pod === undefined) return unreadyPods.length === 0;
   const unchanged = unchangedNodes(run).filter((node) => node !== pod.node);
   const controls = (await run.ports.kubernetes.podsIn(pod.namespace)).filter(

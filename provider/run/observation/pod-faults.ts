@@ -17,7 +17,12 @@ import {
 } from "../../workloads/workload";
 import { findPodRegression, isTestable } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
-import { hasPodExpired, isAsUnsteadyAsBefore, unsteadinessOf } from "../workloads/earlier-problems";
+import {
+  extraPatienceMs,
+  isAsUnsteadyAsBefore,
+  predatesUpgrade,
+  unsteadinessOf,
+} from "../workloads/earlier-problems";
 import { expectedStartMs, needsOperator } from "../workloads/start-times";
 import { awaitingRepair, type ObservedNode, isClusterObserved } from "./changed-nodes";
 import {
@@ -41,6 +46,8 @@ import { minorDistance } from "../../model/version";
 import { pendingKubernetes } from "../progress";
 import { pendingDamage } from "../damage";
 import { clusterNow } from "../cluster-time";
+import { hasPodExpired } from "../workloads/late-failures";
+import { installerContents } from "../../model/images";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
@@ -93,13 +100,22 @@ export async function observePods(
     // What has failed everywhere, or was the reason for a downgrade, must recover wherever it runs now.
     const known = findPodRegression(run, siblings[0]);
     const isEverywhere = known !== undefined && (known.nodes.length === 0 || hasGoneBack);
-    const nodes = isEverywhere ? new Set(siblings.map(({ node }) => node)) : observed;
+    const nodes =
+      isEverywhere || isNewComponent(run, siblings[0])
+        ? new Set(siblings.map(({ node }) => node))
+        : observed;
     faults.push(...findFaults(run, siblings, nodes));
   }
   // In a large cluster, some pod is always starting. The wait for the workloads finds one that never does.
   const elsewhere = faults.filter((fault) => !hosts.has(fault.pod.node) && !isOnItsWay(fault));
   const onHosts = faults.filter(({ pod }) => hosts.has(pod.node));
   return { pods, faults: [...onHosts, ...elsewhere], hosts, observed };
+}
+
+/** A repair excuses the pods of the nodes that it has yet to reach, but not the components that it has replaced there. */
+function isNewComponent({ progress: { recordedHop: hop } }: RunState, pod: PodFacts): boolean {
+  if (hop?.kind !== "kubernetes" || !hop.isRepair || !hop.isUpgrade) return false;
+  return pod.isMirror && pod.images.some((image) => installerContents(image).version === hop.to);
 }
 
 function findFaults(
@@ -112,6 +128,7 @@ function findFaults(
   const isShort = lacksReadyPods(run, siblings);
   return exposed.flatMap((pod): PodFault | [] => {
     if (isAsUnsteadyAsBefore(run, pod) || hasPodExpired(run, pod)) return [];
+    if (predatesUpgrade(run, pod)) return [];
     const { verifiedRestarts, wasReadyMs } = historyOf(run, pod);
     const symptom = symptomOf(pod, verifiedRestarts, clusterNow(run));
     if (symptom === "none") {
@@ -207,6 +224,7 @@ export function isTestedByRevert(run: RunState, { pod, symptom }: PodFault): boo
 export function hasRevertibleKubelet(run: RunState, pod: PodFacts): boolean {
   const key = { signal: "pods", subject: templateKey(pod) };
   if (!run.request.rollbackOnFailure || !isTestable(run, key)) return false;
+  if (extraPatienceMs(run, pod) > 0) return false;
   const changed = run.progress.recordedHop?.nodes.find(({ node }) => node === pod.node);
   return changed?.patched !== undefined && whyPatchStays(run, changed) === undefined;
 }

@@ -13,7 +13,7 @@ import {
   workloadOf,
 } from "../../workloads/workload";
 import { continuedHop } from "../begun-hop";
-import { isCleared, isConfirmed, judge } from "../failure/judge";
+import { isConfirmed, judge } from "../failure/judge";
 import {
   findPodRegression,
   isTestable,
@@ -24,7 +24,7 @@ import {
 import { listPodsWithRetry } from "../retried-reads";
 import { isRolledBack, perRun, type RunState } from "../run-state";
 import { recordFailingReplacement } from "../workloads/crashing-pods";
-import { recordFailureWithoutChange } from "../workloads/earlier-problems";
+import { extraPatienceMs, recordFailureWithoutChange } from "../workloads/earlier-problems";
 import { awaitingRepair, isClusterObserved, nodesWithChange } from "./changed-nodes";
 import {
   canMove,
@@ -57,6 +57,7 @@ import {
   toReports,
 } from "./pod-regressions";
 import { minSteadyMs } from "./pod-symptoms";
+import { chooseTest, decideVerdict, type FaultFacts, type TestFacts } from "./pod-verdict";
 import type { Selection, Signal, SignalReport } from "./signal";
 import { recordUnhealthy, isUsersRollout } from "./working-templates";
 import {
@@ -65,6 +66,7 @@ import {
   describeRollout,
   isSameWorkload,
 } from "../../model/changes/kubernetes-change";
+import { hasFailedLate } from "../workloads/late-failures";
 
 /** Pods that worked before the change must work on the changed nodes. */
 export const podSignal: Signal = { observe, retest };
@@ -100,72 +102,112 @@ interface Examination extends LastingFaults {
   readonly notBefore: Map<string, number>;
 }
 
+/** One failing template. */
+interface Suspect extends Examination {
+  readonly siblingFaults: TemplateFaults;
+  readonly regression: Regression;
+  readonly test: CounterTest;
+}
+
 /** Runs the counter-test of one template. Undefined if the observation goes on. */
 async function examine(run: RunState, found: Examination): Promise<PodFinding | undefined> {
-  const { fault, notBefore, hosts } = found;
-  const { pod } = fault;
-  const template = templateKey(pod);
-  const siblings = byTemplate(found.faults).get(template) ?? [];
-  const faults: TemplateFaults = [fault, ...siblings.filter((each) => each !== fault)];
-  const suspected = toRegression(run, faults, untested);
-  const steadyMs = suspected.steadyMs ?? minSteadyMs;
-  const test = { ...(await readPlacement(run, pod, hosts)), fault, steadyMs };
-  const { exposed } = test;
-  const known = findPodRegression(run, pod);
-  if (known !== undefined && isConfirmed(known)) {
-    await rescue(run, [faults], hosts);
-    return { regression: known, pod, exposed, detail: earlierResult };
+  const suspect = await readSuspect(run, found);
+  const { fault, siblingFaults, hosts, regression, test } = suspect;
+  const kind = chooseTest(faultFacts(run, suspect));
+  switch (kind) {
+    case "none": {
+      await rescue(run, [siblingFaults], hosts);
+      const known = findPodRegression(run, fault.pod) ?? regression;
+      return { regression: known, pod: fault.pod, exposed: test.exposed, detail: earlierResult };
+    }
+    case "cluster":
+      return blameCluster(run, found, regression);
+    case "move":
+    case "compare":
+      return testAndDecide(run, suspect, kind);
   }
+}
 
-  const otherFaults = faults.filter(
-    (each) => !hosts.has(each.pod.node) && each.symptom !== "unsteady",
+async function readSuspect(run: RunState, found: Examination): Promise<Suspect> {
+  const { fault, hosts } = found;
+  const siblings = byTemplate(found.faults).get(templateKey(fault.pod)) ?? [];
+  const siblingFaults: TemplateFaults = [fault, ...siblings.filter((each) => each !== fault)];
+  const regression = toRegression(run, siblingFaults, untested);
+  const steadyMs = regression.steadyMs ?? minSteadyMs;
+  const test = { ...(await readPlacement(run, fault.pod, hosts)), fault, steadyMs };
+  return { ...found, siblingFaults, regression, test };
+}
+
+function faultFacts(run: RunState, suspect: Suspect): FaultFacts {
+  const { fault, siblingFaults, hosts, notBefore, regression, test } = suspect;
+  const known = findPodRegression(run, fault.pod);
+  const failsUnderOldKubelet = siblingFaults.some(
+    ({ pod, symptom }) => !hosts.has(pod.node) && symptom !== "unsteady",
   );
   // A component that crashes is a likelier cause than its kubelet.
-  const isComponent = pod.isMirror && hasCrashed(fault) && isClusterObserved(run);
-  if (isComponent || otherFaults.length > 0 || ofCluster(run).has(template))
-    return blameCluster(run, found, suspected);
+  const isComponent = fault.pod.isMirror && hasCrashed(fault) && isClusterObserved(run);
+  return {
+    isConfirmed: known !== undefined && isConfirmed(known),
+    pointsAtCluster: isComponent || failsUnderOldKubelet || ofCluster(run).has(regression.subject),
+    canMove: canMove(run, test),
+    hasWaited: notBefore.has(regression.subject),
+    isTestedByRevert: isTestedByRevert(run, fault),
+  };
+}
 
-  const worksElsewhere = countWorkingNodes(run, test, suspected) >= suspected.nodes.length;
-  const isMoved = canMove(run, test) && !notBefore.has(template) && !isTestedByRevert(run, fault);
-  if (isMoved) {
-    // After a kill, the next run must know how long to watch this template.
-    reportRegression(run, suspected);
-  }
-  const { outcome, detail } = isMoved
-    ? await tryOnUnchangedNode(run, test)
-    : compareSiblings(run, test);
-  // A restart also cures one pod that hangs for a reason of its own.
-  const isFirstRescue = isMoved && !rescued(run).has(template);
-  const isSingle = isFirstRescue && fault.symptom === "no-longer-ready" && faults.length === 1;
-  // But no drain may follow that would try it under a new kubelet again.
-  const withChange =
-    isSingle && run.progress.recordedHop?.kind !== "kubernetes" ? "fails" : "keeps-failing";
-  const hasRecovered = outcome === "works" || outcome === "recovers-late";
-  // A second recovery is no coincidence.
-  const withoutChange = hasRecovered && !isFirstRescue ? "works" : outcome;
-  const evidence: Evidence = { withChange, withoutChange, worksElsewhere };
+async function testAndDecide(
+  run: RunState,
+  suspect: Suspect,
+  kind: TestFacts["test"],
+): Promise<PodFinding | undefined> {
+  const { fault, siblingFaults, notBefore, test } = suspect;
+  const { pod } = fault;
+  const template = templateKey(pod);
+  const worksElsewhere = worksOnOtherHosts(run, suspect);
+  // After a kill, the next run must know how long to watch this template.
+  if (kind === "move") reportRegression(run, suspect.regression);
+  const { outcome, detail } =
+    kind === "move" ? await tryOnUnchangedNode(run, test) : compareSiblings(run, test);
+  const { evidence, next } = decideVerdict({
+    test: kind,
+    outcome,
+    worksElsewhere,
+    wasRescued: rescued(run).has(template),
+    mayNeedOnlyRestart: mayNeedOnlyRestart(run, siblingFaults),
+    isQuicklyReverted: isQuicklyReverted(run, fault),
+    hasWaited: notBefore.has(template),
+  });
   const mayBeTransient =
-    (faults.length === 1 && !failsAtEveryStart(fault)) || inSharedOutage(run).has(template);
-  const regression = { ...suspected, evidence, mayBeTransient };
-  if (isCleared(regression)) return clearNodes(run, found, { regression, pod, exposed, detail });
-  const hasStayed = !isMoved || outcome === "needs-rollback";
-  const isQuick = !worksElsewhere && isQuicklyReverted(run, fault);
-  if (hasStayed && !isQuick && !notBefore.has(template)) {
-    // A pod that cannot move gets all of `recoverySeconds`, because only a stop or a rollback can follow.
-    notBefore.set(template, historyOf(run, pod).since + run.request.timeouts.recoveryMs);
+    (siblingFaults.length === 1 && !failsAtEveryStart(fault)) || inSharedOutage(run).has(template);
+  const regression = { ...suspect.regression, evidence, mayBeTransient };
+  const finding = { regression, pod, exposed: test.exposed, detail };
+  if (next === "clear") return clearNodes(run, suspect, finding);
+  if (next === "wait") {
+    const waitMs = Math.max(run.request.timeouts.recoveryMs, extraPatienceMs(run, pod));
+    notBefore.set(template, historyOf(run, pod).since + waitMs);
     return undefined;
   }
   reportRegression(run, regression);
-  if (isMoved && outcome === "works") await moveFailingPods(run, podsOf(faults));
-  if (isFirstRescue && hasRecovered && !isConfirmed(regression)) {
-    // Nothing is down any more. The pod's next start on a changed node shows whether the failure repeats.
-    rescued(run).add(template);
-    reportRegression(run, withoutEvidence(regression));
-    await setTaints(run, exposed, "absent");
-    return undefined;
-  }
-  const reason = worksElsewhere ? "the same template works on other changed nodes" : detail;
-  return { regression, pod, exposed, detail: reason };
+  if (kind === "move" && outcome === "works") await moveFailingPods(run, podsOf(siblingFaults));
+  if (next === "report") return { ...finding, detail: explainEvidence(run, finding) };
+  rescued(run).add(template);
+  reportRegression(run, withoutEvidence(regression));
+  await setTaints(run, test.exposed, "absent");
+  return undefined;
+}
+
+/** A restart also cures one pod that hangs for a reason of its own, or that had worked with the change for hours. */
+function mayNeedOnlyRestart(run: RunState, [fault, other]: TemplateFaults): boolean {
+  if (other !== undefined) return false;
+  if (hasFailedLate(run, fault.pod)) return !failsAtEveryStart(fault);
+  // No drain may follow that would try it under a new kubelet again.
+  return fault.symptom === "no-longer-ready" && run.progress.recordedHop?.kind !== "kubernetes";
+}
+
+function explainEvidence(run: RunState, { regression, pod, detail }: PodFinding): string {
+  if (regression.evidence.worksElsewhere) return "the same template works on other changed nodes";
+  if (!hasFailedLate(run, pod) || isConfirmed(regression)) return detail;
+  return `${detail}, and no rollback tests a failure that began hours after the change`;
 }
 
 /** A lost readiness, or a container that cannot run at all, is evidence enough for a revert that takes seconds. */
@@ -186,7 +228,7 @@ function clearNodes(
   const { recordedHop: hop } = run.progress;
   const isShared =
     (clusterWideChange(hop) ?? (hop?.kubernetes ? undefined : hop?.afterKubernetes)) !== undefined;
-  if (!isShared || isUsersRollout(run, pod)) {
+  if (!isShared || isUsersRollout(run, pod) || hasFailedLate(run, pod)) {
     reportInnocence(run, finding);
     return undefined;
   }
@@ -214,7 +256,8 @@ function blameCluster(
   const { recoveryMs } = run.request.timeouts;
   const finding = clusterFinding(run, found, suspected);
   const isOwn = isSystemTemplate(suspected.subject);
-  const patienceMs = hasCrashed(fault) ? Math.min(crashLoopPatienceMs, recoveryMs) : recoveryMs;
+  const usualMs = hasCrashed(fault) ? Math.min(crashLoopPatienceMs, recoveryMs) : recoveryMs;
+  const patienceMs = Math.max(usualMs, extraPatienceMs(run, fault.pod));
   const leftMs = patienceMs - openMsOf(run, suspected);
   const hasWaited = ofCluster(run).has(suspected.subject) && notBefore.has(suspected.subject);
   if ((isOwn && hasCrashed(fault)) || leftMs <= 0 || hasWaited) return finding;
@@ -255,11 +298,11 @@ function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding)
   run.ports.reporter.warn(`${workloadName(pod)}: ${detail}, so the change is not the cause`);
 }
 
-function countWorkingNodes(run: RunState, test: CounterTest, { nodes }: Regression): number {
+function worksOnOtherHosts(run: RunState, { test, regression: { nodes } }: Suspect): boolean {
   const working = test.siblings
     .filter(({ node }) => test.exposed.includes(node) && !nodes.includes(node))
     .filter((pod) => isActive(pod) && workingMs(run, pod) >= test.steadyMs);
-  return new Set(working.map(({ node }) => node)).size;
+  return new Set(working.map(({ node }) => node)).size >= nodes.length;
 }
 
 function podsOf(faults: readonly PodFault[]): readonly PodFacts[] {

@@ -2,11 +2,11 @@ import { fieldsOf } from "../../model/fields";
 import { groupBy } from "../../model/text";
 import { failureReason, isCrashLooping } from "../../workloads/failing-pods";
 import { isServing, lastStartedAt, needsEviction, type PodFacts } from "../../workloads/pod";
-import { controllerOf, templateKey, workloadKey, workloadOf } from "../../workloads/workload";
+import { controllerOf, templateKey, workloadOf } from "../../workloads/workload";
 import { findPodRegression } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
 import { newCachedReads } from "../workloads/cached-reads";
-import { hasExpired, unsteadinessOf } from "../workloads/earlier-problems";
+import { predatesUpgrade, recordTemplate, unsteadinessOf } from "../workloads/earlier-problems";
 import { recordStartTime } from "../workloads/start-times";
 import { nodesWithChange, unchangedNodes } from "./changed-nodes";
 import { minSteadyMs } from "./pod-symptoms";
@@ -17,6 +17,7 @@ import {
 } from "../../model/changes/kubernetes-change";
 import { hasChangedKubernetes } from "../begun-hop";
 import { clusterNow } from "../cluster-time";
+import { hasFailedLate, hasTemplateExpired } from "../workloads/late-failures";
 
 /** By `templateKey`. */
 const memory = perRun(() => ({
@@ -57,9 +58,13 @@ export async function trackTemplates(
     if (findPodRegression(run, siblings[0]) !== undefined) continue;
     // Later, a pod may also fail because a node that it needs is down.
     if (progress.begun.length === 0) {
-      const isControl = ({ node }: PodFacts): boolean => node !== "" && !changed.has(node);
-      if (siblings.filter(isControl).some((pod) => failureReason(pod, now) !== undefined))
+      const isControl = (pod: PodFacts): boolean =>
+        pod.node !== "" && (!changed.has(pod.node) || predatesUpgrade(run, pod));
+      if (siblings.filter(isControl).some((pod) => failureReason(pod, now) !== undefined)) {
         unhealthy.add(template);
+        if (progress.recordedHop === undefined)
+          recordTemplate(run, siblings[0], { wasBroken: true });
+      }
       const exposed = siblings.find(({ node }) => changed.has(node));
       if (exposed !== undefined && !readyCounts.has(template) && !presumed.has(template))
         presumed.set(template, await workedInEarlierRun(run, exposed));
@@ -116,9 +121,10 @@ async function readCreationTime(run: RunState, pod: PodFacts): Promise<number> {
 export function wasHealthy(run: RunState, pod: PodFacts): boolean {
   const { readyCounts, unhealthy, presumed } = memory(run);
   const template = templateKey(pod);
-  if (hasExpired(run, workloadKey(workloadOf(pod))) && !readyCounts.has(template)) return false;
+  if (hasTemplateExpired(run, pod) && !readyCounts.has(template)) return false;
   if (findPodRegression(run, pod) !== undefined) return true;
-  if (unsteadinessOf(run, pod)?.failsWithoutChange) return false;
+  const { failsWithoutChange, wasBroken } = unsteadinessOf(run, pod) ?? {};
+  if (failsWithoutChange ?? wasBroken) return false;
   if (run.progress.recordedHop?.kind === "kubernetes" && isUsersRollout(run, pod)) return false;
   return !unhealthy.has(template) && (readyCounts.has(template) || presumed.get(template) === true);
 }
@@ -130,6 +136,7 @@ export function lacksReadyPods(
 ): boolean {
   const template = templateKey(siblings[0]);
   // A resumed run has counted what was left after the failure.
+  if (hasFailedLate(run, siblings[0])) return true;
   if (run.unresolved.hopAtStart?.regressions?.some(({ subject }) => subject === template))
     return true;
   const ready = siblings.filter((pod) => isServing(pod) && !pod.isDetached);

@@ -50,13 +50,14 @@ import {
   testedRegressions,
 } from "./rollback-test";
 import type { UndoneChange } from "./end-rollback";
-import { findFault } from "../node/node-faults";
+import { findFault, isHealthyNow } from "../node/node-faults";
 import { tryRestoredNodes } from "./try-restored-nodes";
 import { needsEviction } from "../../workloads/pod";
 import { findPart, hasPart } from "../../model/changes/parts";
 import { findEtcdObstacle } from "../etcd/minor-rollback";
 import { removeTerminatedPods } from "../workloads/terminated-pods";
 import { isBrokenVersion } from "../hop-policy";
+import { hasFailingPinnedPod } from "../workloads/own-pods";
 
 /** Saves the logs of the suspected nodes, and contains each or records its rollback. */
 export async function applyRemedies(
@@ -372,6 +373,8 @@ async function end(turn: NodeTurn, isBroken: boolean): Promise<void> {
     // A configuration that the rollback has activated may be the cause, and must then reach no other node.
     recordActivation(run, turn.node);
     await saveEvidence(run, node);
+    // The fix of a pinned workload creates a pod, which a cordon would keep Pending.
+    turn.hasPinnedPods ||= (await isHealthyNow(turn)) && (await hasFailingPinnedPod(run, node));
     await settleService(turn, true);
   } else {
     // It is still cordoned if only the rollback of Kubernetes has repaired it.

@@ -83,10 +83,10 @@ export async function recordEarlierProblems(
     request: async () => {
       const { kubernetes } = run.ports;
       const blocking = (await kubernetes.pdbs()).filter((pdb) => pdb.disruptionsAllowed < 1);
-      const pods = hasLeftoverCordon ? [] : await kubernetes.listPods({});
+      const pods = await kubernetes.listPods({});
       recordCrashingPods(run, pods);
       recordExcusedPdbs(run, blocking);
-      const unready = pods.filter(({ ready }) => !ready);
+      const unready = hasLeftoverCordon ? [] : pods.filter(({ ready }) => !ready);
       return {
         blockingPdbs: new Set(blocking.map(nameOf)),
         unreadyPods: new Set(unready.map(({ uid }) => uid)),

@@ -1,75 +1,58 @@
 // What was wrong with the workloads before a change, and therefore says nothing about it.
-import type { UnsteadyTemplate } from "../../model/regression";
+import { isTestableTemplate, type UnsteadyTemplate } from "../../model/regression";
 import { groupBy } from "../../model/text";
-import { isCrashLooping } from "../../workloads/failing-pods";
-import { exitsAsBefore, findUnsteadiness, hasFailedLongAfter } from "../../workloads/past-failures";
+import {
+  exitsAsBefore,
+  failsAsBefore,
+  findUnsteadiness,
+  isUnreadySince,
+} from "../../workloads/past-failures";
 import { isActive, type PodFacts } from "../../workloads/pod";
-import { isSystemTemplate, templateKey, workloadKey, workloadOf } from "../../workloads/workload";
+import { isSystemTemplate, templateKey } from "../../workloads/workload";
 import { recordHopFacts } from "../begun-hop";
-import { perRun, type RunState } from "../run-state";
-import { clusterNow, toClusterTime } from "../cluster-time";
+import { clusterNow } from "../cluster-time";
+import type { RunState } from "../run-state";
 
-const memory = perRun(() => ({
-  isRead: false,
-  /** The `workloadKey` of what has failed only long after an unfinished run. */
-  expired: new Set<string>(),
-  /** The UIDs of their failing pods. */
-  expiredPods: new Set<string>(),
-}));
-
-/** Call with the pods of all nodes, before the run's first change. Later calls have no effect. */
-export function noteEarlierProblems(run: RunState, all: readonly PodFacts[]): void {
-  if (memory(run).isRead || run.progress.begun.length > 0) return;
-  memory(run).isRead = true;
-  const pods = all.filter(isActive);
-  noteExpiredEvidence(run, pods);
-  const { recordedHop: hop } = run.progress;
-  const now = clusterNow(run);
-  const found = new Map(hop?.unsteadyTemplates?.map((each) => [each.template, each]));
-  // Once a run has changed something, that may be what the pods' status shows.
-  const unaffected = hop === undefined ? pods : [];
-  for (const neighbours of groupBy(unaffected, ({ node }) => node).values()) {
+/** Call with the pods of all nodes. Once an upgrade has changed something, that may be what their status shows. */
+export function noteUnsteadyPods(run: RunState, pods: readonly PodFacts[]): void {
+  if (run.progress.recordedHop !== undefined) return;
+  run.progress.upgradeBeganAt = Math.round(clusterNow(run));
+  for (const neighbours of groupBy(pods.filter(isActive), ({ node }) => node).values()) {
     for (const pod of neighbours) {
-      const template = templateKey(pod);
-      const unsteadiness = findUnsteadiness(pod, neighbours, now);
-      if (unsteadiness === undefined || isSystemTemplate(template)) continue;
-      found.set(template, { ...found.get(template), ...unsteadiness, template });
+      const unsteadiness = findUnsteadiness(pod, neighbours, clusterNow(run));
+      if (unsteadiness !== undefined && !isSystemTemplate(templateKey(pod)))
+        recordTemplate(run, pod, unsteadiness);
     }
   }
-  run.progress.unsteadyTemplates = found;
 }
 
-function noteExpiredEvidence(run: RunState, pods: readonly PodFacts[]): void {
-  const { startedAt: localStart, failure } = run.unresolved;
-  if (localStart === undefined) return;
-  const startedAt = toClusterTime(run, localStart);
-  const now = clusterNow(run);
-  // After a failure, someone may have replaced a pod that has never recovered.
-  const since = ({ createdAt = 0 }: PodFacts): number =>
-    failure === undefined ? startedAt : Math.max(startedAt, createdAt);
-  const failing = pods.filter((pod) => !pod.ready || isCrashLooping(pod, now));
-  for (const [key, siblings] of groupBy(failing, (pod) => workloadKey(workloadOf(pod)))) {
-    if (!siblings.every((pod) => hasFailedLongAfter(pod, since(pod), now))) continue;
-    memory(run).expired.add(key);
-    for (const { uid } of siblings) memory(run).expiredPods.add(uid);
-  }
-}
-
-/** Whether the workload with this `workloadKey` has worked for long after the last run, and was failing before this one. */
-export function hasExpired(run: RunState, workload: string): boolean {
-  return memory(run).expired.has(workload);
-}
-
-/** The same for one pod, whose working siblings are still observed. */
-export function hasPodExpired(run: RunState, { uid }: PodFacts): boolean {
-  return memory(run).expiredPods.has(uid);
+/** Adds to what all jobs and hops of the upgrade know of the pod's template. */
+export function recordTemplate(
+  run: RunState,
+  pod: PodFacts,
+  facts: Omit<UnsteadyTemplate, "template">,
+): void {
+  const { unsteadyTemplates: all } = run.progress;
+  const template = templateKey(pod);
+  all.set(template, { ...all.get(template), ...facts, template });
+  recordHopFacts(run, { unsteadyTemplates: [...all.values()] });
 }
 
 export function unsteadinessOf(
   { progress }: RunState,
   pod: PodFacts,
 ): UnsteadyTemplate | undefined {
-  return progress.unsteadyTemplates?.get(templateKey(pod));
+  return progress.unsteadyTemplates.get(templateKey(pod));
+}
+
+export function isTestablePod(run: RunState, pod: PodFacts): boolean {
+  return isTestableTemplate(unsteadinessOf(run, pod));
+}
+
+/** Whether the pod's own condition shows that it was failing before the upgrade. The record may have no room for its template. */
+export function predatesUpgrade({ progress }: RunState, pod: PodFacts): boolean {
+  const { upgradeBeganAt, kubernetes } = progress.recordedHop ?? {};
+  return isUnreadySince(pod, upgradeBeganAt ?? kubernetes?.at ?? -Infinity);
 }
 
 /** Whether the pod kept exiting before the upgrade, and does no worse now. */
@@ -78,11 +61,19 @@ export function isAsUnsteadyAsBefore(run: RunState, pod: PodFacts): boolean {
   return runMs !== undefined && exitsAsBefore(pod, runMs, clusterNow(run));
 }
 
+/**
+ * How long a pod may fail in a way that it has recovered from before; 0 for any other failure. Its status does not show how
+ * long that took. By default it gets 30 minutes, and then does worse than before.
+ */
+export function extraPatienceMs(run: RunState, pod: PodFacts): number {
+  const { timeouts, drain } = run.request;
+  const before = unsteadinessOf(run, pod);
+  if (before === undefined || !isTestableTemplate(before)) return 0;
+  if (!failsAsBefore(pod, before, clusterNow(run))) return 0;
+  return Math.min(3 * timeouts.recoveryMs, drain.waitMs);
+}
+
 /** Records that a counter-test has seen the pod's template fail on an unchanged node. No later job tests it again. */
 export function recordFailureWithoutChange(run: RunState, pod: PodFacts): void {
-  const template = templateKey(pod);
-  if (isSystemTemplate(template)) return;
-  const all = (run.progress.unsteadyTemplates ??= new Map<string, UnsteadyTemplate>());
-  all.set(template, { ...all.get(template), template, failsWithoutChange: true });
-  recordHopFacts(run, { unsteadyTemplates: [...all.values()] });
+  if (!isSystemTemplate(templateKey(pod))) recordTemplate(run, pod, { failsWithoutChange: true });
 }

@@ -6,9 +6,9 @@ import type { Request } from "../../model/request";
 import { unlessPortError } from "../../ports";
 import { withRetry, waitFor, type Waiting } from "../../verify/wait-for";
 import { pendingHop } from "../progress";
-import type { RunState } from "../run-state";
+import { perRun, type RunState } from "../run-state";
 import { abortError } from "../stopping";
-import { hasExpired, noteEarlierProblems } from "./earlier-problems";
+import { extraPatienceMs, noteUnsteadyPods } from "./earlier-problems";
 import { emptyBaseline, holdsCopies, loadBaseline, merge, parseAmounts } from "./stored-baselines";
 import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
 import { findUnhealthyResources, readResourceHealth, warnUnreadable } from "./workload-health";
@@ -43,6 +43,7 @@ import { isOnSchedule, recordStartTime } from "./start-times";
 import { unlessComponentFailed } from "../kubernetes/failed-components";
 import { hopPolicy } from "../hop-policy";
 import { repairExcuses, withoutExcusedLosses } from "./excused-losses";
+import { isLateWorkload, noteLateFailures } from "./late-failures";
 
 const intervalMs = 5_000;
 // A container that dies soon after each start is ready until then.
@@ -77,11 +78,7 @@ export async function recordBaseline(
       const reads = unused ?? newCachedReads(run, scopeFor(nodes));
       unused = undefined;
       const found = await readNodes(reads, nodes);
-      if (nodes.length >= run.snapshot.nodes.length)
-        noteEarlierProblems(
-          run,
-          found.flatMap(({ pods }) => pods),
-        );
+      if (nodes.length >= run.snapshot.nodes.length) noteEarlierProblems(run, found);
       const all = found.some(({ object }) => holdsCopies(object)) ? await listNodes(reads) : [];
       const read = await Promise.all(
         found.map(async (node) => {
@@ -112,7 +109,7 @@ export async function recordBaseline(
     const applies = isRetry || withFallback.every((node) => node.name !== name);
     const earlier = (applies ? stored : undefined) ?? emptyBaseline;
     const expected = Object.entries(earlier.ready)
-      .filter(([key]) => !hasExpired(run, key))
+      .filter(([key]) => !isLateWorkload(run, key))
       .filter(([key]) => !(isRetry && isPartRepair) || isNodeBound(parseWorkloadKey(key)));
     // What this node's own upgrade has degraded must recover with its repair.
     const isPostponed = awaitsRepair && !(isRetry && isUnverified(run, name));
@@ -123,6 +120,17 @@ export async function recordBaseline(
     };
     run.progress.workloadBaselines.set(name, merge({ ready, resources, health }, kept));
   }
+}
+
+const firstRead = perRun(() => ({ isDone: false }));
+
+/** Only the first list of all pods shows the cluster as this run has found it. */
+function noteEarlierProblems(run: RunState, nodes: readonly LiveNode[]): void {
+  if (firstRead(run).isDone || run.progress.begun.length > 0) return;
+  firstRead(run).isDone = true;
+  const pods = nodes.flatMap((node) => node.pods);
+  noteUnsteadyPods(run, pods);
+  noteLateFailures(run, pods);
 }
 
 /** Whether an earlier run has upgraded the node, and did not see it recover. */
@@ -227,7 +235,9 @@ async function awaitBaseline(
   const extension = (): number => {
     const pods = losses.flatMap(({ workloads }) => workloads).flatMap((each) => each.unreadyPods);
     isRecovering &&= waitedMs >= limitMs || pods.every((pod) => isOnSchedule(run, pod, waitedMs));
-    const moreMs = isRecovering && !hasEnded ? Math.min(recoveryMs, limitMs - waitedMs) : 0;
+    const isAsBefore = pods.length > 0 && pods.every((pod) => waitedMs < extraPatienceMs(run, pod));
+    const moreMs =
+      (isRecovering || isAsBefore) && !hasEnded ? Math.min(recoveryMs, limitMs - waitedMs) : 0;
     if (moreMs > 0 && waitedMs === recoveryMs)
       reporter.info(
         `Waiting up to ${describeDuration(limitMs)} for workloads that are still recovering: ${losses.map(describeLoss).join("; ")}`,

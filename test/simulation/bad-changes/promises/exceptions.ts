@@ -6,7 +6,8 @@ import { type Image, readImages, tagOf } from "./images";
 import type { OpenRow } from "./open-row";
 import type { Verdict } from "./verdicts";
 import { brokenVersion, requestedVersions } from "./requests";
-import { isCoincidence } from "./row";
+import { isCoincidence, type Row } from "./row";
+import { shapes } from "../applications";
 
 interface Exception {
   readonly promise: Verdict["promise"];
@@ -41,16 +42,12 @@ const exceptions: readonly Exception[] = [
   {
     promise: "way out",
     reason: "No run can take the Lease while no API server works.",
-    applies: ({ row, stack, isShowing }) =>
+    applies: ({ row, isShowing }) =>
       row.culprit === "kube-apiserver" &&
       ["never starts", "crashes later"].includes(row.symptom) &&
       row.next !== "printed remedy" &&
       !(row.rollbackOnFailure && row.step === "patch" && row.obstacle !== "pause") &&
-      controlPlanesOf(stack.sim).every(
-        ({ staticPods }) =>
-          tagOf(staticPods.get("kube-apiserver")?.image) ===
-          requestedVersions(row).kubernetesVersion,
-      ) &&
+      (shapes[row.shape].controlPlanes === 1 || outrunsItsCrash(row)) &&
       isShowing(),
   },
   {
@@ -89,6 +86,11 @@ export function findException(open: OpenRow, promise: Verdict["promise"]): strin
   const isAdmitted = open.jobs.some(({ text }) => text.includes("There is no way back"));
   if (promise === "way out" && open.row.next === "printed remedy" && !isAdmitted) return undefined;
   return exceptions.find((each) => each.promise === promise && each.applies(open))?.reason;
+}
+
+/** The next node gets a patch 10 s after the first has become ready, so only a later crash lets it reach all API servers. */
+function outrunsItsCrash({ symptom, seconds, step }: Row): boolean {
+  return symptom === "crashes later" && seconds >= 30 && step === "patch";
 }
 
 function firstShowsWithTalos({ row }: OpenRow): boolean {

@@ -281,6 +281,47 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     rollsBack,
     endsWithin(6),
   ],
+  "a repair stops at the first kubelet that cuts the network": [
+    { culprit: "kubelet", symptom: "breaks the network", shape: "3+3", repair: "schedulers" },
+    fails,
+    installs("kubelet", 1),
+    revertsNothing,
+  ],
+  "a repair stops at the first kubelet that crashes a working DaemonSet": [
+    {
+      culprit: "kubelet",
+      symptom: "crashes a workload",
+      workload: "DaemonSet",
+      repair: "an application",
+    },
+    fails,
+    installs("kubelet", 1),
+  ],
+  "a repair tries a working kube-proxy's successor on one node, and a fixed release follows": [
+    { culprit: "kube-proxy", repair: "schedulers", next: "fixed release" },
+    fails,
+    beforeKubelets,
+  ],
+  "a repair stops at a Flannel that forwards nothing": [
+    { culprit: "CNI", symptom: "breaks the network", repair: "an application" },
+    fails,
+    beforeKubelets,
+  ],
+  "the retry of a repair does not excuse the API server that it has broken": [
+    { ...crashingApiServer, seconds: 60, shape: "3+0", step: "minor", repair: "nothing" },
+    fails,
+    installs("kube-apiserver", 1),
+  ],
+  "a window that closes in a repair does not skip its checks": [
+    {
+      culprit: "kubelet",
+      ...failingCheck,
+      obstacle: "closing window",
+      obstacleMinutes: 3,
+      repair: "schedulers",
+    },
+    fails,
+  ],
   "the user's own broken rollout reverts nothing": [
     { culprit: "coincidence with Kubernetes", onsetSeconds: 150, outageMinutes: 15, shape: "3+3" },
     revertsNothing,

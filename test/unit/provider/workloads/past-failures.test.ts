@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { podFacts } from "../../../../provider/adapters/kubernetes/pod-facts";
 import {
   exitsAsBefore,
+  failsAsBefore,
   findUnsteadiness,
   hasFailedLongAfter,
+  isUnreadySince,
 } from "../../../../provider/workloads/past-failures";
 import type { PodFacts } from "../../../../provider/workloads/pod";
 
@@ -48,7 +50,7 @@ describe("findUnsteadiness", () => {
     ["has always worked", { up: hour, readyFor: hour - 10 }, undefined],
     ["has just exited after five minutes", { up: 60, readyFor: 55, restarts: 1, lastRun: 300 }, { runMs: 300_000 }],
     ["exited once at its start", { up: hour, readyFor: hour, restarts: 1, lastRun: 2 }, undefined],
-    ["was in a crash loop an hour ago", { up: hour, readyFor: hour, restarts: 5, lastRun: 2 }, {}],
+    ["was in a crash loop an hour ago", { up: hour, readyFor: hour, restarts: 5, lastRun: 2 }, { hasCrashed: true }],
     ["was restarted by reboots", { up: 60, readyFor: 55, restarts: 9, lastRun: week }, undefined],
     ["flapped an hour ago", { up: week, readyFor: hour }, {}],
     ["flapped yesterday", { up: week, readyFor: 24 * hour }, undefined],
@@ -78,6 +80,32 @@ describe("exitsAsBefore, for a pod that used to run for five minutes", () => {
   ] as const)
     it(`is ${expected} if it ${title}`, () => {
       assert.equal(exitsAsBefore(podWith(status), 300_000, now), expected);
+    });
+});
+
+describe("failsAsBefore", () => {
+  const [flapped, crashed] = [{ template: "web" }, { template: "web", hasCrashed: true }] as const;
+  // prettier-ignore
+  for (const [title, status, expected] of [
+    ["runs, and is not ready", { up: hour, unreadyFor: 600 }, [true, true]],
+    ["is in its backoff", { restarts: 6, lastRun: 2 }, [false, true]],
+    ["is between two crashes", { up: 1, restarts: 6, lastRun: 2 }, [false, true]],
+    ["has never started", {}, [false, false]],
+  ] as const)
+    it(`is ${expected.join(" after a flap, and ")} after a crash, for a pod that ${title}`, () => {
+      const results = [flapped, crashed].map((before) => failsAsBefore(podWith(status), before, now));
+      assert.deepEqual(results, expected);
+    });
+});
+
+describe("isUnreadySince, an hour ago", () => {
+  for (const [status, expected] of [
+    [{ unreadyFor: 2 * hour }, true],
+    [{ unreadyFor: 600 }, false],
+    [{ up: week, readyFor: week }, false],
+  ] as const)
+    it(`is ${expected} for ${JSON.stringify(status)}`, () => {
+      assert.equal(isUnreadySince(podWith(status), ago(hour)), expected);
     });
 });
 
