@@ -1,12 +1,20 @@
 import { type Document, isAlias, isMap, isScalar, isSeq, type Scalar } from "yaml";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { ValuesOf } from "../errors/catalogue";
-import { isSchematicId } from "../model/images";
+import { isSchematicId, schematicIn } from "../model/images";
 import { invisibleInYaml } from "../model/invisible-characters";
-import { fromYaml, maxFileLength, unreadableYaml, yamlDocuments } from "../model/parse-yaml";
+import {
+  fromYaml,
+  maxFileLength,
+  unreadableYaml,
+  yamlDocuments,
+  yamlValue,
+} from "../model/parse-yaml";
 import type { ProfileVersions } from "../model/plan";
 import { parseVersion, type Version } from "../model/version";
 import { versionInStyleOf } from "../model/version-scalar";
+import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
+import { parseSchematic } from "./schematic/canonical-schematic";
 
 /** A version in the profile's text, with its position and quoting style. */
 interface WrittenVersion {
@@ -86,6 +94,38 @@ export function readProfileNodes(text: string, path: string): readonly ProfileNo
       ),
     );
   });
+}
+
+/** The schematic that a profile names for one of its nodes, and the names and addresses by which it knows that node. */
+export interface NodeSchematic {
+  readonly identifiers: readonly string[];
+  readonly schematicId: string;
+}
+
+/**
+ * From topf's `schematicId`, or talhelper's `talosImageURL` or `schematic`, which a node inherits from its role.
+ * Throws PROFILE_UNUSABLE.
+ */
+export function readNodeSchematics(text: string, path: string): readonly NodeSchematic[] {
+  const common = readProfileSchematic(text, path);
+  const read = fromYaml(text, maxFileLength, yamlValue);
+  const root = fieldsOf(read.kind === "value" ? read.value : undefined);
+  return listOf(root["nodes"]).flatMap((entry) => {
+    const node = { ...fieldsOf(entry["<<"]), ...entry };
+    const role = fieldsOf(root[node["controlPlane"] === true ? "controlPlane" : "worker"]);
+    const schematicId = schematicOf({ schematicId: common, ...role, ...node });
+    const identifiers = ["host", "hostname", "ip", "ipAddress"].flatMap(
+      (key) => textIn(node[key])?.match(/[^\s,]+/g) ?? [],
+    );
+    return schematicId === undefined ? [] : [{ identifiers, schematicId }];
+  });
+}
+
+function schematicOf({ schematicId, talosImageURL, schematic }: Fields): string | undefined {
+  if (typeof schematicId === "string") return isSchematicId(schematicId) ? schematicId : undefined;
+  if (typeof talosImageURL === "string") return schematicIn(talosImageURL);
+  const parsed = schematic === undefined ? "" : parseSchematic(schematic);
+  return typeof parsed === "string" ? undefined : parsed.id;
 }
 
 /**

@@ -91,6 +91,11 @@ export function schematicIn(image: string): string | undefined {
   return installerContents(image).schematic;
 }
 
+/** Whether it is Sidero Labs' installer without a schematic, or a mirror of it. It has no extensions and no overlay. */
+export function isStockInstaller(image: string): boolean {
+  return parseImageReference(image)?.repository.endsWith("siderolabs/installer") === true;
+}
+
 /** Parses a name such as `metal-installer-secureboot`; undefined for a mirror's custom name. */
 export function parseInstallerName(name: string): InstallerName | undefined {
   const match = /^(?:(?<platform>.+)-)?installer(?<secure>-secureboot)?$/.exec(name);
@@ -178,6 +183,13 @@ export function afterReplacement(
   return replaced.find((each) => each.name === withoutPublisher(name))?.replacement ?? name;
 }
 
+/**
+ * Entries that are not real extensions: the schematic (image-factory internal/artifacts/schematic.go), the kernel
+ * module index (v1.14.0-rc.1 internal/pkg/extensions/kernel_modules.go) and an image's machine configuration
+ * (pkg/imager/embed.go).
+ */
+export const virtualExtensions: readonly string[] = ["schematic", "modules.dep", "embedded-config"];
+
 /** The names in the first list, as written there, for which the second has neither the extension nor its replacement. */
 export function extensionsWithout(
   names: readonly string[],
@@ -185,6 +197,8 @@ export function extensionsWithout(
   replaced?: readonly ReplacedExtension[],
 ): readonly string[] {
   const held = new Set(others.map(extensionName));
+  // Earlier releases have stored `embedded-config` among the extensions that a node must have.
+  for (const name of virtualExtensions) held.add(name);
   return names.filter((name) =>
     [name, afterReplacement(name, replaced)].every((each) => !held.has(extensionName(each))),
   );

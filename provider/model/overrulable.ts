@@ -85,6 +85,7 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "boot-partition-small": { protects: "the way back", ownEntry: "small-boot-partition" },
   "extensions-lost": { protects: "data", ownEntry: "generic-image" },
   "overlay-lost": { protects: "the way back" },
+  "overlay-wrong-architecture": { protects: "the way back" },
   // If these are right, the pull fails before the node is changed.
   "extension-missing": "overrulable",
   "image-missing": "overrulable",

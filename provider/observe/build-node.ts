@@ -1,4 +1,4 @@
-import { parseImageReference } from "../model/images";
+import { parseImageReference, virtualExtensions } from "../model/images";
 import {
   type ControlPlaneComponent,
   autoscalerAnnotation,
@@ -80,12 +80,6 @@ export function buildNode(sources: NodeSources): Node {
   };
   return { ...node, ...readUpgradeAnnotations(annotations, node) };
 }
-
-/**
- * Entries that are not real extensions: the schematic (image-factory internal/artifacts/schematic.go) and the kernel
- * module index (v1.14.0-rc.1 internal/pkg/extensions/kernel_modules.go).
- */
-const virtualExtensions: readonly string[] = ["schematic", "modules.dep"];
 
 /** The schematic that a node runs; undefined when its image does not come from a factory. */
 export function readSchematic(extensions: readonly ExtensionFacts[]): Schematic | undefined {

@@ -1,5 +1,5 @@
 import { withAddresses } from "../errors/commands";
-import type { Message } from "../errors/message";
+import { type Message, msg } from "../errors/message";
 import { quorumOf } from "../model/etcd";
 import type { Node } from "../model/node";
 import type {
@@ -59,6 +59,7 @@ import { markIrreversible } from "./irreversible";
 import { withBrokenNodesFirst } from "./repair-order";
 import { markRepairs, withTalosRepairFirst } from "./declared-repair";
 import { withAllowScope } from "./allow-scope";
+import { ownImageAdvice } from "../model/image-overrides";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
@@ -149,7 +150,11 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
     ...unreadSettingRefusals(request, hops),
   ];
   const refusals = [
-    ...mergeByNode(permanent, ({ message }) => message),
+    ...withOwnImageAdvice(
+      mergeByNode(permanent, ({ message }) => message),
+      imageRefusals,
+      planInput,
+    ),
     ...allowRefusals(hops, { ...pathFacts, request, held }),
   ].map((each) => ({ ...each, message: withAddresses(each.message, snapshot.nodes) }));
   let plan: Plan = {
@@ -163,6 +168,22 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
     plan = { ...plan, estimatedMs: planDuration(plan, { ...planInput, ...context }) };
   if (installations.length > 0) plan = { ...plan, installations };
   return refusals.length === 0 ? { kind: "plan", plan } : { kind: "refused", refusals, plan };
+}
+
+/** The last of the refusals about the images of some nodes says how to change only those. */
+function withOwnImageAdvice(
+  merged: readonly Refusal[],
+  imageRefusals: readonly Refusal[],
+  { snapshot: { nodes }, request }: Omit<PlanParts, "context">,
+): readonly Refusal[] {
+  const refused = nodes.filter(({ name }) => imageRefusals.some(({ node }) => node === name));
+  const last = merged.findLast(({ code, node }) =>
+    imageRefusals.some((each) => each.code === code && each.node === node),
+  );
+  const advice = ownImageAdvice(refused, { request, nodes });
+  return merged.map((each) =>
+    each === last ? { ...each, message: msg`${each.message}${advice}` } : each,
+  );
 }
 
 /** Drops the path's hazard refusals, which `allowRefusals` reports with the complete `allow` value. */

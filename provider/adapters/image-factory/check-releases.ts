@@ -33,6 +33,7 @@ import {
 import { inOverride } from "../../errors/commands";
 import { customSchematics, desiredSystem } from "../../model/desired-system";
 import { groupBy } from "../../model/text";
+import { ignoredSchematics } from "./configured-schematics";
 
 interface ReleaseCheck extends ReleaseQuery {
   /** Queries that were made while planning. Their results are reused. */
@@ -60,11 +61,19 @@ export async function checkReleases(
       .slice(-1)
       .map((image) => checkPatches(image, check, queries)),
     checkKubernetesImages(check, queries),
-    checkSchematicChanges(images, check.request, queries),
+    checkSchematicChanges(images, check, queries),
   ]);
-  const findings = results.flatMap((part) => part.findings);
+  const all = results.flatMap((part) => part.findings);
+  // The blocker explains why there is nothing to compare.
+  const isBlocked = all.some(({ code }) => code === "schematic-unknown");
+  const findings = all.filter(({ code }) => !isBlocked || code !== "schematics-not-compared");
   const unknown = results.flatMap((part) => part.unknown);
-  return sortFindings([...findings, ...unknownFindings(unknown), ...droppedDigests(images)]);
+  return sortFindings([
+    ...findings,
+    ...unknownFindings(unknown),
+    ...droppedDigests(images),
+    ...ignoredSchematics(images, check),
+  ]);
 }
 
 /** Skips the registry if the factory has already explained why the image does not exist. */
@@ -77,7 +86,14 @@ async function checkImage(
   if (factory.findings.length > 0) return factory;
   const exists = await queries.exists(image.image);
   if (exists.kind === "unknown") {
-    const unknown = [...factory.unknown, { what: image.image, reason: exists.reason }];
+    // A factory holds the first request for an image until it has built it (internal/frontend/http/registry.go).
+    const host = image.built?.factory;
+    const hasResponded = factory.unknown.length === 0 && image.image.startsWith(`${host}/`);
+    const reason =
+      hasResponded && exists.isUnreachable
+        ? `${host} responds, but has not served the image, and may still be building it`
+        : exists.reason;
+    const unknown = [...factory.unknown, { what: image.image, reason }];
     return { findings: [], unknown };
   }
   // If the image exists, failed factory queries do not matter.

@@ -2,69 +2,143 @@ import { addToAllow } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { fieldsOf } from "../../model/fields";
 import type { Finding } from "../../model/plan";
-import { extensionsWithout } from "../../model/images";
+import { extensionsWithout, isStockInstaller, vanillaSchematic } from "../../model/images";
 import type { Schematic } from "../../model/node";
 import { fromYaml, maxFileLength, yamlValue } from "../../model/parse-yaml";
 import type { Request, SchematicCustomization } from "../../model/request";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { PortError } from "../../ports";
 import type { ImageFactory } from "../../ports/images";
-import { listed, onlyName, overlayLost, shortId } from "./image-findings";
+import {
+  listed,
+  onlyName,
+  overlayLost,
+  shortId,
+  overlayMisplaced,
+  overlayUnknown,
+  schematicsNotCompared,
+} from "./image-findings";
 import { type PlannedImage, type ReleaseQuery, schematicFactories } from "./planned-images";
 import type { ImageCheckResult, ImageQueries } from "./image-queries";
 import { customSchematics } from "../../model/desired-system";
+import { ownImageAdvice } from "../../model/image-overrides";
 
-/** Nodes with the same current schematic, extensions and target schematic. */
+/** Nodes with the same current schematic, extensions, architecture and target. */
 interface SchematicChange {
   readonly from: Schematic | undefined;
-  readonly to: string;
+  /** Undefined for an installer that no factory has built. */
+  readonly to: string | undefined;
+  readonly image: string;
   readonly runs: readonly string[];
   readonly nodes: readonly string[];
   /** The factory that serves the new schematic. */
   readonly factory: string | undefined;
+  readonly architecture: string | undefined;
+  /** It is arm64 hardware, which may need an overlay. */
+  readonly mayBeBoard: boolean;
 }
+
+/** The YAML of both schematics; undefined if it cannot be read. */
+interface Contents {
+  readonly current: string | undefined;
+  readonly next: string | undefined;
+}
+
+const emptySchematic = "customization: {}\n";
 
 /**
  * Reports the extensions that a new schematic adds or removes. Losing one is a blocker unless `generic-image` is
- * allowed, because a schematic ID does not show what it contains. Losing an overlay is always a blocker, because the
- * board would not boot.
+ * allowed, because a schematic ID does not show what it contains. A lost or misplaced overlay is always a blocker,
+ * because the machine would not boot.
  */
 export async function checkSchematicChanges(
   images: readonly PlannedImage[],
-  request: Request,
+  { request, snapshot: { nodes } }: Pick<ReleaseQuery, "request" | "snapshot">,
   queries: ImageQueries,
 ): Promise<ImageCheckResult> {
-  const findings = await Promise.all(
+  const results = await Promise.all(
     schematicChanges(images).map(async (change) => {
-      const { from, to, factory } = change;
-      const custom = customSchematics(request).find(({ id }) => id === to);
-      const content = custom?.canonicalYaml ?? (await contentAt(factory, to, queries));
-      if (content === undefined) return [];
-      const current = (from && (await contentAt(from.factory ?? factory, from.id, queries))) ?? "";
-      return [
-        ...describeChange(change, schematicExtensions(content), request),
-        ...lostOverlay(change, current, content),
-        ...lostKernelArguments(change, current, content),
-      ];
+      const contents = await readContents(change, request, queries);
+      return { names: change.nodes, findings: compare(change, contents, request) };
     }),
   );
-  return { findings: findings.flat(), unknown: [] };
+  const blocked = results.filter(({ findings }) => findings.some(isBlocker));
+  const refused = nodes.filter(({ name }) => blocked.some(({ names }) => names.includes(name)));
+  const advice = ownImageAdvice(refused, { request, nodes });
+  const findings = results
+    .flatMap((each) => each.findings)
+    .map((each) => (isBlocker(each) ? { ...each, remedy: msg`${each.remedy}${advice}` } : each));
+  return { findings, unknown: [] };
+}
+
+function isBlocker({ severity }: Finding): boolean {
+  return severity === "blocker";
 }
 
 function schematicChanges(images: readonly PlannedImage[]): SchematicChange[] {
   const changes = new Map<string, SchematicChange>();
-  for (const { nodes, built } of images) {
-    if (built === undefined) continue;
-    for (const node of nodes.filter(({ schematic }) => schematic?.id !== built.schematic)) {
+  for (const { nodes, built, image } of images) {
+    const { schematic: to, factory } = built ?? {};
+    for (const node of nodes) {
+      const from = node.schematic;
+      // A private installer continues whatever a node without a schematic runs.
+      if (from?.id === to && !isStockInstaller(image)) continue;
       const runs = node.extensions.map(({ name }) => name);
-      const change = { from: node.schematic, to: built.schematic, runs, factory: built.factory };
-      const key = [change.from?.id, change.to, ...change.runs].join(" ");
-      const names = new Set([...(changes.get(key)?.nodes ?? []), node.name]);
-      changes.set(key, { ...change, nodes: [...names].sort() });
+      const architecture = node.labels["kubernetes.io/arch"];
+      const mayBeBoard = architecture === "arm64" && node.platform === "metal";
+      const key = [
+        from?.id,
+        to ?? isStockInstaller(image),
+        architecture,
+        mayBeBoard,
+        ...runs,
+      ].join();
+      const names = [...new Set([...(changes.get(key)?.nodes ?? []), node.name])].sort();
+      changes.set(key, { from, to, image, runs, factory, architecture, mayBeBoard, nodes: names });
     }
   }
   return [...changes.values()];
 }
+
+async function readContents(
+  { from, to, image, factory }: SchematicChange,
+  request: Request,
+  queries: ImageQueries,
+): Promise<Contents> {
+  const read = async (id: string, host: string | undefined): Promise<string | undefined> => {
+    if (id === vanillaSchematic) return emptySchematic;
+    const custom = customSchematics(request).find((each) => each.id === id);
+    return custom?.canonicalYaml ?? (await contentAt(host, id, queries));
+  };
+  const withoutSchematic = isStockInstaller(image) ? emptySchematic : undefined;
+  return {
+    current: from ? await read(from.id, from.factory ?? factory) : emptySchematic,
+    next: to === undefined ? withoutSchematic : await read(to, factory),
+  };
+}
+
+function compare(change: SchematicChange, contents: Contents, request: Request): Finding[] {
+  const { current, next } = contents;
+  const { nodes, to, image } = change;
+  const target = to === undefined ? image : `schematic ${shortId(to)}`;
+  // What an installer outside a factory contains is never known. That is worth a warning only for a board.
+  const isExpected =
+    to === undefined && schematicOverlay(current ?? "") === undefined && !change.mayBeBoard;
+  const unread = isExpected ? [] : [schematicsNotCompared(nodes, target)];
+  if (next === undefined) return unread;
+  const described = { ...change, target };
+  return [
+    // The planner refuses a stock installer that lacks extensions.
+    ...(to === undefined
+      ? []
+      : describeChange({ ...described, to }, schematicExtensions(next), request)),
+    ...overlayFindings(described, current ?? "", next),
+    ...(current === undefined ? unread : lostKernelArguments(described, current, next)),
+  ];
+}
+
+/** `target` names the new schematic, or else the image. */
+type DescribedChange = SchematicChange & { readonly target: string };
 
 async function contentAt(
   factory: string | undefined,
@@ -86,15 +160,22 @@ function isSchematic(content: string): boolean {
   return "customization" in fields || "overlay" in fields;
 }
 
-function lostOverlay({ to, nodes }: SchematicChange, current: string, content: string): Finding[] {
+function overlayFindings(change: DescribedChange, current: string, content: string): Finding[] {
+  const { nodes, target, architecture, mayBeBoard, from } = change;
   const runs = schematicOverlay(current);
   const next = schematicOverlay(content);
-  return runs === undefined || runs === next ? [] : [overlayLost({ nodes, runs, to, next })];
+  if (next !== undefined && architecture !== undefined && architecture !== "arm64")
+    return [overlayMisplaced({ nodes, target, overlay: next, architecture })];
+  if (runs !== undefined && runs !== next && architecture !== "amd64")
+    return [overlayLost({ nodes, runs, target, next })];
+  return mayBeBoard && from === undefined && next === undefined
+    ? [overlayUnknown(nodes, target)]
+    : [];
 }
 
 /** Names the arguments without their values, which may be secret, like the join token in `siderolink.api`. */
 function lostKernelArguments(
-  { to, nodes }: SchematicChange,
+  { target, nodes }: DescribedChange,
   current: string,
   content: string,
 ): Finding[] {
@@ -107,7 +188,7 @@ function lostKernelArguments(
       code: "kernel-arguments-dropped",
       severity: "warning",
       node: onlyName(nodes),
-      message: `${listed(nodes)}: schematic ${shortId(to)} drops or changes the kernel arguments ${names.join(", ")}.`,
+      message: `${listed(nodes)}: ${target} drops or changes the kernel arguments ${names.join(", ")}.`,
       remedy: "To keep them, add them to customization.extraKernelArgs of the new schematic.",
     },
   ];
@@ -119,7 +200,7 @@ function kernelArguments(yaml: string): readonly string[] {
 }
 
 function describeChange(
-  change: SchematicChange,
+  change: SchematicChange & { readonly to: string },
   included: readonly string[],
   { allow }: Request,
 ): Finding[] {
@@ -143,7 +224,7 @@ function describeChange(
 }
 
 function extensionsLost(
-  { nodes, runs, to }: SchematicChange,
+  { nodes, runs, to }: SchematicChange & { readonly to: string },
   included: readonly string[],
   removed: readonly string[],
 ): Finding {
@@ -153,7 +234,7 @@ function extensionsLost(
     severity: "blocker",
     node: onlyName(nodes),
     message: `${listed(nodes)} would lose ${removed.join(", ")}. Running: ${runs.join(", ")}. Schematic ${shortId(to)} has ${includedText}.`,
-    remedy: msg`Use a schematic that includes them. To remove them, ${addToAllow("generic-image")}.`,
+    remedy: msg`Use a schematic that includes them, or ${addToAllow("generic-image")}.`,
   };
 }
 

@@ -112,16 +112,56 @@ export function extensionMissing(image: PlannedImage, extensions: readonly strin
 export function overlayLost(loss: {
   readonly nodes: readonly string[];
   readonly runs: string;
-  readonly to: string;
+  readonly target: string;
   readonly next: string | undefined;
 }): Finding {
-  const { nodes, runs, to, next = "none" } = loss;
+  const { nodes, runs, target, next = "none" } = loss;
   return {
     code: "overlay-lost",
     severity: "blocker",
     node: onlyName(nodes),
-    message: `${listed(nodes)} would lose overlay ${runs} and then not boot: schematic ${shortId(to)} has ${next}.`,
-    remedy: `Use a schematic with overlay ${runs}. If your boards need different overlays, leave schematic unset so that each node keeps its own.`,
+    message: `${listed(nodes)} would lose overlay ${runs} and then not boot: ${target} has ${next}.`,
+    remedy: `Give these boards, and no other machine, a schematic with overlay ${runs}.`,
+  };
+}
+
+/** Talos runs an overlay's installer on any machine, and some write a boot loader to the raw disk. */
+export function overlayMisplaced(change: {
+  readonly nodes: readonly string[];
+  readonly target: string;
+  readonly overlay: string;
+  readonly architecture: string;
+}): Finding {
+  const { nodes, target, overlay, architecture } = change;
+  return {
+    code: "overlay-wrong-architecture",
+    severity: "blocker",
+    node: onlyName(nodes),
+    message: `${listed(nodes)} (${architecture}) would get overlay ${overlay} from ${target}. It installs the boot loader of an arm64 board.`,
+    remedy:
+      "Give these nodes a schematic without an overlay, in overrides if other nodes need one.",
+  };
+}
+
+/** An image that imager has built reports an official version, and no schematic. */
+export function overlayUnknown(nodes: readonly string[], target: string): Finding {
+  return {
+    code: "overlay-unknown",
+    severity: "warning",
+    node: onlyName(nodes),
+    message: `${listed(nodes)}: ${target} has no overlay, and it is unknown whether these arm64 machines run one. A single-board computer may not boot without it.`,
+    remedy:
+      "No action is needed for a server with UEFI. For a board, set its own installerImage or a schematic with its overlay, in overrides unless all nodes are that board.",
+  };
+}
+
+export function schematicsNotCompared(nodes: readonly string[], target: string): Finding {
+  return {
+    code: "schematics-not-compared",
+    severity: "warning",
+    node: onlyName(nodes),
+    message: `${listed(nodes)}: cannot compare the running schematic with ${target}, because one of them cannot be read. A lost overlay, extension or kernel argument may go unnoticed.`,
+    remedy: "Compare them yourself before the upgrade. A board does not boot without its overlay.",
   };
 }
 

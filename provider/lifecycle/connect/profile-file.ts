@@ -14,6 +14,8 @@ import {
   readProfileNodes,
   readProfileSchematic,
   updateProfile,
+  type NodeSchematic,
+  readNodeSchematics,
 } from "../../inputs/profile";
 import { unknownValue } from "../../inputs/unknown-values";
 import { isNeeded } from "../../inputs/requested-versions";
@@ -32,6 +34,7 @@ import { namesOrCount, shortSchematic } from "../../plan/lines/fit-line";
 import type { Files } from "../../ports";
 import { withTimeout } from "../../ports/waiting";
 import { withFileError } from "../../ports/file-error";
+import { groupBy } from "../../model/text";
 
 /**
  * Fills in the versions that the arguments omit from the profile, and its schematic if `profileSchematic` is set.
@@ -84,6 +87,8 @@ function hasNodeSchematics(text: string, path: string): boolean {
   return readProfileNodes(text, path).some(({ schematicId = common }) => schematicId !== common);
 }
 
+const found = { code: "profile-schematic-ignored", severity: "warning" } as const;
+
 /**
  * Warns if the profile names a schematic other than the one in use, since users may assume that it applies.
  * Throws PROFILE_UNUSABLE.
@@ -96,11 +101,8 @@ export async function checkProfileSchematic(
   if (path === undefined) return [];
   const text = await profileText(path, files);
   const named = readProfileSchematic(text, path);
-  if (named === undefined || hasNodeSchematics(text, path)) return [];
-  const found = {
-    code: "profile-schematic-ignored",
-    severity: "warning",
-  } as const;
+  if (named === undefined || hasNodeSchematics(text, path))
+    return ignoredNodeSchematics(readNodeSchematics(text, path), nodes, { ...request, path });
   const message = `The profile ${path} names the schematic ${shortSchematic(named)}, which is ignored`;
   if (isImageChosen(request)) {
     if (requestedSchematic(request) === named) return [];
@@ -119,6 +121,27 @@ export async function checkProfileSchematic(
   const names = namesOrCount(others.map(({ name }) => name));
   const remedy = msg`To install the profile's schematic on all nodes, set profileSchematic: true (${configSetCommand("profileSchematic", true)}).`;
   return [{ ...found, message: `${message}: ${names} keep their own.`, remedy }];
+}
+
+function ignoredNodeSchematics(
+  entries: readonly NodeSchematic[],
+  nodes: readonly (NodeIdentity & Pick<Node, "schematic">)[],
+  { path, ...request }: SystemRequest & { readonly path: string },
+): readonly Finding[] {
+  const ignored = nodes.flatMap((node) => {
+    const { schematicId } =
+      entries.find(({ identifiers }) =>
+        identifiers.some((each) => each === node.name || each === node.address),
+      ) ?? {};
+    const used = requestedSchematic(desiredSystem(node, request)) ?? node.schematic?.id;
+    if (schematicId === undefined || schematicId === (used ?? vanillaSchematic)) return [];
+    return { name: node.name, schematicId };
+  });
+  return [...groupBy(ignored, ({ schematicId }) => schematicId)].map(([id, group]) => ({
+    ...found,
+    message: `The profile ${path} names the schematic ${shortSchematic(id)} for ${namesOrCount(group.map(({ name }) => name))}, which is ignored.`,
+    remedy: `To install it, give these nodes schematicId: "${id}" in overrides.`,
+  }));
 }
 
 /** The versions that the profile file names. Throws PROFILE_UNUSABLE. */

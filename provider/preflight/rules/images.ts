@@ -117,6 +117,9 @@ const imageBytes = 500 * mebibyte;
  */
 const largeImageBytes = 1_000 * mebibyte;
 
+/** Talos 1.8 reports the size of the file system: 936 of 1000 MiB (v1.8.4 controllers/block/discovery.go). */
+const usableShare = 0.9;
+
 /**
  * The boot partition must fit two images, the running one and the new one, or the installer fails with "no space left
  * on device" (talos#12551, talos#8548). That partition is EFI with systemd-boot and BOOT with GRUB (v1.13.0
@@ -136,7 +139,7 @@ export function bootPartition(facts: Facts): readonly Finding[] {
     // Another disk may have a partition with the same label, so use the largest.
     const size = Math.max(...sizes);
     const neededBytes = 2 * (hasLargeImage(node) ? largeImageBytes : imageBytes);
-    if (sizes.length === 0 || size >= neededBytes) return [];
+    if (sizes.length === 0 || size >= neededBytes * usableShare) return [];
     return [bootPartitionFinding(node.name, { label, size, neededBytes }, isAllowed)];
   });
 }
@@ -151,7 +154,7 @@ function bootPartitionFinding(
   isAllowed: boolean,
 ): Finding {
   const remedy =
-    "It cannot grow. Use a schematic with fewer extensions, or reset and reinstall the node.";
+    "It cannot grow. Give this node a schematic with fewer extensions in overrides, or reset and reinstall it, which erases its data.";
   return {
     code: "boot-partition-small",
     severity: isAllowed ? "warning" : "blocker",

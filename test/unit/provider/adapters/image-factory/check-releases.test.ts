@@ -167,7 +167,9 @@ describe("checkReleases", () => {
       eachNode: { schematic: { id, factory: undefined } },
     });
     assertLike(
-      findings.map(({ code, message }) => [code, message.split(",")[0]]),
+      findings
+        .filter(({ severity }) => severity === "blocker")
+        .map(({ code, message }) => [code, message.split(",")[0]]),
       [["extension-missing", "… siderolabs/xdma-driver for Talos 1.13.14"]],
     );
   });

@@ -32,7 +32,7 @@ async function changes(shape: QueryOptions, known: string | undefined = yaml) {
   const factory = { schematic: () => Promise.resolve(known) } as unknown as ImageFactory;
   const queries = imageQueries({ factory, registry: {} as ImageRegistry });
   const images = plannedImages(query);
-  return (await checkSchematicChanges(images, query.request, queries)).findings;
+  return (await checkSchematicChanges(images, query, queries)).findings;
 }
 
 describe("checkSchematicChanges", () => {
@@ -62,29 +62,32 @@ describe("checkSchematicChanges", () => {
         );
       const factory = { schematic } as unknown as ImageFactory;
       const queries = imageQueries({ factory, registry: {} as ImageRegistry });
-      const { findings } = await checkSchematicChanges(
-        plannedImages(query),
-        query.request,
-        queries,
-      );
+      const { findings } = await checkSchematicChanges(plannedImages(query), query, queries);
       const dropped = findings.find(({ code }) => code === "kernel-arguments-dropped");
       assert.equal(/arguments (.+)\.$/.exec(dropped?.message ?? "")?.[1], expected);
       assert.doesNotMatch(JSON.stringify(findings), /SECRET/);
     });
 
-  it("reports nothing if the schematic is unchanged or the new one is unknown", async () => {
+  it("reports no change if the schematic is the same or the new one is unknown", async () => {
     assert.deepEqual(await changes({ eachNode: { schematic: { id, factory: undefined } } }), []);
     const unknown = releaseQuery({ talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }] });
     const factory = { schematic: () => Promise.resolve(undefined) } as unknown as ImageFactory;
     const queries = imageQueries({ factory, registry: {} as ImageRegistry });
-    const result = await checkSchematicChanges(plannedImages(unknown), unknown.request, queries);
-    assert.deepEqual(result.findings, []);
+    const result = await checkSchematicChanges(plannedImages(unknown), unknown, queries);
+    assert.deepEqual(
+      result.findings.map(({ code }) => code),
+      ["schematics-not-compared"],
+    );
   });
 
   it("does not parse a web page as a schematic without extensions", async () => {
     const page = "<!doctype html>\n<html>\n<head>\n<title>Harbor</title>\n</head>\n</html>\n";
     const extensions = [{ name: "gvisor", version: "1" }];
-    assert.deepEqual(await changes({ eachNode: { extensions, schematic: undefined } }, page), []);
+    const findings = await changes({ eachNode: { extensions, schematic: undefined } }, page);
+    assert.deepEqual(
+      findings.map(({ code }) => code),
+      ["schematics-not-compared"],
+    );
   });
 
   describe("overlays", () => {
@@ -100,7 +103,7 @@ describe("checkSchematicChanges", () => {
       });
       const factory = { schematic } as unknown as ImageFactory;
       const queries = imageQueries({ factory, registry: {} as ImageRegistry });
-      const result = await checkSchematicChanges(plannedImages(query), query.request, queries);
+      const result = await checkSchematicChanges(plannedImages(query), query, queries);
       return result.findings.filter(({ code }) => code === "overlay-lost");
     };
 
@@ -147,7 +150,7 @@ describe("checkSchematicChanges", () => {
     );
     const factory = { schematic: () => Promise.resolve(yaml) } as unknown as ImageFactory;
     const queries = imageQueries({ factory, registry: {} as ImageRegistry });
-    const { findings } = await checkSchematicChanges([{ ...image, nodes }], query.request, queries);
+    const { findings } = await checkSchematicChanges([{ ...image, nodes }], query, queries);
     const alone = findings.filter(({ node }) => node === nodes[0]?.name);
     assert.deepEqual(alone.map(({ code }) => code).sort(), ["extensions-lost", "schematic-change"]);
     assert.equal(findings.length, 3);

@@ -34,7 +34,7 @@ describe("image findings", () => {
     schematicUnknown("f.local", id),
     schematicNew("f.local", id),
     extensionMissing(image, ["siderolabs/zfs"]),
-    overlayLost({ nodes: ["a", "b"], runs: "rpi_generic", to: id, next: undefined }),
+    overlayLost({ nodes: ["a", "b"], runs: "rpi_generic", target: id, next: undefined }),
     kubernetesMissing("1.99.0", ["a"]),
     imagesUnknown("f.local cannot be reached", ["a", "b"]),
   ];

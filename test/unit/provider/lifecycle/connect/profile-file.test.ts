@@ -132,6 +132,37 @@ describe("the profile file", () => {
     await assert.rejects(applyProfile(args, systemFiles), /names no schematic/);
   });
 
+  describe("with a schematic for one node", () => {
+    const id = "ab".repeat(32);
+    const url = `talosImageURL: factory.talos.dev/installer/${id}`;
+    // prettier-ignore
+    const rows = [
+      [`nodes: [{ hostname: w-1, ${url} }]`, undefined, true],
+      [`nodes: [{ hostname: w-1, ${url} }]`, id, false],
+      [`nodes: [{ hostname: w-2, ${url} }]`, undefined, false],
+      [`worker: { ${url} }\nnodes: [{ ipAddress: "192.0.2.9, 192.0.2.1" }]`, undefined, true],
+      [`controlPlane: { ${url} }\nnodes: [{ hostname: w-1 }]`, undefined, false],
+      ["nodes: [{ hostname: w-1, schematic: { customization: { extraKernelArgs: [quiet] } } }]", undefined, true],
+      ["nodes: [{ hostname: w-1, schematic: { customization: {} } }]", undefined, false],
+      [`nodes: [{ host: w-1, schematicId: ${id} }]`, undefined, true],
+    ] as const;
+    for (const [content, runs, warns] of rows)
+      it(`${warns ? "warns of" : "accepts"} ${JSON.stringify(content)} on ${runs ?? "no schematic"}`, async () => {
+        writeFileSync(profile, `talosVersion: v1.12.0\nkubernetesVersion: v1.34.1\n${content}`);
+        const schematic = runs === undefined ? undefined : { id: runs, factory: undefined };
+        const nodes = [{ name: "w-1", address: "192.0.2.1", labels: {}, schematic }];
+        const request = buildRequest({
+          profile,
+          schematicId: undefined,
+          installerImage: undefined,
+        });
+        assert.equal(
+          (await checkProfileSchematic(request, nodes, systemFiles)).length,
+          Number(warns),
+        );
+      });
+  });
+
   describe("of topf", () => {
     const [common, own] = ["cd".repeat(32), "ab".repeat(32)];
     const nodes = [

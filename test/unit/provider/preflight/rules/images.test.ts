@@ -133,12 +133,14 @@ describe("rule boot-partition", () => {
     // v1.3.0 internal/pkg/partition/constants.go: BOOT 1000 MiB, EFI 100 MiB.
     assert.deepEqual(found("BOOT", [1_000], { bootedWithUki: false }), []);
     assert.deepEqual(found("EFI", [100], { bootedWithUki: false }), []);
+    // Talos 1.8 reports the size of the file system on that partition.
+    assert.deepEqual(found("BOOT", [936], { bootedWithUki: false }), []);
     // v1.11.0 pkg/machinery/imager/quirks/partitions.go: with systemd-boot all is on EFI.
     assert.deepEqual(found("EFI", [1_101]), []);
   });
 
   it("blocks unless the hazard is allowed", () => {
-    const volumes = new Map([[name, [{ label: "EFI", sizeBytes: 999 * mebibyte }]]]);
+    const volumes = new Map([[name, [{ label: "EFI", sizeBytes: 899 * mebibyte }]]]);
     const severities = [buildRequest(), buildRequest({ allow: ["small-boot-partition"] })].map(
       (request) => bootPartition(buildFacts({ volumes, request }))[0]?.severity,
     );
@@ -149,7 +151,7 @@ describe("rule boot-partition", () => {
     assertLike(found("BOOT", [300], { bootedWithUki: false }), [
       "Partition BOOT … 300 MiB … 1000 MiB.",
     ]);
-    assertLike(found("EFI", [999]), ["Partition EFI … 999 MiB … 1000 MiB."]);
+    assertLike(found("EFI", [899]), ["Partition EFI … 899 MiB … 1000 MiB."]);
   });
 
   it("requires more space for images with NVIDIA drivers", () => {
