@@ -89,6 +89,7 @@ const defaults: Required<InvariantOptions> = {
   talosMayLeave: [],
   controlPlaneMayStop: false,
   budgetsMayBreak: false,
+  forcedBudgets: [],
   backupMayBeDamaged: false,
   earlierBackupCovers: "nothing",
   retryFallback: [],

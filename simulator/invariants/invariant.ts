@@ -15,6 +15,8 @@ export interface InvariantOptions {
   readonly controlPlaneMayStop?: boolean;
   /** Pods may be deleted in violation of their PDBs. Default false. */
   readonly budgetsMayBreak?: boolean;
+  /** The same for only these PDBs, as `namespace/name`. Default none. */
+  readonly forcedBudgets?: readonly string[];
   /** A corrupted snapshot counts as the backup. Default false. */
   readonly backupMayBeDamaged?: boolean;
   /** What a retry may do without a snapshot of its own. `preparation` changes no version. Default `nothing`. */

@@ -27,13 +27,13 @@ import {
 } from "./invariant";
 
 /**
- * No pod is deleted or shut down with its node in violation of a PodDisruptionBudget, unless `budgetsMayBreak` is set.
+ * No pod is deleted or shut down with its node in violation of a PodDisruptionBudget, unless the options allow it.
  * Single-node clusters are exempt from the shutdown rule. So are pods that arrive because somebody else uncordons a node
  * whose upgrade has been requested.
  */
 export const pdbsRespected: Invariant = {
   name: "budgets-respected",
-  watch(sim, report, { budgetsMayBreak }) {
+  watch(sim, report, { budgetsMayBreak, forcedBudgets }) {
     /** By node. Pods terminate when the shutdown starts, but only the later log entry identifies the actor. */
     const atShutdown = new Map<string, readonly string[]>();
     const lateArrivals = trackLateArrivals(sim);
@@ -45,7 +45,8 @@ export const pdbsRespected: Invariant = {
       );
     };
     const breachesOf = (entry: LogEntry): readonly string[] => {
-      if (entry.action === "kubernetes-delete") return breaches(sim, deletedPods(sim, entry));
+      if (entry.action === "kubernetes-delete")
+        return breaches(sim, deletedPods(sim, entry), forcedBudgets);
       if (entry.action !== "down" || entry.node === undefined) return [];
       return atShutdown.get(entry.node) ?? breachesOn(entry.node);
     };
@@ -66,11 +67,16 @@ export const pdbsRespected: Invariant = {
 };
 
 /** Removing a pod that is not Ready does not violate a PDB. */
-function breaches(sim: SimulatedCluster, pods: readonly KubernetesObject[]): readonly string[] {
+function breaches(
+  sim: SimulatedCluster,
+  pods: readonly KubernetesObject[],
+  forced: readonly string[] = [],
+): readonly string[] {
   return pods.filter(isPodReady).flatMap((pod) => {
     const pdb = blockingPdb(sim, pod)?.metadata.name;
     const { namespace = "default", name } = pod.metadata;
-    return pdb === undefined ? [] : `pod ${namespace}/${name} in violation of PDB ${pdb}`;
+    if (pdb === undefined || forced.includes(`${namespace}/${pdb}`)) return [];
+    return `pod ${namespace}/${name} in violation of PDB ${pdb}`;
   });
 }
 

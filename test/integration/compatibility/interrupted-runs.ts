@@ -115,6 +115,18 @@ const scenarios = {
     arrange: (sim) =>
       injectDefect(sim, { kind: "inventory-lost", item: "default-route", talosVersion: "1.13.4" }),
   },
+  "held-for-workload": {
+    request: { ...upgrade, nodes: [worker, "demo-worker-2"], rollbackOnFailure: true },
+    arrange: (sim) => {
+      injectObjects(sim, [deployment({ name: "shop", replicas: 2 })]);
+      injectDefect(sim, { kind: "pods-crash", app: "shop", talosVersion: "1.13.4" });
+    },
+  },
+  "held-for-route": {
+    request: { ...upgrade, nodes: [worker, "demo-worker-2"], rollbackOnFailure: true },
+    arrange: (sim) =>
+      injectDefect(sim, { kind: "inventory-lost", item: "default-route", talosVersion: "1.13.4" }),
+  },
   drain: {
     request: { ...upgrade, drain: { surge: true } },
     arrange: (sim) => {

@@ -21,6 +21,7 @@ import { invariants } from "../../../simulator/invariants";
 import type { Invariant, InvariantOptions } from "../../../simulator/invariants/invariant";
 import { addedExtension, overrideFor } from "../scenario/generate-overrides";
 import { detachedPods } from "../../../simulator/invariants/replacements";
+import { allowedEntries } from "./allowed";
 
 /** The requested versions. Undefined: that component is not upgraded. */
 interface Goal {
@@ -184,12 +185,12 @@ function overrulesDegradations(request: Properties): boolean {
 
 /** Whether the operator allows images without the extensions of the nodes. */
 function mayLoseExtensions(request: Properties): boolean {
-  return ((request["allow"] ?? []) as readonly string[]).includes("generic-image");
+  return allowedEntries(request).includes("generic-image");
 }
 
 /** What the request allows. Parsed here independently of the code under test. */
 export function invariantOptions(request: Properties): InvariantOptions {
-  const allow = (request["allow"] ?? []) as readonly string[];
+  const allow = allowedEntries(request);
   return {
     workersDown: workersDown(request),
     talosMinorsPerUpgrade: allow.includes("skip-talos-minor") ? 4 : 1,
@@ -197,6 +198,7 @@ export function invariantOptions(request: Properties): InvariantOptions {
     talosMayLeave: allow.flatMap((name) => /^downgrade-from:(.+)/.exec(name)?.[1] ?? []),
     controlPlaneMayStop: allow.includes("control-plane-downtime"),
     budgetsMayBreak: allow.includes("force-drain"),
+    forcedBudgets: allow.flatMap((name) => /^force-drain:(.+)/.exec(name)?.[1] ?? []),
     backupMayBeDamaged: allow.includes("unproven-backup"),
     retryFallback: allow.flatMap((name) =>
       name.startsWith("retry-fallback:") ? [name.slice("retry-fallback:".length)] : [],

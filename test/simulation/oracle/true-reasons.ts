@@ -19,6 +19,7 @@ import { causesOf, type Causes } from "./causes";
 import { isHealthFailureReal, isMissingTrue } from "./named-causes";
 import { isWithin, ScenarioFailed } from "./check-success";
 import { type GroundTruth, peekAll } from "./history";
+import { allowedEntries } from "./allowed";
 
 /** Whether the reported reason holds in the simulated cluster. */
 type Truth = (seen: GroundTruth, reason: Reason) => boolean;
@@ -275,7 +276,7 @@ function votersOf({ etcd }: SimulatedCluster): number {
 }
 
 function allows(request: Properties, hazard: string): boolean {
-  return ((request["allow"] ?? []) as readonly string[]).includes(hazard);
+  return allowedEntries(request).includes(hazard);
 }
 
 function namedHazards(text: string): readonly string[] {

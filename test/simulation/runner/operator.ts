@@ -28,8 +28,8 @@ export function withoutDeadline(request: Properties): Properties {
 function followOne(request: Properties, { text }: Reason): Properties {
   const allowed = namesIn(/allow: \[([^\]…]+)\]/.exec(text)?.[1]);
   const drainSetting = /drain\.(barePods|localData) (?:to )?evict/.exec(text)?.[1];
-  const forced = text.includes('"force-drain"') ? ["force-drain"] : [];
-  const retried = [...text.matchAll(/retry-fallback:[\w.-]*\w/g)].map(([name]) => name);
+  const forced = text.match(/(?<=")force-drain:[^"]+/g) ?? [];
+  const retried = [...text.matchAll(/retry-fallback:[\w.@-]*\w/g)].map(([name]) => name);
   const allow = [...new Set([...listOf(request["allow"]), ...allowed, ...forced, ...retried])];
   return {
     ...request,

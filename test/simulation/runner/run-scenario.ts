@@ -24,6 +24,7 @@ import { destroy, type Outcome, preview, refresh, up } from "./pulumi";
 import { openFixture, type RunEnd, type Fixture } from "./fixture";
 import type { TraceEvent } from "./timeline";
 import { watchReboots } from "./reboots";
+import { allowedEntries } from "../oracle/allowed";
 
 /** The result of a scenario. */
 export interface ScenarioSummary {
@@ -123,7 +124,7 @@ function summarize(fixture: Fixture, lines: Set<string>): ScenarioSummary {
 /** Hazards that the operator allowed, if any run changed the cluster. */
 function allowedBy({ sim, request }: Fixture): readonly string[] {
   const hasChanged = sim.log.some(({ isMutation, by }) => isMutation && by === undefined);
-  return hasChanged ? ((request["allow"] ?? []) as readonly string[]) : [];
+  return hasChanged ? allowedEntries(request) : [];
 }
 
 function describeError(error: unknown): string {

@@ -30,7 +30,12 @@ export function settingsOf(row: Row): Properties {
     ...(row.settings === "template" && template),
     ...(row.healthChecks && { healthChecks: [{ command: ["smoke-test"] }] }),
     ...(row.culprit === "staged configuration" && { rebootIfStaged: true }),
-    allow: ["control-plane-downtime", "etcd-minor-crossing", ...repairEntries(row)],
+    allow: [
+      "control-plane-downtime",
+      "etcd-minor-crossing",
+      ...repairEntries(row),
+      ...forgottenEntries(row),
+    ],
     rollbackOnFailure: row.rollbackOnFailure,
   };
 }
@@ -46,6 +51,23 @@ export function brokenVersion(row: Row): string | undefined {
 function repairEntries(row: Row): readonly string[] {
   const version = brokenVersion(row);
   return version === undefined ? [] : [`repair-from:${version}`];
+}
+
+const forgettable: Readonly<Record<Row["forgotten"], readonly string[]>> = {
+  none: [],
+  "lose-workload": ["default/app", "kube-system/kube-proxy", "kube-system/coredns"],
+  overrule: ["pod-network", "boots", "kube-proxy", "coredns", "control-plane-components"],
+  "force-drain": ["default/app"],
+  "retry-fallback": ["demo-control-plane-1", "demo-worker-1"],
+};
+
+/** An entry also covers later reboots on its version, so that of a mere reboot is from an older upgrade. */
+function forgottenEntries(row: Row): readonly string[] {
+  const isReboot = row.culprit === "staged configuration" && row.otherStep === "none";
+  const earlier = isReboot ? ["1.12.6"] : Object.values(initialVersions(row));
+  return forgettable[row.forgotten].flatMap((subject) =>
+    earlier.map((version) => `${row.forgotten}:${subject}@${version}`),
+  );
 }
 
 function versionsIn(releases: Releases, { culprit, step, otherStep }: Row): Versions {

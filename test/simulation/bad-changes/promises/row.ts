@@ -73,6 +73,8 @@ const dimensions = {
 const optionalDimensions = {
   /** What the running versions have broken, for which `allow` has `repair-from`. */
   repair: ["none", "nothing", "schedulers", "an application", "new pods"],
+  /** What the upgrades to the running versions have left in `allow`. */
+  forgotten: ["none", "lose-workload", "overrule", "force-drain", "retry-fallback"],
 } as const;
 
 export type OptionalDimension = keyof typeof optionalDimensions;

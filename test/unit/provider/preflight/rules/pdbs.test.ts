@@ -196,7 +196,7 @@ describe("rule overlapping-pdbs", () => {
         message: "… default/all and default/web cover default/web-1.",
         objects: [{ kind: "Pod", name: "default/web-1", node: "demo-worker-1" }],
         remedy:
-          "… selectors of default/all and default/web … pulumi config set allow '[\"force-drain\"]'.",
+          '… selectors of default/all and default/web … pulumi config set allow \'["force-drain:default/all","force-drain:default/web"]\'.',
       },
     ]);
   });

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { addedEntries, allowCommand } from "../../../../../provider/errors/commands";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import type { Request } from "../../../../../provider/model/request";
+import {
+  rememberAcceptingEntries,
+  withAcceptingEntries,
+} from "../../../../../provider/run/advice/accepting-entries";
+import { newProgress, type RunState } from "../../../../../provider/run/run-state";
+import { buildRequest } from "../../../../support/request-builder";
+
+const [app, db] = ["lose-workload:apps/app@1.13.9", "lose-workload:apps/db@1.13.9"];
+const boots = "overrule:boots@1.13.9";
+
+describe("the entries that accept a failure", () => {
+  // An entry that is in force has not prevented the failure. Were it to release the hold, every job would repeat it.
+  // prettier-ignore
+  const rows: readonly [string, offered: string[], Partial<Request>, stored: string[]][] = [
+    ["are those that its error offers", [app, db], {}, [app, db]],
+    ["exclude one that is in force", [app, db], { loseWorkloads: ["apps/app"] }, [db]],
+    ["are none if all are in force", [app], { loseWorkloads: ["apps/app"] }, []],
+    ["exclude what the upgrade's other version overrules", [boots], { overrules: [{ name: "boots", version: "1.35.4" }] }, []],
+    ["include what an earlier upgrade has overruled", [boots], { overrules: [{ name: "boots", version: "1.13.4" }] }, [boots]],
+    ["never include a hazard", ["force-drain@1.13.9"], {}, []],
+  ];
+  for (const [title, offered, settings, stored] of rows)
+    it(title, () => {
+      const allowScope = { written: [], expired: [], versions: ["1.13.9", "1.35.4"] };
+      const request = buildRequest({ ...settings, allowScope });
+      const run = { request, progress: newProgress() } as RunState;
+      const values = { node: "w-1", change: "Talos 1.13.9", accept: allowCommand([], ...offered) };
+      rememberAcceptingEntries(run, new UpgradeError("CHANGED_NODE_REBOOTED", { values }));
+      const ending = new UpgradeError("ROLLED_BACK", { values: { undone: "w-1", failure: "" } });
+      assert.deepEqual(addedEntries(withAcceptingEntries(run, ending).text), stored);
+    });
+});
