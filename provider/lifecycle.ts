@@ -77,12 +77,14 @@ const provideTalosctl: Dependencies["withTalosctl"] = (options, work) =>
   withTalosctl(options, work, { clock, files, environment: readEnvironment });
 
 const external = systemExternal({ clock, variables, searchPath });
-const paced = pacedClock(clock, readPace(variables["PULUMI_TALOS_UPGRADE_PACE"]));
+const pace = readPace(variables["PULUMI_TALOS_UPGRADE_PACE"]);
+const paced = pacedClock(clock, pace);
 
 /** The production dependencies. The CLI uses them too. */
 /** @internal */
 export const dependencies: Dependencies = {
   clock: paced,
+  pace,
   leaseClock: countingSuspension(paced),
   files,
   inputContext: readInputContext,

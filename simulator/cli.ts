@@ -1,6 +1,6 @@
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { messageOf } from "../provider/errors/message-of";
 import { openControlServer } from "./control/control-server";
 import {
@@ -16,7 +16,9 @@ import { injectObjects, networkProbe } from "./cluster/defects/workload-defects"
 /** Starts a simulator and runs it until Ctrl-C. */
 async function main(): Promise<void> {
   const { simulator: options, json, defects } = readArguments();
-  const directory = options.directory ?? (await mkdtemp(join(tmpdir(), "talos-simulator-")));
+  const directory = resolve(
+    options.directory ?? (await mkdtemp(join(tmpdir(), "talos-simulator-"))),
+  );
   const exposesNodes = !defects.some(({ kind }) => kind === "private-api-servers");
   const simulator = await startSimulator({ ...options, directory, checker: {}, exposesNodes });
   injectObjects(simulator.sim, [networkProbe()]);
@@ -36,7 +38,7 @@ async function main(): Promise<void> {
     print(JSON.stringify({ ...paths, endpoints, kubernetes, mirrors, control: address }));
     return;
   }
-  print(describeSimulator(simulator, control.address));
+  print(describeSimulator(simulator, control.address, join(__dirname, "../../stacks/template")));
   printChanges(simulator);
 }
 

@@ -9,6 +9,7 @@ import type {
   SimulatedEtcdMember,
   SimulatedNode,
 } from "../cluster/types";
+import { shellQuote } from "../../provider/errors/shell-quote";
 
 interface NodeState {
   readonly name: string;
@@ -135,8 +136,12 @@ type DescribedSimulator = Pick<
   "sim" | "endpoints" | "factor" | "talosconfigPath" | "kubeconfigPath" | "mirrors"
 >;
 
-/** The startup banner: the nodes, and example commands. */
-export function describeSimulator(simulator: DescribedSimulator, control: string): string {
+/** The startup banner: the nodes, and example commands. `template` is the directory for `pulumi new`. */
+export function describeSimulator(
+  simulator: DescribedSimulator,
+  control: string,
+  template: string,
+): string {
   const nodes = [...simulator.sim.nodes.values()];
   const [first] = nodes;
   const { options } = simulator.sim;
@@ -148,10 +153,17 @@ export function describeSimulator(simulator: DescribedSimulator, control: string
       return `  ${address.padEnd(11)} ${name.padEnd(24)} ${role.padEnd(13)} ${endpoint ?? ""}`.trimEnd();
     }),
     "",
-    "Try:",
+    "Paste this into a terminal that you use for no real cluster:",
     "",
     `  export TALOSCONFIG=${simulator.talosconfigPath} KUBECONFIG=${simulator.kubeconfigPath} NO_PROXY=127.0.0.1`,
     `  export PULUMI_TALOS_UPGRADE_MIRRORS=${simulator.mirrors} PULUMI_TALOS_UPGRADE_PACE=0.1`,
+    "",
+    "Create a project for this cluster:",
+    "",
+    `  mkdir talos-sandbox && cd talos-sandbox && pulumi new ${shellQuote(template)} --yes --config ${shellQuote(`talosconfigPath=${simulator.talosconfigPath}`)}`,
+    "",
+    "Or try:",
+    "",
     `  talosctl -n ${first?.address ?? ""} version`,
     `  talosctl -n ${first?.address ?? ""} get members`,
     `  talosctl -n ${first?.address ?? ""} health`,

@@ -82,6 +82,11 @@ async function runAndReport(
   if (release.stopping.reason() === undefined)
     await dependencies.publishSchematic({ plan, request, snapshot });
   const display = await openDisplay(upgrade, dependencies);
+  const { pace = 1 } = dependencies;
+  if (pace < 1)
+    display.recorder.reporter.warn(
+      `PULUMI_TALOS_UPGRADE_PACE shortens this run's waits to ${Math.round(pace * 100)} %. Unset it unless this is the sandbox.`,
+    );
   const result = await dependencies.run(assembleRun(upgrade, display, dependencies));
   return { ...result, report: await display.recorder.end(result) };
 }

@@ -69,9 +69,14 @@ describe("describeSimulator", () => {
       kubeconfigPath: "dir/kubeconfig",
       mirrors: "ghcr.io=http://127.0.0.1:8",
     };
-    const text = describeSimulator(simulator, "http://127.0.0.1:9");
+    const text = describeSimulator(simulator, "http://127.0.0.1:9", "/my checkout/template");
     for (const { name } of sim.nodes.values()) assert.ok(text.includes(name));
     assert.ok(text.includes("127.0.0.1:1234"));
+    assert.ok(
+      text.includes(
+        "pulumi new '/my checkout/template' --yes --config talosconfigPath=dir/talosconfig",
+      ),
+    );
     assert.ok(text.includes("export TALOSCONFIG=dir/talosconfig"));
     assert.ok(text.includes(`PULUMI_TALOS_UPGRADE_MIRRORS=${simulator.mirrors}`));
     assert.ok(text.includes(`talosctl -n ${controlPlane.address} version`));
