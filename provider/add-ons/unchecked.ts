@@ -59,7 +59,7 @@ export function uncheckedAdvice(
     const advice = "Make sure that a resynchronization takes less than drain.pauseSeconds.";
     return { severity: "note", remedy: advice };
   }
-  const pause = msg`pause after each node for longer than a resynchronization takes: ${configSetCommand("drain.pauseSeconds", 1800)}.`;
+  const pause = msg`upgrade one node at a time from now on, and pause after each for longer than a resynchronization takes: ${configSetCommand("drain.pauseSeconds", 1800)}.`;
   if (remedy !== undefined) return { severity: "warning", remedy: msg`${remedy} Or ${pause}` };
   // Unlike `expect: empty`, this fails if the metric is not collected.
   const check = { prometheus: { url: prometheusUrl, query, expect: { below: 1 } }, timeout: "1h" };

@@ -143,7 +143,7 @@ export const entryKinds = {
     permits: (name) =>
       isVersion(name)
         ? `install ${name} again on all nodes`
-        : `install what failed on ${name} again, there and on the other nodes`,
+        : `install on all nodes what has failed on ${name}`,
     risks: "it may fail again, and is then not rolled back where it had failed",
     lifetime: "upgrade",
   },

@@ -97,6 +97,8 @@ export interface StorageRisk {
   readonly drain?: "blocked" | "moves-copy" | undefined;
   /** The most conservative value of Longhorn's node-drain-policy under which a blocked drain would succeed. */
   readonly policy?: string | undefined;
+  /** Where that setting is, and the value that it has now. */
+  readonly setting?: { readonly namespace: string; readonly current: string };
 }
 
 export type StorageReads = Pick<KubernetesApi, "objects">;

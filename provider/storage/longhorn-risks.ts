@@ -97,9 +97,14 @@ export async function longhornRisks(
     ),
   );
   const forAll = usable.find((policy) => !risksAt({ ...context, policy }).some(isBlocked));
+  const namespace = textIn(fieldsOf(volumes[0]?.["metadata"])["namespace"]) ?? "longhorn-system";
   return risks.map((risk) => {
     if (!isBlocked(risk)) return risk;
-    return { ...risk, policy: isBlockedPermanently(risk) ? usable[0] : forAll };
+    return {
+      ...risk,
+      policy: isBlockedPermanently(risk) ? usable[0] : forAll,
+      setting: { namespace, current: context.policy },
+    };
   });
 }
 

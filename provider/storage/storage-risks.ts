@@ -17,6 +17,7 @@ import { readUncheckedStorage, uncheckedFinding } from "./unchecked-storage";
 import { listingOnce } from "../ports/requests";
 import { isForced } from "../model/allow";
 import type { PodFacts } from "../workloads/pod";
+import { shellQuote } from "../errors/shell-quote";
 
 const systems = [
   { definition: "volumes.longhorn.io", risksOf: longhornRisks },
@@ -148,7 +149,7 @@ function unreadableFinding({ kind, message }: PortError, storage: Request["stora
     severity: waits && isForbidden ? "blocker" : "warning",
     message: `storage is ${storage}, but the volumes cannot be read: ${message}.`,
     remedy: isForbidden
-      ? msg`Bind the kubeconfig's user to a ClusterRole that can list them, omit kubeconfig, or run: ${configSetCommand("storage", waits ? "warn" : "off")}`
+      ? msg`Bind the kubeconfig's user to a ClusterRole that can list them, or omit kubeconfig. To upgrade without this check from now on, run: ${configSetCommand("storage", waits ? "warn" : "off")}`
       : "Fix this first. For details: kubectl get volumes.longhorn.io,cephclusters.ceph.rook.io -A.",
   };
 }
@@ -205,6 +206,17 @@ const remedies = {
   unclear: msg`Fix the storage first, or wait for it: ${alwaysWait}.`,
 } as const;
 
-function policyRemedy({ policy = "allow-if-replica-is-stopped" }: StorageRisk): string {
-  return `Add a replica on another node, or accept that the volume is down during the reboot: kubectl patch settings.longhorn.io node-drain-policy -n longhorn-system --type merge -p '{"value":"${policy}"}'.`;
+/** What each value of node-drain-policy does. Completes "make Longhorn …". */
+const policyEffects: Readonly<Record<string, string>> = {
+  "block-for-eviction-if-contains-last-replica":
+    "copy every volume whose last replica is on a cordoned node to another node, which takes time and disk space",
+  "block-if-contains-last-replica": "block a drain only while the node has a volume's last replica",
+  "allow-if-replica-is-stopped":
+    "allow a drain once a last replica has stopped, so that its volume is down until the node is back",
+  "always-allow": "allow every drain, even if a volume in use loses its last replica",
+};
+
+function policyRemedy({ policy = "allow-if-replica-is-stopped", setting }: StorageRisk): string {
+  const { namespace = "longhorn-system", current = "its previous value" } = setting ?? {};
+  return `Add a replica on another node. Or make Longhorn ${policyEffects[policy]}. That applies to all volumes and all drains, until you set node-drain-policy back to ${current}: kubectl patch settings.longhorn.io node-drain-policy -n ${shellQuote(namespace)} --type merge -p '{"value":"${policy}"}'.`;
 }

@@ -207,7 +207,7 @@ function denialCause({ namespace }: WorkloadRef, denial: string): Cause {
   return {
     reason: `the API server denies its new pods: ${denial}`,
     remedy: denial.includes("violates PodSecurity")
-      ? `Make its template meet that level or, if the namespace is meant for privileged pods, label it: ${label}.`
+      ? `Make its template meet that level or, if the namespace is meant for privileged pods, remove all Pod Security restrictions in it: ${label}.`
       : "Make its template meet the policy, or exempt it from the policy.",
   };
 }

@@ -35,7 +35,7 @@ export const backupErrors = {
     why: ({ missing = "", looked = "", seen = "" }) =>
       `backup.proof: restore needs ${missing}. Searched: ${looked}. Found: ${seen}.`,
     next: () =>
-      msg`Install etcd and etcdutl from https://github.com/etcd-io/etcd/releases, or set PULUMI_TALOS_UPGRADE_ETCD and PULUMI_TALOS_UPGRADE_ETCDUTL to their paths, then run ${pulumiUp} again. backup.proof: read needs neither: ${configSetCommand("backup.proof", "read")}`,
+      msg`Install etcd and etcdutl from https://github.com/etcd-io/etcd/releases, or set PULUMI_TALOS_UPGRADE_ETCD and PULUMI_TALOS_UPGRADE_ETCDUTL to their paths, then run ${pulumiUp} again. backup.proof: read needs neither, but no longer tests a restore: ${configSetCommand("backup.proof", "read")}`,
   },
   BACKUP_UNPROVEN: {
     title: "The etcd snapshot was taken, but could not be verified.",
@@ -54,7 +54,7 @@ export const backupErrors = {
     why: ({ kept = 0, required = 0, reasons = "" }) =>
       `${kept} of ${required} required stores have it. ${reasons}.`,
     next: ({ path = "the backup directory" }) =>
-      msg`Nothing was changed, and the backup stays at ${path}. Correct backup.stores, or lower backup.storesRequired (${configSetCommand("backup.storesRequired", placeholder("count"))}), then run ${pulumiUp} again.`,
+      msg`Nothing was changed, and the backup stays at ${path}. Correct backup.stores, or accept fewer copies of every backup with backup.storesRequired (${configSetCommand("backup.storesRequired", placeholder("count"))}), then run ${pulumiUp} again.`,
   },
 };
 

@@ -1,4 +1,9 @@
-import { configRemoveCommand, configSecretCommand, configSetCommand } from "../commands";
+import {
+  configRemoveCommand,
+  configSecretCommand,
+  configSetCommand,
+  placeholder,
+} from "../commands";
 import { joinMessages, type Message, msg } from "../message";
 import { shellQuote } from "../shell-quote";
 import { optional } from "../error-entry";
@@ -15,6 +20,8 @@ export function talosconfigAdvice({
 }): Message {
   switch (cause) {
     case "file":
+      if (path.endsWith("/.talos/config"))
+        return msg`Set the path of a readable talosconfig, with --talosconfig or in the stack: ${configSetCommand("talosconfigPath", placeholder("path"))}`;
       return msg`Set the path of a readable talosconfig, with --talosconfig or in the stack. To use talosctl's default, run: ${useTalosconfig("~/.talos/config", path)}`;
     case "other-file":
       return msg`Set the file that talosctl uses, with --talosconfig or in the stack. To use talosctl's default, run: ${useTalosconfig("~/.talos/config", path)}`;

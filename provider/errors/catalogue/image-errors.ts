@@ -29,7 +29,7 @@ export const imageErrors = {
     why: ({ node = "" }) =>
       `${node} runs an image signed for Secure Boot. It has no Image Factory schematic, and its machine configuration names no signed image. Public images are not signed.`,
     next: ({ to = "<talosVersion>" }) =>
-      msg`Set installerImage: "…" to your signed image for v${to}, or set schematicId: "…". In the stack: ${configSetCommand("installerImage", placeholder("image"))}`,
+      msg`Set installerImage: "…" to your signed image for v${to}, or set schematicId: "…". For all nodes: ${configSetCommand("installerImage", placeholder("image"))}`,
   },
   INSTALLER_UNSIGNED: {
     title: "The installer image would not boot with Secure Boot.",

@@ -73,7 +73,7 @@ export const leaseErrors = {
     title: "The kubeconfig does not grant access to the cluster's Lease.",
     why: ({ reason = "" }) => `${reason}.`,
     next: ({ namespace = "kube-system" }) =>
-      msg`Grant its user the verbs get, create and update on leases.coordination.k8s.io in ${namespace}, or use a namespace where it has them (${configSetCommand("lease.namespace", placeholder("namespace"))}), or omit the kubeconfig: the one from Talos has these permissions.`,
+      msg`Grant its user the verbs get, create and update on leases.coordination.k8s.io in ${namespace}, or omit the kubeconfig: the one from Talos has these permissions. Or use a namespace where it has them, in every stack of this cluster, since only the same Lease keeps two runs apart: ${configSetCommand("lease.namespace", placeholder("namespace"))}`,
   },
   LEASE_TAKEOVER_UNSAFE: {
     title: "Cannot take over an abandoned Lease while the cluster is still changing.",

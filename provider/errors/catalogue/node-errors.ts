@@ -20,7 +20,7 @@ const retryAdvice = (node: string, image: string): Message =>
     : msg`It is not upgraded again until you request another image, or ${addToAllow(`retry-fallback:${node}`)}.`;
 
 // Talos reverts the boot entry if kexec cannot load the new kernel (talos#14692), and some hardware hangs after kexec.
-const powercycleAdvice = msg`If kexec is the cause, reboot through the firmware: ${configSetCommand("rebootMode", "powercycle")}.`;
+const powercycleAdvice = msg`If kexec is the cause, reboot all nodes through their firmware, which takes longer: ${configSetCommand("rebootMode", "powercycle")}.`;
 
 /**
  * The boot menu and GRUB's own fallback leave the failed entry as the default, and an installer overwrites the other one
@@ -184,14 +184,15 @@ const notRecovered = {
           : msg`${action} Then ${again}`,
         longer !== "" && msg`If it is still recovering, wait longer (${longer}).`,
         ignorePods !== "" &&
-          msg`If those pods fail regardless of the upgrade, ignore them (${ignorePods}).`,
-        ignoreHealth !== "" && `If that status is harmless, exempt the resource (${ignoreHealth}).`,
+          msg`If those pods fail regardless of the upgrade, ignore them in every upgrade (${ignorePods}).`,
+        ignoreHealth !== "" &&
+          `If that status is harmless, exempt the resource from all later checks (${ignoreHealth}).`,
         ignoreResources !== "" &&
-          msg`If those quantities vary on their own, ignore them (${ignoreResources}).`,
+          msg`If those quantities vary on their own, ignore them on all nodes (${ignoreResources}).`,
         // What is still recovering is not gone, and without the baseline its siblings would be taken down next.
         node !== "" &&
           recovering === "" &&
-          `If something is gone permanently, clear the workload baseline: kubectl annotate node ${node} talos-upgrade.pulumi.com/belongings-`,
+          `If something is gone permanently, clear the workload baseline, so that no run waits for anything that this node had: kubectl annotate node ${node} talos-upgrade.pulumi.com/belongings-`,
       ].filter((sentence) => sentence !== false),
       " ",
     );
@@ -276,7 +277,7 @@ export const rollErrors = {
     }) =>
       `${node && `${node}: `}${workload && `${workload}: `}${symptom}. It is not known whether the change is the cause${reason && `, because ${reason}`}.${others && ` Also failing: ${others}.`}`,
     next: ({ namespace = optional("<namespace>") }) =>
-      msg`Fix the pod, or select it in brokenPods if it is known to be unreliable, and run ${pulumiUp} again. To see why it fails:\n  kubectl get events --namespace ${namespace}`,
+      msg`Fix the pod, and run ${pulumiUp} again. If it is known to be unreliable, select it in brokenPods, which exempts it in every upgrade. To see why it fails:\n  kubectl get events --namespace ${namespace}`,
   },
   CHANGED_NODE_REBOOTED: {
     title: "A node that was changed earlier in this upgrade has rebooted again.",

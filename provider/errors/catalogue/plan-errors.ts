@@ -205,7 +205,7 @@ export const planErrors = {
               ]
             : [
                 `If it is booting, wait a few minutes. Otherwise check with: talosctl version -n ${address}.`,
-                msg`To upgrade Talos on the other nodes without it, set upgradeType: os (${onlyTalos}) and run: kubectl annotate node ${node} talos-upgrade.pulumi.com/locked="switched off".`,
+                msg`To upgrade Talos on the other nodes without it, set upgradeType: os (${onlyTalos}) and run: kubectl annotate node ${node} talos-upgrade.pulumi.com/locked="switched off". Undo both when it is back, or it and Kubernetes are never upgraded.`,
               ]),
           `If its machine is gone permanently, run: kubectl delete node ${node}`,
         ],
@@ -262,7 +262,7 @@ export const planErrors = {
     why: ({ node = "", lock = "" }) =>
       `${node} is locked (${lock.trim() === "" ? "no reason given" : lock}), and the upgrade would replace its kubelet.`,
     next: ({ node = "<node>", mark = "<annotation>" }) =>
-      msg`When the lock is no longer needed, remove it: kubectl annotate node ${node} ${mark}-. Or upgrade only Talos: upgradeType: os (${onlyTalos}).`,
+      msg`When the lock is no longer needed, remove it: kubectl annotate node ${node} ${mark}-. Or leave Kubernetes unmanaged until you remove upgradeType: os (${onlyTalos}).`,
   },
   NODE_FELL_BACK_BEFORE: {
     title: "A node previously failed with this image, so it is not retried.",

@@ -5,18 +5,11 @@ import { repairOrAcceptAdvice, acceptAdvice } from "./accept-advice";
 
 const again = msg`run ${pulumiUp} again: it skips what is done.`;
 
-/** The selector keeps a label that someone else has set. */
-function removeOwnExclusion(node: string): string {
-  const key = "node.kubernetes.io/exclude-from-external-load-balancers";
-  const marker = "talos-upgrade.pulumi.com/excluded";
-  return `kubectl label nodes --field-selector metadata.name=${node} -l ${marker} ${key}- ${marker}-`;
-}
-
 /** Advice for a request that the API server rejected because an admission webhook is down; else undefined. */
 function webhookAdvice(reason: string): Message | undefined {
   const name = /failed calling webhook "([^"]+)"/.exec(reason)?.[1];
   if (name === undefined) return undefined;
-  return msg`Admission webhook ${name} is down and has failurePolicy: Fail. Make its pods ready, or set failurePolicy: Ignore for the upgrade (find it with: kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations). Then ${again}`;
+  return msg`Admission webhook ${name} is down and has failurePolicy: Fail. Make its pods ready, or set failurePolicy: Ignore, which admits requests unchecked while it is down, until you set it back (find it with: kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations). Then ${again}`;
 }
 
 function migrationAdvice(advice: string, longer: Message): Message | undefined {
@@ -67,7 +60,7 @@ export const runErrors = {
       longer = msg`raise drain.waitSeconds`,
       ignoreHealth = optional("see docs/add-ons.md"),
     }) =>
-      msg`Repair the application. If it is still recovering, wait longer (${longer}). If that status is harmless, exempt the resource (${ignoreHealth}). Then ${again}`,
+      msg`Repair the application. If it is still recovering, wait longer (${longer}). If that status is harmless, exempt the resource from all later checks (${ignoreHealth}). Then ${again}`,
   },
   STORAGE_NOT_READY: {
     title: "The storage did not recover in time.",
@@ -159,7 +152,7 @@ export const runErrors = {
     title: "The drain settings do not allow evicting a pod.",
     why: ({ node = "", pod = "", reason = "" }) => `${pod} on ${node}: ${reason}.`,
     next: ({ setting = "drain.barePods" }) =>
-      msg`Move the pod. If it may be lost with its local data, allow its eviction: ${configSetCommand(setting, "evict")}. Then ${again}`,
+      msg`Move the pod. To evict all such pods from now on, and lose their local data: ${configSetCommand(setting, "evict")}. Then ${again}`,
   },
   DRAIN_BLOCKED: {
     title: "A PodDisruptionBudget blocks the drain of a node.",
@@ -211,7 +204,7 @@ export const runErrors = {
     }) =>
       cause === "denied"
         ? msg`Do not delete the old pod, because nothing would replace it. Make its template meet the policy, or exempt it from the policy. Then ${again}`
-        : msg`Check why a new pod does not start (kubectl get events --namespace ${namespace}), or wait longer: ${longer}. To accept downtime instead, set drain.surge to a label selector that excludes these pods, or turn it off: ${configSetCommand("drain.surge", false)}. Then ${again}`,
+        : msg`Check why a new pod does not start (kubectl get events --namespace ${namespace}), or wait longer: ${longer}. To accept downtime instead, set drain.surge to a label selector that excludes these pods, or turn it off for all Deployments: ${configSetCommand("drain.surge", false)}. Then ${again}`,
   },
   GUARDED_POD_LEFT: {
     title: "A pod covered by a PodDisruptionBudget appeared on a drained node.",
@@ -222,9 +215,9 @@ export const runErrors = {
   CORDON_NOT_RESTORED: {
     title: "Could not restore the original cordon state of a node.",
     why: ({ node = "", reason = "" }) => `${node}: ${reason}.`,
-    next: ({ node = "the node", reason = optional() }) =>
+    next: ({ reason = optional() }) =>
       webhookAdvice(reason) ??
-      msg`Restore access to the Kubernetes API, then run ${pulumiUp} again. Or return the node to service yourself: kubectl uncordon ${node} && ${removeOwnExclusion(node)}`,
+      msg`Restore access to the Kubernetes API, then run ${pulumiUp} again. For the commands that restore the node by hand, run: ${cliCommand("status")}`,
   },
   IMAGE_NOT_PULLED: {
     title: "A node cannot pull an image that the upgrade needs.",

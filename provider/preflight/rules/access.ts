@@ -123,7 +123,7 @@ export function strandedAccess(facts: Facts): readonly Finding[] {
           severity: "blocker",
           node,
           message: `${workload} may carry this run's connection to the cluster, and no other node can run it. After the drain, the run could not uncordon the node.`,
-          remedy: msg`Let it run on a second node, for example with a toleration for the control plane. If the connection does not go through it: ${dismiss}`,
+          remedy: msg`Let it run on a second node, for example with a toleration for the control plane. If the connection does not go through it, turn off the rules for that add-on: ${dismiss}`,
         },
       ];
     }),

@@ -199,7 +199,7 @@ function tuppr({ customResources, pods, upgraders }: Facts): Finding[] {
         severity: "blocker",
         message: "tuppr runs in this cluster and upgrades it too.",
         remedy:
-          "Suspend it (kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend=true), or scale its controller to 0.",
+          "Suspend it until you remove the annotation again (kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend=true), or scale its controller to 0.",
       },
     ];
   }

@@ -56,7 +56,7 @@ export function disabledStaticPods({ snapshot, plan }: Facts): readonly Finding[
         severity: "blocker",
         node: node.name,
         message: `Its machine configuration disables ${pod.component}. talosctl upgrade-k8s would wait for that pod and fail half-way.`,
-        remedy: msg`To upgrade only Talos: ${configSetCommand("upgradeType", "os")}. To enable the pod for this upgrade: ${enableCommand(node, pod)}`,
+        remedy: msg`To leave Kubernetes unmanaged until you remove this setting: ${configSetCommand("upgradeType", "os")}. To enable the pod for this upgrade: ${enableCommand(node, pod)}`,
       })),
   );
 }

@@ -249,7 +249,7 @@ export function stagedConfigurations({ snapshot, plan, request }: Facts): readon
     const effect = isDiscarded ? "the Kubernetes upgrade discards it" : "the reboot activates it";
     const isUnsaved = !isDiscarded && !keepsConfigurations(request.backupStorage);
     const remedy = isDiscarded
-      ? msg`To activate it first, select the node and run: ${configSetCommand("rebootIfStaged", "true")}`
+      ? msg`To reboot every selected node that has a staged configuration first, now and in later runs: ${configSetCommand("rebootIfStaged", "true")}`
       : msg`Check it with: talosctl get machineconfig persistent ${nodeFlag(node)} -o yaml. If you do not want it, apply the active one again.`;
     return [
       {

@@ -84,6 +84,6 @@ function findingOf(webhook: FailClosedWebhook, problem: Problem, { request }: Fa
     severity: webhook.isConditional || hasPreparingHook(request) ? "warning" : "blocker",
     node,
     message: `Admission webhook ${webhook.name} has failurePolicy: Fail. ${consequence}${unless}.`,
-    remedy: `${alternative}, or set failurePolicy: Ignore for the upgrade: ${failOpenCommand(webhook)}.`,
+    remedy: `${alternative}, or admit requests unchecked whenever it is down, until you set failurePolicy back to Fail: ${failOpenCommand(webhook)}.`,
   };
 }

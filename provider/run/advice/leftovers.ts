@@ -6,13 +6,13 @@ import { isContained } from "../../model/containment";
 import type { Fields } from "../../model/fields";
 import { type Node, cordonAnnotation, ownExclusionKeys, waitingTaint } from "../../model/node";
 import type { Finding } from "../../model/plan";
-import { templateHashLabel } from "../../model/surge";
+import { templateHashLabel, detachedAnnotation } from "../../model/surge";
 import { listed, nameOf } from "../../model/text";
 import { type KubernetesApi, type KubernetesNodeFacts, unlessPortError } from "../../ports";
 import { type PodFacts, isActive } from "../../workloads/pod";
 import { revisionOf, templateOf } from "../../workloads/templates";
 import { workloadName } from "../../workloads/workload";
-import { withoutScaleDownProtection } from "../drain/autoscalers";
+import { withoutScaleDownProtection, annotateCommand } from "../drain/autoscalers";
 import { isPausedByRun, resumePatch } from "../manifests/paused-rollout";
 
 type ClusterReader = Pick<KubernetesApi, "nodes" | "podsOnNode" | "objects">;
@@ -34,12 +34,13 @@ export async function readLeftovers(
   const proxies = await unlessPortError(
     kubernetes.objects({ apiVersion: "apps/v1", ...kubeProxyWorkload }),
   );
+  const detached = pods.flatMap((each = []) =>
+    each.filter((pod) => pod.isDetached && isActive(pod)),
+  );
   return [
-    ...nodes.flatMap((node) => nodeLeftovers(node, contained.includes(node.name))),
+    ...nodes.flatMap((node) => nodeLeftovers(node, contained.includes(node.name), detached)),
     ...taintLeftovers(nodes),
-    ...pods
-      .flatMap((each = []) => each.filter((pod) => pod.isDetached && isActive(pod)))
-      .map(detachedPod),
+    ...detached.map(detachedPod),
     ...(proxies ?? []).filter(isPausedByRun).map(pausedRollout),
   ];
 }
@@ -49,10 +50,15 @@ function leftover(message: string, commands: readonly string[]): Finding {
   return { code: "run-leftover", severity: "warning", message, remedy };
 }
 
-function nodeLeftovers(node: KubernetesNodeFacts, isUnverified: boolean): readonly Finding[] {
+function nodeLeftovers(
+  node: KubernetesNodeFacts,
+  isUnverified: boolean,
+  detached: readonly PodFacts[],
+): readonly Finding[] {
   const name = shellQuote(node.name);
   const states: string[] = [];
-  const commands: string[] = [];
+  // Only the cordon's annotation leads a run to these pods, so they come before its removal.
+  const commands = detached.filter((pod) => pod.node === node.name).map(reattachCommand);
   // With the value "true", the cordon was there before the run.
   if (node.unschedulable && (node.annotations[cordonAnnotation] === "false" || isUnverified)) {
     states.push("cordoned");
@@ -63,13 +69,13 @@ function nodeLeftovers(node: KubernetesNodeFacts, isUnverified: boolean): readon
     states.push("excluded from load balancers");
     commands.push(`kubectl label node ${name} ${labels.join(" ")}`);
   }
-  const annotations = Object.entries(withoutScaleDownProtection(node)).map(([key, value]) =>
-    shellQuote(value === null ? `${key}-` : `${key}=${value}`),
-  );
-  if (annotations.length > 0) {
-    states.push("protected from autoscalers");
-    commands.push(`kubectl annotate node ${name} --overwrite ${annotations.join(" ")}`);
-  }
+  const restored = withoutScaleDownProtection(node);
+  if (Object.keys(restored).length > 0) states.push("protected from autoscalers");
+  // With this annotation, a later run would take a person's cordon for its own, and remove it.
+  const annotations =
+    cordonAnnotation in node.annotations ? { ...restored, [cordonAnnotation]: null } : restored;
+  if (Object.keys(annotations).length > 0) commands.push(annotateCommand(node.name, annotations));
+  if (states.length === 0) states.push("with the annotation of its cordon");
   if (commands.length === 0) return [];
   if (!isUnverified)
     return [
@@ -101,7 +107,8 @@ function taintLeftovers(nodes: readonly KubernetesNodeFacts[]): readonly Finding
 
 function detachedPod(pod: PodFacts): Finding {
   const message = `A run has left pod ${nameOf(pod)} outside its ReplicaSet, so rollouts and scaling of ${workloadName(pod)} do not reach it.`;
-  return { ...leftover(message, [reattachCommand(pod)]), code: "pod-detached" };
+  const remedy = `The next upgrade cleans that up, and so do the commands for ${pod.node}.`;
+  return { code: "pod-detached", severity: "warning", message, remedy };
 }
 
 function pausedRollout(daemonSet: Fields): Finding {
@@ -117,6 +124,9 @@ function pausedRollout(daemonSet: Fields): Finding {
 
 /** With its label, the ReplicaSet adopts the pod again, and deletes the one that it has too many. */
 export function reattachCommand({ namespace, name, labels }: PodFacts): string {
-  const hash = shellQuote(labels[templateHashLabel] ?? "");
-  return `kubectl label pod ${shellQuote(name)} -n ${shellQuote(namespace)} ${templateHashLabel}=${hash}`;
+  const metadata = {
+    labels: { [templateHashLabel]: labels[templateHashLabel] },
+    annotations: { [detachedAnnotation]: null },
+  };
+  return `kubectl patch pod ${shellQuote(name)} -n ${shellQuote(namespace)} --type merge --patch ${shellQuote(JSON.stringify({ metadata }))}`;
 }

@@ -5,6 +5,9 @@ import type { KubernetesNodeFacts } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import { watched } from "../../ports/requests";
+import { type Message, msg } from "../../errors/message";
+import { cliCommand, withToolCommands } from "../../errors/commands";
+import { shellQuote } from "../../errors/shell-quote";
 
 type Annotations = Readonly<Record<string, string | null>>;
 type AnnotatedNode = Pick<KubernetesNodeFacts, "role" | "annotations">;
@@ -69,9 +72,30 @@ export async function releaseWorkersOrWarn(run: RunState): Promise<void> {
   } catch {
     protectedWorkers(run).clear();
     run.ports.reporter.warn(
-      "An upgraded worker may still be protected from autoscalers. The next pulumi up restores its annotations.",
+      msg`An upgraded worker may still be protected from autoscalers. ${await releaseAdvice(run)}`,
     );
   }
+}
+
+/** No run may follow, because a version that is held back is refused. */
+async function releaseAdvice({ ports }: RunState): Promise<Message> {
+  const nodes = await ports.kubernetes.nodes().catch(() => []);
+  const commands = nodes
+    .filter(
+      ({ annotations }) =>
+        autoscalerAnnotation in annotations && !(cordonAnnotation in annotations),
+    )
+    .map((node) => annotateCommand(node.name, withoutScaleDownProtection(node)));
+  return commands.length === 0
+    ? msg`For the commands that restore its annotations, run: ${cliCommand("status")}`
+    : withToolCommands(`To restore its annotations, run: ${commands.join(" && ")}`);
+}
+
+export function annotateCommand(node: string, annotations: Annotations): string {
+  const changes = Object.entries(annotations).map(([key, value]) =>
+    shellQuote(value === null ? `${key}-` : `${key}=${value}`),
+  );
+  return `kubectl annotate node ${shellQuote(node)} --overwrite ${changes.join(" ")}`;
 }
 
 /**

@@ -177,7 +177,7 @@ export async function removeTaints(
   const { key, effect } = waitingTaint;
   const selection = names.length > maxNames ? "--all" : names.join(" ");
   run.ports.reporter.warn(
-    `Cannot remove the taint ${key} from ${listed(names)}: ${reason}. The next pulumi up removes it. To remove it now: kubectl taint nodes ${selection} ${key}:${effect}-`,
+    `Cannot remove the taint ${key} from ${listed(names)}: ${reason}. To remove it: kubectl taint nodes ${selection} ${key}:${effect}-`,
   );
   return false;
 }

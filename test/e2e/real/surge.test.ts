@@ -192,7 +192,7 @@ describe("drain.surge and admission with the real controllers", function () {
         assert.equal(await kubectl(`get pdb web -o jsonpath=${counts}`), "0,0");
       });
       assert.equal((await kubernetes.evict(pod)).kind, "refused");
-      await kubectl(reattachCommand(await firstPod("web")).replace("kubectl ", ""));
+      await kubectl(reattachCommand(await firstPod("web")).replace(/^kubectl |'/g, ""));
       await eventually(async () => {
         assert.deepEqual(await podsOf("web"), []);
       });

@@ -8,6 +8,9 @@ import { detachedPods } from "../../../simulator/invariants/replacements";
 import { mutations } from "../assertions";
 import { printDestroy, printStatus } from "./commands";
 import { existingStack, type Stack, versions } from "./existing-stack";
+import { pasteKubectl } from "./kubectl";
+import { cordonedNodes } from "../node-objects";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 
 async function killWhen(stack: Stack, request: Properties, holds: () => boolean): Promise<void> {
   const listener = (): void => {
@@ -24,16 +27,44 @@ function kubectlCommands(text: string): string[] {
   return text.match(/(?<=kubectl )(?:uncordon|\w+ \w+)/g) ?? [];
 }
 
+/** Our labels, annotations and taints, and those that we set for others. What must recover stays for the next run. */
+function traces({ sim }: Stack): readonly string[] {
+  const objects = ["Node", "Pod", "DaemonSet"].flatMap((kind) => sim.kubernetes.list(kind));
+  const keys = JSON.stringify(objects).match(
+    /(?<=")(?:talos-upgrade\.pulumi\.com\/|karpenter|cluster-autoscaler|OnDelete|unschedulable":true)[\w-]*/g,
+  );
+  return [...new Set(keys)].filter((key) => !key.includes("belongings"));
+}
+
+async function killDuringSurge() {
+  const stack = await existingStack({ workers: 2 });
+  const { sim } = stack;
+  const gateway = { namespace: "apps", name: "gateway", image: pauseImage };
+  installObjects(sim, [workloadObject("Deployment", { ...gateway, replicas: 1 })]);
+  installLoadBalancer(sim, { ...gateway, policy: "Cluster" });
+  await stack.wait(60_000);
+  const request = { talosVersion: "1.13.4", drain: { surge: true } };
+  await killWhen(stack, request, () => detachedPods(sim).length > 0);
+  return { stack, sim, request };
+}
+
 describe("what a killed run leaves in the cluster", () => {
+  it("is removed by the printed commands, so that a person's later cordon stays", async () => {
+    const { stack, sim, request } = await killDuringSurge();
+    const [drained = ""] = cordonedNodes(sim);
+    assert.ok(traces(stack).length >= 6, traces(stack).join());
+    pasteKubectl(sim, await printStatus(stack, request));
+    await stack.wait(120_000);
+    assert.deepEqual(traces(stack), []);
+    assert.deepEqual(kubectlCommands(await printStatus(stack, request)), []);
+
+    injectDefect(sim, { kind: "human-cordon", node: drained });
+    assert.equal((await stack.up({ ...request, drain: {} })).code, "done");
+    assert.deepEqual(cordonedNodes(sim), [drained]);
+  });
+
   it("is listed by status, a refusal and destroy, which change nothing", async () => {
-    const stack = await existingStack({ workers: 2 });
-    const { sim } = stack;
-    const gateway = { namespace: "apps", name: "gateway", image: pauseImage };
-    installObjects(sim, [workloadObject("Deployment", { ...gateway, replicas: 1 })]);
-    installLoadBalancer(sim, { ...gateway, policy: "Cluster" });
-    await stack.wait(60_000);
-    const request = { talosVersion: "1.13.4", drain: { surge: true } };
-    await killWhen(stack, request, () => detachedPods(sim).length > 0);
+    const { stack, sim, request } = await killDuringSurge();
     const changes = mutations(sim).length;
 
     stack.lines.length = 0;
@@ -41,26 +72,30 @@ describe("what a killed run leaves in the cluster", () => {
     const refusal = stack.lines.join("\n");
     for (const text of [refusal, await printStatus(stack, request), await printDestroy(stack)])
       assert.deepEqual(kubectlCommands(text), [
+        "patch pod",
         "uncordon",
         "label node",
         "annotate node",
         "taint nodes",
-        "label pod",
       ]);
     assert.equal(mutations(sim).length, changes);
   });
 
-  it("includes a paused rollout, until a run has finished it", async () => {
-    const stack = await existingStack();
-    const { store } = internalsOf(stack.sim);
-    const request = { kubernetesVersion: "1.35.4", rollbackOnFailure: true };
-    await killWhen(stack, request, () =>
-      JSON.stringify(store.peek("DaemonSet", "kube-system", "kube-proxy")?.spec).includes(
-        "OnDelete",
-      ),
-    );
-    assert.deepEqual(kubectlCommands(await printStatus(stack, request)), ["patch daemonset"]);
-    assert.equal((await stack.up(request)).code, "done");
-    assert.deepEqual(kubectlCommands(await printDestroy(stack)), []);
-  });
+  for (const end of ["a run", "the printed command"])
+    it(`includes a paused rollout, until ${end} has resumed it`, async () => {
+      const stack = await existingStack();
+      const { store } = internalsOf(stack.sim);
+      const request = { kubernetesVersion: "1.35.4", rollbackOnFailure: true };
+      await killWhen(stack, request, () =>
+        JSON.stringify(store.peek("DaemonSet", "kube-system", "kube-proxy")?.spec).includes(
+          "OnDelete",
+        ),
+      );
+      const status = await printStatus(stack, request);
+      assert.deepEqual(kubectlCommands(status), ["patch daemonset"]);
+      if (end === "a run") assert.equal((await stack.up(request)).code, "done");
+      else pasteKubectl(stack.sim, status);
+      assert.deepEqual(traces(stack), []);
+      assert.deepEqual(kubectlCommands(await printDestroy(stack)), []);
+    });
 });

@@ -177,7 +177,7 @@ describe("restoreCordon", () => {
     for (const member of sim.etcd.members.slice(0, 2)) member.isStarted = false;
     await assert.rejects(
       settle(restoreCordon(start().ports, node)),
-      /kubectl uncordon demo-worker-1[^]*exclude-from-external-load-balancers-[^]*Code: CORDON_NOT_RESTORED$/,
+      /pulumi-talos-upgrade status[^]*Code: CORDON_NOT_RESTORED$/,
     );
   });
 });
