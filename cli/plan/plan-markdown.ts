@@ -35,6 +35,7 @@ import {
 import { kubernetesNotes, talosNotes } from "../rehearse/release-notes";
 import { type PlanView, verdictOf } from "./view";
 import { entryKinds } from "../../provider/errors/allow-entries";
+import { openPage, type Screen } from "../../provider/errors/screen";
 
 /** What a review shows besides the plan. */
 export interface ReviewContext {
@@ -62,15 +63,17 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
   const advisories = findings.filter(({ code }) => sources.has(code));
   const others = (severity: Finding["severity"]): readonly Finding[] =>
     findings.filter((each) => each.severity === severity && !sources.has(each.code));
-  const describeFinding = (finding: Finding): Markdown => findingAsMarkdown(finding, context);
+  const describeFinding = (finding: Finding): Markdown =>
+    findingAsMarkdown(finding, openPage(context.target));
   const affected = findings.flatMap(({ code: name, objects = [] }) =>
     objects.map((object) => ({ name, object })),
   );
+  const page = openPage(context.target);
   const reasons = [
-    ...view.refusals.map(
-      (each) => gfm`${code(render(each.message, context.target))} (${code(each.code)})`,
-    ),
-    ...findings.filter(({ severity }) => severity === "blocker").map(describeFinding),
+    ...view.refusals.map((each) => gfm`${code(page(each.message))} (${code(each.code)})`),
+    ...findings
+      .filter(({ severity }) => severity === "blocker")
+      .map((each) => findingAsMarkdown(each, page)),
   ];
   const lastFailure = findings.find((each) => each.code === lastRunFailed);
   const warnings = others("warning").filter((each) => each !== lastFailure);
@@ -365,10 +368,7 @@ function describeObject({ name, object }: { name: string; object: FindingObject 
   return gfm`${code(name)}: ${code(title)}${where}${reason === undefined ? gfm`` : gfm`: ${code(reason)}`}`;
 }
 
-function findingAsMarkdown(
-  { code: name, node, message, remedy }: Finding,
-  { target }: ReviewContext,
-): Markdown {
+function findingAsMarkdown({ code: name, node, message, remedy }: Finding, page: Screen): Markdown {
   const where = node === undefined ? gfm`` : gfm` on ${code(node)}`;
-  return gfm`**${code(name)}**${where}: ${code(message)}<br>Remedy: ${code(render(remedy, target))}`;
+  return gfm`**${code(name)}**${where}: ${code(message)}<br>Remedy: ${code(page(remedy))}`;
 }

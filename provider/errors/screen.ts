@@ -1,27 +1,72 @@
 import { layOut } from "./layout";
 import type { ConfigEdit, Message, Part } from "./message-parts";
-import { type CurrentStack, renderParts } from "./render";
+import { type CurrentStack, renderParts, render } from "./render";
 
 /** Writes the messages that a user sees together, in the order in which they appear. The result is not redacted. */
 export type Screen = (message: Message) => string;
 
 /** Each command gets its own line, and keeps what the commands above it set, so that all can be pasted in order. */
 export function openScreen(stack: CurrentStack | undefined): Screen {
-  const edits = new Map<string, ConfigEdit["change"]>();
+  const edits: Edits = new Map();
   const edited = new Set<string>();
-  const accumulate = (part: Part, index: number, parts: readonly Part[]): Part => {
-    if (typeof part === "string" || part.kind !== "config") return part;
-    // A chain is a complete alternative. A rollback must not accept the failure that it undoes.
-    if (isLink(parts[index - 1]) || isLink(parts[index + 1])) return part;
-    const change = combineEdits(edits.get(part.path), part) ?? part.change;
-    edits.set(part.path, change);
-    return { ...part, change };
-  };
   return (message) => {
     if (typeof message === "string") return message;
-    const text = layOut(renderParts(message.parts.map(accumulate), stack, edited));
-    return withoutSecondRollback(text);
+    const parts = accumulate(message.parts, edits);
+    return withoutSecondRollback(layOut(renderParts(parts, stack, edited)));
   };
+}
+
+/** Like `openScreen`, for Markdown, whose commands stay in their sentences. */
+export function openPage(stack: CurrentStack | undefined): Screen {
+  const edits: Edits = new Map();
+  return (message) =>
+    typeof message === "string"
+      ? message
+      : render({ parts: accumulate(message.parts, edits) }, stack);
+}
+
+/** What the commands so far set, by path. */
+type Edits = Map<string, ConfigEdit["change"]>;
+
+/** Rewrites the commands of a message, each of which would otherwise undo the earlier ones. Adds them to `edits`. */
+function accumulate(parts: readonly Part[], edits: Edits): readonly Part[] {
+  const ofOtherMessages = new Map(edits);
+  const result: Part[] = [];
+  for (const [index, part] of parts.entries()) {
+    if (typeof part === "string" || part.kind !== "config") {
+      result.push(part);
+      continue;
+    }
+    // A chain is an alternative to the rest of its message. A rollback must not accept the failure that it undoes.
+    const isChained = isLink(parts[index - 1]) || isLink(parts[index + 1]);
+    let earlier = edits.get(part.path);
+    if (isChained)
+      earlier = allowsAndRuns(parts, index) ? ofOtherMessages.get(part.path) : undefined;
+    const change = combineEdits(earlier, part) ?? part.change;
+    if (!isChained) edits.set(part.path, change);
+    const lead = result.at(-1);
+    // The sentence describes only the command's own entries.
+    if (typeof lead === "string" && hasMoreEntries(change, part.change))
+      result[result.length - 1] = lead.replace(/:(\s*)$/, " (includes the entries above):$1");
+    result.push({ ...part, change });
+  }
+  return result;
+}
+
+/** Whether the chain at this index only edits `allow` before it runs Pulumi. */
+function allowsAndRuns(parts: readonly Part[], index: number): boolean {
+  const [edit, , next] = parts.slice(index);
+  const isOfAllow = typeof edit === "object" && edit.kind === "config" && edit.path === "allow";
+  return (
+    isOfAllow && !isLink(parts[index - 1]) && typeof next === "object" && next.kind === "pulumi"
+  );
+}
+
+function hasMoreEntries(combined: ConfigEdit["change"], own: ConfigEdit["change"]): boolean {
+  if (combined.kind !== "merge" || own.kind !== "merge") return false;
+  return combined.entries.some(
+    (entry) => !own.entries.includes(entry) && !combined.without.includes(entry),
+  );
 }
 
 /** For a message that is the whole screen. */

@@ -157,5 +157,5 @@ export function isOpenedBySurge(facts: Facts, node: string, { pdb, pods }: PdbCo
 }
 
 export function surgeAdvice(workloads: readonly string[]): Message {
-  return msg`To start a replacement of ${listed([...new Set(workloads)])} before the eviction: ${configSetCommand("drain.surge", true)}.`;
+  return msg`To start a replacement of ${listed([...new Set(workloads)])} before the eviction, and likewise for all other Deployments: ${configSetCommand("drain.surge", true)}.`;
 }

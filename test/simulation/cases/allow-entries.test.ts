@@ -8,6 +8,7 @@ import { withPrintedEntry, withSettings } from "../runner/config-commands";
 import { type Obstacle, obstacles } from "./allow-obstacles";
 import { existingStack, versions, worker } from "./existing-stack";
 import { pdbObject } from "../../../simulator/cluster/add-ons/stateful-operators";
+import { printPullRequest } from "./commands";
 
 const base = {
   allow: ["control-plane-downtime"],
@@ -102,6 +103,13 @@ describe("the commands for allow on one screen", () => {
     const { text } = await stack.up(upgrade);
     const request = withSettings(upgrade, [["allow", pastedSettings(text).get("allow") ?? ""]]);
     assert.equal((await stack.up(request)).code, "done");
+  });
+
+  it("do so in a pull request too", async () => {
+    const stack = await openBlockedStack();
+    const comment = await printPullRequest(stack, { ...upgrade, allow: base.allow });
+    const [, last = ""] = [...comment.matchAll(/config set allow '([^']*)'/g)].at(-1) ?? [];
+    assert.equal((await stack.up(withSettings(upgrade, [["allow", last]]))).code, "done");
   });
 });
 

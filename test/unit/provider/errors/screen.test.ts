@@ -120,3 +120,26 @@ describe("a screen", () => {
     );
   });
 });
+
+describe("a chain with a command for allow", () => {
+  const other = msg`For the first blocker: ${allowCommand([], "a")}`;
+  const alternative = msg`Either: ${allowCommand([], "b")}`;
+  const edit = allowCommand([], "c");
+  for (const [title, commands, expected] of [
+    [
+      "keeps the entries for other blockers, but not its alternative",
+      [edit, pulumiUp],
+      '["a","c"]',
+    ],
+    [
+      "keeps none if it goes back",
+      [configSetCommand("talosVersion", "1.13.0"), edit, pulumiUp],
+      '["c"]',
+    ],
+  ] as const)
+    it(title, () => {
+      const screen = openScreen(undefined);
+      const text = [other, msg`${alternative}\nOr: ${chain(commands)}`].map(screen).join("\n");
+      assert.equal(pastedSettings(text).get("allow"), expected);
+    });
+});
