@@ -89,6 +89,8 @@ export interface StorageRisk {
   readonly reason: string;
   /** The claim as `namespace/name`, or else the volume. Absent if the risk is not that of one volume. */
   readonly volume?: string;
+  /** The nodes whose cordon keeps Longhorn from using their replicas of the volume. */
+  readonly cordoned?: readonly string[];
   /** A command that shows details. */
   readonly command: string;
   /**

@@ -182,14 +182,20 @@ function volumeRisk(
   if (here === 0 || staying.some((piece) => !context.cordoned.has(piece.node))) return [];
   const drain = lastReplicaDrain(volume, { ...context, canMove });
   const isOneDown = healthy.some((piece) => isAmong(down, piece));
+  const cordoned = elsewhere.map(({ node }) => String(node)).filter((name) => context.cordoned.has(name));
   if (staying.length > 0) {
     const reason = `${describeVolume(volume)} has its other healthy replicas only on cordoned nodes`;
     const kind = isOneDown ? "last-copy" : "only-copy";
-    return drain === undefined ? [] : [{ kind, reason, command, drain }];
+    return drain === undefined ? [] : [{ kind, reason, command, drain, cordoned }];
   }
-  // A replica that cannot be scheduled has no node.
-  const canRebuild = targets.length > 0 || elsewhere.some(({ node }) => textIn(node) !== undefined);
-  return [{ ...replicaRisk(volume, { here, isOneDown, canRebuild }), command, drain }];
+  // A replica that cannot be scheduled has no node. On a cordoned one, Longhorn neither rebuilds nor counts it.
+  const canRebuild =
+    targets.length > 0 ||
+    elsewhere.some(({ node }) => textIn(node) !== undefined && !context.cordoned.has(node));
+  const risk = { ...replicaRisk(volume, { here, isOneDown, canRebuild }), command, drain };
+  if (risk.kind === "last-copy" || cordoned.length === 0) return [risk];
+  const reason = `${describeVolume(volume)} has its only healthy replica on the node, and Longhorn rebuilds none on a cordoned node`;
+  return [{ ...risk, reason, cordoned }];
 }
 
 /** The other nodes that can take a new replica: by default only those that have none of this volume. */

@@ -179,11 +179,18 @@ function findingsOf(
       severity: isBlocked && !hasPreparingHook({ hooks }) ? "blocker" : "warning",
       node,
       message: `${describeRisks(similar)}${outcome}.`,
-      remedy: msg`${remedy} For details: ${risk.command}.`,
+      remedy: msg`${waits ? "" : uncordonAdvice(similar)}${remedy} For details: ${risk.command}.`,
       objects: similar.map(({ volume = node, reason }) => ({ name: volume, node, reason })),
       ...(risk.drain === "moves-copy" && { addedMs: replicaMoveMs }),
     };
   });
+}
+
+/** Someone has cordoned these nodes for a reason, so the advice is conditional. */
+function uncordonAdvice(risks: readonly StorageRisk[]): string {
+  const nodes = [...new Set(risks.flatMap(({ cordoned = [] }) => cordoned))];
+  if (nodes.length === 0) return "";
+  return `If ${listed(nodes)} may run pods again: kubectl uncordon ${nodes.join(" ")}. Otherwise: `;
 }
 
 /** An assumption: Longhorn copies a node's replicas at the same time, and their size is not read. */

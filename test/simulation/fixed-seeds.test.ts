@@ -338,6 +338,15 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     },
   ],
   [
+    "every job waited an hour for Longhorn to rebuild a replica on a node that someone had cordoned",
+    "986854355 3+2 1.13.0/1.34.1 1.13.9",
+    {
+      addOns: ["longhorn"],
+      defects: [{ kind: "human-cordon", node: "demo-worker-2" }],
+      shows: /rebuilds none[^]*kubectl uncordon demo-worker-2/,
+    },
+  ],
+  [
     "a retry reused a backup after a run that its maintenance window had stopped, and the oracle did not expect that",
     "7525 3+0 1.11.0/1.33.1 1.13.0/1.35.1",
     {

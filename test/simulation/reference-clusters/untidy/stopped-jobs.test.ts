@@ -18,7 +18,7 @@ const probed = {
 };
 
 /** Each workload has one broken pod, and two that work. */
-function addPartlyBrokenWorkloads(stack: ApplicationStack): void {
+function addPartlyBrokenWorkloads(stack: ApplicationStack, { needsProbe = false }): void {
   const isOn = (index: number) => (start: ContainerStart) => start.node.name === stack.host(index);
   const isLastMember = ({ pod }: ContainerStart): boolean => pod.metadata.name.endsWith("-2");
   const workloads: [Parameters<typeof stack.add>[0], object, Partial<ContainerProgram>][] = [
@@ -29,6 +29,7 @@ function addPartlyBrokenWorkloads(stack: ApplicationStack): void {
     ["StatefulSet", probed, { behave: (start) => (isLastMember(start) ? crash : {}) }],
   ];
   for (const [index, [kind, pod, program]] of workloads.entries()) {
+    if (needsProbe && pod !== probed) continue;
     stack.program(`app-${index}`, program);
     stack.add(kind, `app-${index}`, 3, pod);
   }
@@ -40,9 +41,22 @@ interface Stop {
   readonly by: "interrupt" | "kill";
   /** For how long the pods have been broken, and how much later the next job starts. */
   readonly timesMs: readonly [number, number];
+  /** The record loses its templates, as if they were too many. Only a probe then dates a failure. */
+  readonly isRecordFull?: boolean;
 }
 
-async function finishAfter({ at: [pattern, nth], by, timesMs: [brokenMs, pauseMs] }: Stop) {
+function dropRecordedTemplates({ store }: ApplicationStack): void {
+  const key = "talos-upgrade.pulumi.com/run";
+  const lease = store.get("Lease", "kube-system", "pulumi-talos-upgrade") ?? assert.fail();
+  const record: unknown = JSON.parse(lease.metadata.annotations?.[key] ?? "");
+  const text = JSON.stringify(record, (name, value: unknown) =>
+    name.endsWith("Templates") ? undefined : value,
+  );
+  const annotations = { ...lease.metadata.annotations, [key]: text };
+  store.update({ ...lease, metadata: { ...lease.metadata, annotations } });
+}
+
+async function finishAfter({ at: [pattern, nth], by, timesMs: [brokenMs, pauseMs], isRecordFull = false }: Stop) {
   let onLine = (_text: string): void => undefined;
   const settings = {
     ...templateSettings,
@@ -52,7 +66,7 @@ async function finishAfter({ at: [pattern, nth], by, timesMs: [brokenMs, pauseMs
   const stack = await stackWithApplications("3+0", settings, 1, {
     onLine: ({ text }) => onLine(text),
   });
-  addPartlyBrokenWorkloads(stack);
+  addPartlyBrokenWorkloads(stack, { needsProbe: isRecordFull });
   const reverts = countReverts(stack.sim);
   let seen = 0;
   onLine = (text) => {
@@ -61,6 +75,7 @@ async function finishAfter({ at: [pattern, nth], by, timesMs: [brokenMs, pauseMs
   await stack.wait(brokenMs);
   const first = await stack.up(stack.request);
   assert.ok(seen >= nth, `The step has not come: ${first.text}`);
+  if (isRecordFull) dropRecordedTemplates(stack);
   await stack.wait(pauseMs);
   const { code, text } = await stack.up(stack.request);
   assert.ok(code === "done" || code === "same", text);
@@ -92,4 +107,8 @@ describe("a healthy upgrade of a cluster with partly broken workloads", () => {
     for (const way of ways)
       it(`is finished by the next job after "${way.by}" at ${String(at)}`, () =>
         finishAfter({ at, ...way }));
+
+  for (const at of sample(1, steps.slice(0, 2)))
+    it(`is finished after a stop at ${String(at)}, if the record has no room for them`, () =>
+      finishAfter({ at, by: "interrupt", timesMs: [hourMs, hourMs], isRecordFull: true }));
 });

@@ -20,6 +20,9 @@ const hop: BegunHop = {
   replaces: "1.13.4",
   precedes: "1.35.0",
   tolerated: ["0123456789ab"],
+  earlierFailures: { nodes: ["worker-1"], regressions: ["DaemonSet default/agent"], workloads: [] },
+  upgradeBeganAt: 500,
+  unsteadyTemplates: [{ template: "DaemonSet default/sensors", wasBroken: true }],
   failure: { checks: ["0123456789ab"] },
   nodes: [node, { ...node, node: "worker-2", schematic: "ab12", extensions: ["iscsi-tools"] }],
   soak: { node: "worker-2", since: 1_000 },
@@ -42,6 +45,24 @@ describe("the hop in a run record", () => {
       isBackingUp: true,
     });
     assert.deepEqual(parseRecord(recordText(record)), record);
+  });
+
+  const keys = Array.from({ length: 500 }, (_, index) => `Deployment default/app-${index}`);
+  const fit = (facts: Partial<BegunHop>) =>
+    parseRecord(recordText(buildRecord({ hop: { ...hop, ...facts } })))?.hop;
+
+  it("stores no part of the workloads that had failed before a repair, if they are too many", () => {
+    const others = { nodes: ["worker-1"], regressions: [] };
+    const stored = fit({ earlierFailures: { ...others, workloads: keys } });
+    assert.deepEqual(stored?.earlierFailures, others);
+  });
+
+  it("keeps a late failure, however many templates were broken before", () => {
+    const late = { template: "late", hasFailedLate: true } as const;
+    const broken = keys.map((template) => ({ template, wasBroken: true as const }));
+    const { unsteadyTemplates = [] } = fit({ unsteadyTemplates: [...broken, late] }) ?? {};
+    assert.deepEqual(unsteadyTemplates[0], late);
+    assert.ok(unsteadyTemplates.length < broken.length);
   });
 
   it("keeps the way back of a rollback that 0.6.0 has begun", () => {

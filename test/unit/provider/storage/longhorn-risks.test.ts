@@ -77,6 +77,8 @@ describe("longhornRisks", () => {
     block      | a b            | 1@a:strict-local a, 1@a b | only-copy blocked always
     block      | a b c          | 3@a a b c              |
     block      | a b:cordoned   | 2@a a b                | only-copy blocked stopped
+    block      | a b:cordoned   | 2@a a b:rebuilding     | only-copy blocked stopped
+    block      | a b:cordoned c | 2@a a b:rebuilding     | last-copy blocked evict-last
     always     | a b:cordoned   | 2@a a b                |
     evict      | a b c          | 3@a a b c              | only-copy blocked evict-last
     evict      | a b c          | 3@b a:rebuilding b c   | only-copy blocked evict-last
@@ -99,6 +101,12 @@ describe("longhornRisks", () => {
       );
     });
   }
+
+  for (const volume of ["2@a a b", "2@a a b:rebuilding"])
+    it(`names the node whose cordon is the cause, for the volume ${volume}`, async () => {
+      const [risk] = await risksOf("block", "a b:cordoned", volume);
+      assert.deepEqual(risk?.cordoned, ["b"]);
+    });
 
   it("names the policy when other healthy replicas exist", async () => {
     const [risk] = await risksOf("evict", "a b c", "3@a a b c");
