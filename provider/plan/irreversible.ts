@@ -113,10 +113,10 @@ export function irreversibleFindings(
 
 /** The versions that the hop replaces because they have failed, or are declared broken. */
 function brokenVersionsOf(hop: Hop, hops: readonly Hop[], repair?: Repair): readonly Version[] {
-  if (hop.repairs !== undefined) return hop.repairs;
-  if (hop !== hops.find(({ kind }) => kind === hop.kind)) return [];
+  const { repairs = [] } = hop;
   const failed = hop === hops[0] ? repair?.replaces : repair?.precedes;
-  return failed === undefined ? [] : [failed];
+  const isFirstOfKind = hop === hops.find(({ kind }) => kind === hop.kind);
+  return failed !== undefined && isFirstOfKind ? [...new Set([failed, ...repairs])] : repairs;
 }
 
 function withoutReturnTo(broken: readonly Version[], change: UpgradeNode): UpgradeNode {

@@ -149,9 +149,13 @@ function suspectVersion(
   return begun[kind] ?? (hasFailedBefore && isPartial ? hop.from : hop.to);
 }
 
+/** A declared repair can fail too. The next one then replaces that version, in addition to those of `hop.repairs`. */
 function replacedVersion(facts: RepairFacts, hop: Hop): Version | undefined {
+  return failedVersion(facts, hop) ?? hop.repairs?.[0];
+}
+
+function failedVersion(facts: RepairFacts, hop: Hop): Version | undefined {
   const { last } = facts;
-  if (hop.repairs !== undefined) return hop.repairs[0];
   // No new version fixes what a reboot broke, and an upgrade would spread a staged configuration.
   if (hop.kind === "reboot" || last?.kind === "reboot") return undefined;
   const replaces = ifSameHop(last, hop)?.replaces;

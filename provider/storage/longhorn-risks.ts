@@ -182,7 +182,9 @@ function volumeRisk(
   if (here === 0 || staying.some((piece) => !context.cordoned.has(piece.node))) return [];
   const drain = lastReplicaDrain(volume, { ...context, canMove });
   const isOneDown = healthy.some((piece) => isAmong(down, piece));
-  const cordoned = elsewhere.map(({ node }) => String(node)).filter((name) => context.cordoned.has(name));
+  const cordoned = elsewhere
+    .map(({ node }) => String(node))
+    .filter((name) => context.cordoned.has(name));
   if (staying.length > 0) {
     const reason = `${describeVolume(volume)} has its other healthy replicas only on cordoned nodes`;
     const kind = isOneDown ? "last-copy" : "only-copy";

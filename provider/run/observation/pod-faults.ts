@@ -96,14 +96,12 @@ export async function observePods(
     !hasClusterChanges(run.planned.plan);
   const faults: PodFault[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
-    if (!wasHealthy(run, siblings[0]) || postponed.has(template)) continue;
+    const isNew = isNewComponent(run, siblings[0]);
+    if (!(isNew || wasHealthy(run, siblings[0])) || postponed.has(template)) continue;
     // What has failed everywhere, or was the reason for a downgrade, must recover wherever it runs now.
     const known = findPodRegression(run, siblings[0]);
     const isEverywhere = known !== undefined && (known.nodes.length === 0 || hasGoneBack);
-    const nodes =
-      isEverywhere || isNewComponent(run, siblings[0])
-        ? new Set(siblings.map(({ node }) => node))
-        : observed;
+    const nodes = isEverywhere || isNew ? new Set(siblings.map(({ node }) => node)) : observed;
     faults.push(...findFaults(run, siblings, nodes));
   }
   // In a large cluster, some pod is always starting. The wait for the workloads finds one that never does.
@@ -112,7 +110,7 @@ export async function observePods(
   return { pods, faults: [...onHosts, ...elsewhere], hosts, observed };
 }
 
-/** A repair excuses the pods of the nodes that it has yet to reach, but not the components that it has replaced there. */
+/** A control-plane component that a repair has replaced must work, whatever its predecessor did and its node still runs. */
 function isNewComponent({ progress: { recordedHop: hop } }: RunState, pod: PodFacts): boolean {
   if (hop?.kind !== "kubernetes" || !hop.isRepair || !hop.isUpgrade) return false;
   return pod.isMirror && pod.images.some((image) => installerContents(image).version === hop.to);

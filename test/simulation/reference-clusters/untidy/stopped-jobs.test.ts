@@ -56,7 +56,12 @@ function dropRecordedTemplates({ store }: ApplicationStack): void {
   store.update({ ...lease, metadata: { ...lease.metadata, annotations } });
 }
 
-async function finishAfter({ at: [pattern, nth], by, timesMs: [brokenMs, pauseMs], isRecordFull = false }: Stop) {
+async function finishAfter({
+  at: [pattern, nth],
+  by,
+  timesMs: [brokenMs, pauseMs],
+  isRecordFull = false,
+}: Stop) {
   let onLine = (_text: string): void => undefined;
   const settings = {
     ...templateSettings,

@@ -25,7 +25,11 @@ const begun: BegunHop = { ...failed, to: "1.13.9", isRepair: true, replaces: "1.
 const earlierFailures = { nodes: [first], regressions: [] };
 
 function runWith(settings: Partial<Request>, hop: BegunHop | undefined): RunState {
-  const request = buildRequest({ talosVersion: "1.13.9", kubernetesVersion: "1.35.1", ...settings });
+  const request = buildRequest({
+    talosVersion: "1.13.9",
+    kubernetesVersion: "1.35.1",
+    ...settings,
+  });
   return {
     request,
     before,
@@ -55,7 +59,13 @@ describe("hopPolicy", () => {
 });
 
 describe("isBrokenVersion", () => {
-  const kubernetes = { from: "1.35.0", to: "1.35.1", replaces: "1.35.0", controlPlane: [], rollouts: [] };
+  const kubernetes = {
+    from: "1.35.0",
+    to: "1.35.1",
+    replaces: "1.35.0",
+    controlPlane: [],
+    rollouts: [],
+  };
   const run = runWith({ repairFrom: ["1.13.2"] }, { ...begun, kubernetes });
   for (const [version, expected] of [
     ["1.13.2", true],
