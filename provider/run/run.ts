@@ -18,6 +18,7 @@ import { maintainSilence } from "./notify/silence";
 import { throwIfStopped } from "./stopping";
 import { sharedObservations } from "./shared-observations";
 import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-state";
+import { warnOfOtherNodes } from "./repeated-warnings";
 import { steps, hopSteps } from "./steps";
 import { withEvidence } from "./node/evidence";
 import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
@@ -102,6 +103,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     });
     return await failed(run, withAcceptingEntries(run, outcome), started);
   } finally {
+    warnOfOtherNodes(run);
     run.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: undefined });
     run.watch?.stop();
     await endSilence?.();

@@ -4,6 +4,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import type { RunState } from "../run-state";
 import type { Condition } from "../../verify/await-conditions";
 import { isServing } from "../../workloads/pod";
+import { warnOncePerKind } from "../repeated-warnings";
 import { describeWorkload } from "../../workloads/workload";
 import { type CachedReads, isBroken } from "./cached-reads";
 import { pendingRepair } from "../hop-policy";
@@ -43,7 +44,8 @@ export function refuseObstacles(
   const obstacles = found.filter(({ workload }) => !isLossAccepted(run.request, workload));
   if (obstacles.length > 0 && !suspectsInRun(run).has(node))
     throw restartError(run, node, obstacles);
-  run.ports.reporter.warn(`${node}: ${describeObstacles(found)}`);
+  const objects = found.map(({ workload }) => ({ name: describeWorkload(workload) }));
+  warnOncePerKind(run, { kind: "cannot restart", node, message: describeObstacles(found), objects });
 }
 
 function suspectsInRun(run: RunState): ReadonlySet<string> {

@@ -13,6 +13,7 @@ import { withRetry, firstLineOf, waitFor } from "../../verify/wait-for";
 import type { Condition, Verdict } from "../../verify/await-conditions";
 import { requireConditions } from "../require-conditions";
 import { doubleTimeoutCommand } from "../../errors/commands";
+import { warnOncePerKind } from "../repeated-warnings";
 import { groupBy } from "../../model/text";
 import { listingOnce } from "../../ports/requests";
 import type { CachedReads } from "./cached-reads";
@@ -84,16 +85,20 @@ export function storageIsSafe(
 }
 
 async function warnOfRisks(
-  { ports, request }: RunState,
+  run: RunState,
   node: string,
   risks: readonly StorageRisk[],
 ): Promise<void> {
-  for (const [outcome, group] of groupBy(risks, outcomeOf))
-    ports.reporter.warn(`${node}: ${describeRisks(group)}: ${outcome}`);
+  const { ports, request } = run;
+  for (const [outcome, group] of groupBy(risks, outcomeOf)) {
+    const message = `${describeRisks(group)}: ${outcome}`;
+    const objects = group.map(({ volume = node }) => ({ name: volume }));
+    warnOncePerKind(run, { kind: outcome, node, message, objects });
+  }
   if (request.storage !== "wait" || request.nodePauseMs !== undefined) return;
   const unchecked = await readUncheckedStorage(ports.kubernetes, { ...request, storage: "warn" });
   for (const { reason } of unchecked)
-    ports.reporter.warn(`${node}: storage is wait, but ${reason}`);
+    warnOncePerKind(run, { kind: reason, node, message: `storage is wait, but ${reason}` });
 }
 
 /**
