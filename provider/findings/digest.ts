@@ -19,6 +19,7 @@ export interface Digest {
   readonly rest: string;
   /** Whether `plan --details` has more. */
   readonly isShortened: boolean;
+  readonly cutsDecisions: boolean;
 }
 
 /** What a screen may grow by for each code that blocks. */
@@ -52,10 +53,10 @@ const steps: readonly (readonly [Importance, Form])[] = [
   ["blocker", "merged"],
   ["warning", "message"],
   ["warning", "sentence"],
+  ["warning", "row"],
   ["vital", "brief"],
   ["blocker", "brief"],
   ["vital", "sentence"],
-  ["warning", "row"],
   ["warning", "code"],
   ["vital", "row"],
 ];
@@ -76,10 +77,12 @@ export function digestFindings(findings: readonly Finding[], maxRows: number): D
   const groups = groupBy(others, ({ severity, code }) => `${severity} ${code}`);
   const kinds = [...groups.values()].map((group) => inForm(group, "full")).toSorted(byImportance);
   const tips = uniqueMessages(predicted.flatMap(({ tip }) => tip ?? []));
-  const effects = [...effectTable(predicted, maxRows < 20 ? 2 : 3), ...tips];
-  const effectRows = effects.reduce((rows, line) => rows + countRows(line), 0);
-  const fits = (): boolean => effectRows + rowsOf(kinds) <= maxRows;
+  const tableIn = (maxLines: number): Message[] => [...effectTable(predicted, maxLines), ...tips];
+  let effects = tableIn(3);
+  const fits = (): boolean =>
+    effects.reduce((rows, line) => rows + countRows(line), rowsOf(kinds)) <= maxRows;
   for (const [importance, form] of steps) {
+    if (importance === "vital" && form === "brief" && !fits()) effects = tableIn(1);
     for (const [index, kind] of [...kinds.entries()].toReversed()) {
       if (kind.importance !== importance || fits()) continue;
       // The explanation of a failure is short already, and its commands are the way out.
@@ -94,6 +97,7 @@ export function digestFindings(findings: readonly Finding[], maxRows: number): D
     notes: kinds.filter(isNote).flatMap(({ shown }) => shown),
     rest: describeRest(kinds),
     isShortened: predicted.length > 0 || kinds.some(isIncomplete),
+    cutsDecisions: kinds.some((kind) => !isNote(kind) && kind.rows < inForm(kind.findings, "full").rows),
   };
 }
 
@@ -160,7 +164,8 @@ function clip(merged: Finding, findings: Kind["findings"], rows: number): Findin
   const [sentence = ""] = findings[0].message.split(/(?<=\.) (?=[A-Z])|\n/, 1);
   const words = sentence.slice(0, rows * screenColumns).split(" ");
   const withMessage = (text: string): Finding => ({ ...merged, message: text + total, remedy: "" });
-  let clipped = withMessage(sentence);
+  const isComplete = findings.length === 1 && count <= 3;
+  let clipped = isComplete ? { ...merged, message: sentence, remedy: "" } : withMessage(sentence);
   while (words.length > 1 && countRows(msg`${label}${describeFinding(clipped)}`) > rows) {
     words.pop();
     clipped = withMessage(`${words.join(" ")} …`);

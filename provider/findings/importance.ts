@@ -35,8 +35,8 @@ export const explainsUpdate: readonly string[] = [
 
 const requiredActions: readonly string[] = [...explainsUpdate, "application-needs-action"];
 
-/** As notes, these still announce the loss of the way back, or a node that may not start. */
-const risks: readonly string[] = ["no-rollback", "time-sync-uses-nts"];
+/** As notes, these still announce an accepted loss, that of the way back, or a node that may not start. */
+const risks: readonly string[] = ["allow-in-force", "no-rollback", "time-sync-uses-nts"];
 
 /** Most previews have some of these notes, whatever the release changes. */
 const routineNotes: readonly string[] = [

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { msg } from "../../errors/message";
+import { type Message, msg } from "../../errors/message";
 import { takingNoBackup } from "../../inputs/backup-directory";
 import {
   checkBackupDirectory,
@@ -291,12 +291,14 @@ async function checkRequest(
     if (checked !== undefined) checked.addedMs = addedDuration(findings);
     const problems = findProblems({ ...preview, findings });
     const occasion = occasionOf(checked, preview, problems);
-    logPending(progress, preview, { storedUid, owner: checked?.owner, occasion });
-    logFindings(progress, allowFindings({ ...preview, request, storedUid }));
+    const reminders: Message[] = [];
+    const remind = (note: Message): void => void reminders.push(note);
+    logPending(progress, preview, { storedUid, owner: checked?.owner, occasion, remind });
     await logBackup(request, preview, {
       dependencies,
       progress,
       occasion,
+      remind,
       talosAuthority: authorityOf(access),
     });
     if (hasClusterChanges(preview.planned.plan)) {
@@ -306,8 +308,12 @@ async function checkRequest(
       if (dropped !== undefined) progress.warn(dropped);
     }
     const isRetrying = !isPreview && !isClosed(preview.gate);
-    const rows = previewRows - progress.rows() - excessRows(problems);
-    logFindings(progress, withoutRepeatedAdvice(findings, problems, isRetrying), occasion, rows);
+    const shown = [
+      ...withoutRepeatedAdvice(findings, problems, isRetrying),
+      ...allowFindings({ ...preview, request, storedUid }),
+    ];
+    const maxRows = previewRows - progress.rows() - excessRows(problems);
+    logFindings(progress, shown, occasion, { maxRows, reminders });
     assertKnownCluster({
       storedUid,
       liveUid: preview.snapshot.clusterUid,

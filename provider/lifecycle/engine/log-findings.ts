@@ -40,6 +40,12 @@ const leftByRuns: readonly string[] = [
 /** The run logs these itself, so that its report has them. */
 const loggedByRun: readonly string[] = ["overruled", "repair-declared"];
 
+interface Room {
+  readonly maxRows?: number;
+  /** Notes without a code that every such preview has. They give way before any decision does. */
+  readonly reminders?: readonly Message[];
+}
+
 /**
  * Logs what to decide, the expected effects, and then the notes, each where it can be acted on. Blockers become failures
  * instead. A preview and a refusal take at most `maxRows`. An update's log may be the only record, so it is not cut.
@@ -48,20 +54,26 @@ export function logFindings(
   reporter: Log,
   findings: readonly Finding[],
   occasion?: Occasion,
-  maxRows = previewRows,
+  { maxRows = previewRows, reminders = [] }: Room = {},
 ): void {
   const relevant = findings.filter(({ severity }) => severity !== "blocker");
   if (occasion === undefined) {
     for (const finding of mergeFindings(relevant)) logFinding(reporter, finding);
+    for (const line of reminders) reporter.info(line);
     return;
   }
   const shown = relevant.filter((finding) => isShown(finding, occasion)).map(withoutRoutineRemedy);
   const hasPointer = occasion === "preview" || occasion === "refusal";
   const headings = 1 + Number(shown.some(isEffect));
-  const digest = digestFindings(shown, hasPointer ? maxRows - headings : Infinity);
+  const rows = hasPointer ? maxRows - headings : Infinity;
+  const reminderRows = reminders.reduce((sum, line) => sum + countRows(line), 0);
+  const withReminders = digestFindings(shown, rows - reminderRows);
+  const hasRoom = !withReminders.cutsDecisions;
+  const digest = hasRoom ? withReminders : digestFindings(shown, rows);
   for (const finding of digest.decisions) logFinding(reporter, finding);
   if (digest.effects.length > 0)
     reporter.info(joinMessages(["During the upgrade:", ...digest.effects], "\n"));
+  for (const line of hasRoom ? reminders : []) reporter.info(line);
   for (const finding of digest.notes) logFinding(reporter, finding);
   if (digest.rest !== "") reporter.info(digest.rest);
   const hasMore = digest.isShortened || digest.notes.length > 0 || findings.length > shown.length;
@@ -85,7 +97,8 @@ function isShown(finding: Finding, occasion: Occasion): boolean {
   if (occasion === "rollback" && reasonsToRollBack.includes(code)) return false;
   if (occasion === "update" && loggedByRun.includes(code)) return false;
   // Without the holds, an update that succeeds would look as if every node ran the requested versions.
-  return severity === "warning" || showsNotes(occasion) || code === nodesHeld;
+  if (code === nodesHeld || code === "allow-in-force") return true;
+  return severity === "warning" || showsNotes(occasion);
 }
 
 function withoutRoutineRemedy(finding: Finding): Finding {

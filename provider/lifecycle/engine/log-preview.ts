@@ -32,6 +32,9 @@ import { reusableAgeMs } from "../../backup/previous-configurations";
 import { logFindings, type Occasion, showsNotes } from "./log-findings";
 import { failedVersionFindings } from "../../plan/failed-versions";
 
+/** Takes a note that follows the findings, if the screen has room. By default it is logged at once. */
+type Remind = (note: Message) => void;
+
 /**
  * Logs the plan's summary, since most terminals truncate the diff. It is a warning if creating the resource would
  * upgrade a running cluster.
@@ -43,10 +46,12 @@ export function logPending(
     storedUid,
     owner,
     occasion,
+    remind = progress.info,
   }: {
     readonly storedUid: string | undefined;
     readonly owner?: string | undefined;
     readonly occasion?: Occasion;
+    readonly remind?: Remind;
   },
 ): void {
   const areHooksPending = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
@@ -70,7 +75,7 @@ export function logPending(
   const kubernetes = planned.plan.hops.findLast(({ kind }) => kind === "kubernetes");
   if (kubernetes === undefined || owner === "follows") return;
   if (owner === "same-program") progress.warn(sameProgramWarning(kubernetes.to));
-  else if (showsNotes(occasion)) progress.info(storedConfigurationsAdvice(kubernetes.to));
+  else if (showsNotes(occasion)) remind(storedConfigurationsAdvice(kubernetes.to));
 }
 
 /** Empty for a cluster with mixed versions, which no single version describes. */
@@ -118,6 +123,7 @@ interface BackupLogOptions {
   readonly dependencies: Dependencies;
   readonly progress: Progress;
   readonly occasion?: Occasion;
+  readonly remind?: Remind;
   readonly talosAuthority?: string | undefined;
 }
 
@@ -128,7 +134,7 @@ interface BackupLogOptions {
 export async function logBackup(
   { backupDirectory: directory, backupVerification: proof, backupStorage: storage }: Request,
   { snapshot, planned }: Pick<Preview, "snapshot" | "planned">,
-  { dependencies, progress, occasion, talosAuthority }: BackupLogOptions,
+  { dependencies, progress, occasion, talosAuthority, remind = progress.info }: BackupLogOptions,
 ): Promise<void> {
   await createEncrypt(dependencies, storage.encryption);
   if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return;
@@ -145,13 +151,13 @@ export async function logBackup(
   if (recent === undefined) {
     const destinations = storesOf({ directory, storage }).map(nameOf).join(" and ");
     const how = storage.encryption === undefined ? "without" : "encrypted by";
-    progress.info(
+    remind(
       `note: pulumi up first backs up etcd to ${destinations}, ${how} backup.encryption.`,
     );
     return;
   }
   const { base, manifest } = recent;
-  progress.info(
+  remind(
     `note: The etcd backup ${base} of ${new Date(manifest.takenAt).toISOString()} is younger than backup.maxAgeSeconds, so pulumi up would reuse it.`,
   );
 }

@@ -207,7 +207,10 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
       pauses: lost,
       objects: workloadObjects(replicas, (pod) => ({
         effect: "down",
-        reason: whyNoReplacement(facts, pod) ?? "all its ready replicas are on this node",
+        reason: [
+          whyNoReplacement(facts, pod) ?? "all its ready replicas are on this node",
+          ...(isScalable(pod) ? ["run a second replica on another node"] : []),
+        ].join("; "),
         ...providedBy(pod, facts.webhooks),
       })),
       ...(helped.length > 0 && { tip: surgeTip }),
