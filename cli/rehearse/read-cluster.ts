@@ -4,7 +4,7 @@ import type { Dependencies } from "../../provider/lifecycle/dependencies";
 import { firstWindow } from "../../provider/model/maintenance-window";
 import type { Request } from "../../provider/model/request";
 import { voterCount } from "../../provider/plan/etcd-refusals";
-import { paceOf, planDuration } from "../../provider/plan/lines/estimate";
+import { addedDuration, paceOf, planDuration } from "../../provider/plan/lines/estimate";
 import { timeOfDay } from "../../provider/ports";
 import { newestReport } from "../../provider/report/report";
 import type { Arguments } from "../plan/stack-file";
@@ -43,7 +43,7 @@ export async function readCluster(
     findings,
     tried: [],
     etcdVoters: voterCount(snapshot),
-    planEstimateMs: planDuration(planned.plan, { snapshot, request, durations }),
+    planEstimateMs: planDuration(planned.plan, { snapshot, request, durations }) + addedDuration(findings),
     windowMs: windowMinutes === undefined ? null : windowMinutes * 60_000,
   };
   if (planned.kind === "refused" || planned.plan.hops.length === 0)

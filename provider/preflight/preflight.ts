@@ -1,6 +1,7 @@
 import { withAddresses } from "../errors/commands";
 import type { Finding, Severity } from "../model/plan";
 import { type Facts, kubernetesMoves, nodeMoves, type PreflightInput } from "./facts";
+import { addedDuration } from "../plan/lines/estimate";
 import { readFacts } from "./read-facts";
 import {
   expiringCertificates,
@@ -75,7 +76,7 @@ import {
 export async function runPreflight(input: PreflightInput): Promise<readonly Finding[]> {
   const { plan } = input;
   if (kubernetesMoves(plan).length === 0 && nodeMoves(plan).length === 0) return [];
-  return findingsOf(await readFacts(input));
+  return findingsOf(withDrainTime(await readFacts(input)));
 }
 
 /** All preflight rules. */
@@ -147,6 +148,12 @@ export const rules: readonly Rule[] = [
   staleObjects,
   failedReads,
 ];
+
+/** A maintenance window must also last for what the drains add. The copy is assessed again, so it is made only then. */
+function withDrainTime(facts: Facts): Facts {
+  if (facts.request.maintenanceWindows.length === 0 || facts.estimatedMs === undefined) return facts;
+  return { ...facts, estimatedMs: facts.estimatedMs + addedDuration(drainDuration(facts)) };
+}
 
 /** Evaluates all rules and sorts the findings. */
 export function findingsOf(facts: Facts): readonly Finding[] {

@@ -98,7 +98,7 @@ async function inOrderOfNeed(
     .filter((pod) => isServingReplica(pod) && isSelected(request.drain.surge, pod.labels));
   // The drain checks permissions, admission and capacity. A wrong guess here only changes the order.
   const reads = {
-    objects: ports.kubernetes.objects,
+    ...ports.kubernetes,
     mayPatchPods: () => Promise.resolve(true),
     dryRunDetachment: () => Promise.resolve(undefined),
   };

@@ -71,7 +71,7 @@ export function hasKind(error: unknown, ...wanted: readonly ErrorKind[]): boolea
 }
 
 /** The cause of HEALTH_CHECK_CLOSED if every failing check has `guardOnly`. */
-export const failingGuards = Symbol("only guards fail");
+export const failingGuards = "only checks that guard the next change fail";
 
 export function isOfGuards({ cause }: UpgradeError): boolean {
   return cause === failingGuards;

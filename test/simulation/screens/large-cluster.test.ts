@@ -71,6 +71,15 @@ describe("the screens of a cluster with 190 workloads", () => {
     assert.doesNotMatch(advised.join(), /\/(?:bot|library)-/);
   });
 
+  it("warn of a maintenance window that only the pulls would outlast", async () => {
+    const [start, end] = [0, 25].map((minutes) =>
+      new Date(stack.sim.clock.now() + minutes * 60_000).toISOString().slice(11, 16),
+    );
+    const maintenanceWindows = [{ start, end }];
+    const { view } = await stack.plan({ ...patch, maintenanceWindows });
+    assert.ok(view.findings.some(({ code }) => code === "window-too-short"));
+  });
+
   it("keep the time for pulls out of the input plan", async () => {
     const withoutSurge = await stack.plan({ ...patch, drain: { timeoutSeconds: 100 } });
     assert.deepEqual(withoutSurge.view.plan.lines, plan.view.plan.lines);
