@@ -43,7 +43,8 @@ export async function readCluster(
     findings,
     tried: [],
     etcdVoters: voterCount(snapshot),
-    planEstimateMs: planDuration(planned.plan, { snapshot, request, durations }) + addedDuration(findings),
+    planEstimateMs:
+      planDuration(planned.plan, { snapshot, request, durations }) + addedDuration(findings),
     windowMs: windowMinutes === undefined ? null : windowMinutes * 60_000,
   };
   if (planned.kind === "refused" || planned.plan.hops.length === 0)

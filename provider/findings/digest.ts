@@ -97,7 +97,9 @@ export function digestFindings(findings: readonly Finding[], maxRows: number): D
     notes: kinds.filter(isNote).flatMap(({ shown }) => shown),
     rest: describeRest(kinds),
     isShortened: predicted.length > 0 || kinds.some(isIncomplete),
-    cutsDecisions: kinds.some((kind) => !isNote(kind) && kind.rows < inForm(kind.findings, "full").rows),
+    cutsDecisions: kinds.some(
+      (kind) => !isNote(kind) && kind.rows < inForm(kind.findings, "full").rows,
+    ),
   };
 }
 

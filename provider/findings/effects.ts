@@ -22,7 +22,9 @@ export function groupEffects(
   findings: readonly Finding[],
 ): readonly { label: string; noun: string; objects: readonly FindingObject[] }[] {
   const all = findings.flatMap(({ objects = [] }) => objects);
-  const waitForNode = all.filter(({ effect }) => effect === "down-with-node" || effect === "no-room");
+  const waitForNode = all.filter(
+    ({ effect }) => effect === "down-with-node" || effect === "no-room",
+  );
   const downWithNode = new Set(waitForNode.map(idOf));
   const objects = all
     .filter((object) => object.effect !== "down" || !downWithNode.has(idOf(object)))

@@ -151,7 +151,8 @@ export const rules: readonly Rule[] = [
 
 /** A maintenance window must also last for what the drains add. The copy is assessed again, so it is made only then. */
 function withDrainTime(facts: Facts): Facts {
-  if (facts.request.maintenanceWindows.length === 0 || facts.estimatedMs === undefined) return facts;
+  if (facts.request.maintenanceWindows.length === 0 || facts.estimatedMs === undefined)
+    return facts;
   return { ...facts, estimatedMs: facts.estimatedMs + addedDuration(drainDuration(facts)) };
 }
 

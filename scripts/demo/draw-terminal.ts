@@ -27,13 +27,6 @@ ${rows.join("\n")}
 // eslint-disable-next-line no-control-regex -- ANSI color sequences start with ESC
 const sequence = /\u001b\[([\d;]*)m/;
 
-export function withoutColours(line: string): string {
-  return line
-    .split(sequence)
-    .filter((_part, at) => at % 2 === 0)
-    .join("");
-}
-
 /** Breaks a line without colours between its words. */
 export function wrapLine(line: string, columns: number): readonly string[] {
   if (line.length <= columns) return [line];

@@ -151,9 +151,7 @@ export async function logBackup(
   if (recent === undefined) {
     const destinations = storesOf({ directory, storage }).map(nameOf).join(" and ");
     const how = storage.encryption === undefined ? "without" : "encrypted by";
-    remind(
-      `note: pulumi up first backs up etcd to ${destinations}, ${how} backup.encryption.`,
-    );
+    remind(`note: pulumi up first backs up etcd to ${destinations}, ${how} backup.encryption.`);
     return;
   }
   const { base, manifest } = recent;

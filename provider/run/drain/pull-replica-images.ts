@@ -20,7 +20,7 @@ import {
 import { findOwnObstacle, isServingReplica } from "../../disruption/surge/plan-surge";
 import { readDeployments } from "../../disruption/surge/read-deployments";
 import { providedBy } from "../../disruption/shared-services";
-import { isPermanentPullFailure, pause, pullRetryDelaysMs } from "../images/retry-pull";
+import { isPermanentPullFailure, pause, pullRetryDelaysMs } from "../retry-pull";
 import { findLastReplicas } from "./last-replicas";
 import type { UpgradeNode } from "../../model/plan";
 

@@ -9,7 +9,7 @@ import { withRetry } from "../../verify/wait-for";
 import { readNode, isDeleted } from "../drain/cordon";
 import { namesImage } from "../../model/images";
 import { runPool, pullsAtOnce } from "./pool";
-import { pullWithRetries } from "./retry-pull";
+import { pullWithRetries } from "../retry-pull";
 
 /** An image, and the node that pulls it. */
 export interface ImagePull extends Pick<UpgradeNode, "node" | "address" | "image"> {

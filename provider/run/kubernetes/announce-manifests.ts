@@ -11,7 +11,7 @@ import { throwIfStopped } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 import type { LiveRun } from "./saved-edits";
 import { isOverruled, overruleCommand } from "../overruling";
-import { pullWithRetries } from "../images/retry-pull";
+import { pullWithRetries } from "../retry-pull";
 
 /**
  * Checks and logs the workloads that the manifests are about to change. After a Talos hop, no preview has seen them.

@@ -5,7 +5,7 @@ import { setImages } from "./patch-images";
 import { namesImage } from "../../model/images";
 import type { RunState } from "../run-state";
 import { describeOutcome } from "../talosctl-command";
-import { pullWithRetries } from "../images/retry-pull";
+import { pullWithRetries } from "../retry-pull";
 
 const commandMs = 300_000;
 

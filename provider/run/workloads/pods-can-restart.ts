@@ -45,7 +45,12 @@ export function refuseObstacles(
   if (obstacles.length > 0 && !suspectsInRun(run).has(node))
     throw restartError(run, node, obstacles);
   const objects = found.map(({ workload }) => ({ name: describeWorkload(workload) }));
-  warnOncePerKind(run, { kind: "cannot restart", node, message: describeObstacles(found), objects });
+  warnOncePerKind(run, {
+    kind: "cannot restart",
+    node,
+    message: describeObstacles(found),
+    objects,
+  });
 }
 
 function suspectsInRun(run: RunState): ReadonlySet<string> {

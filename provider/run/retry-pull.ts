@@ -1,5 +1,5 @@
-import type { Clock, CommandResult, Ports, PullOptions } from "../../ports";
-import { isImageNotFound } from "../../workloads/failing-pods";
+import type { Clock, CommandResult, Ports, PullOptions } from "../ports";
+import { isImageNotFound } from "../workloads/failing-pods";
 
 /** From 1.14, Talos makes a single attempt (v1.14.0-rc.1 internal/pkg/containers/image/pull.go). */
 export const pullRetryDelaysMs: readonly number[] = [2_000, 5_000, 15_000, 30_000, 60_000, 120_000];

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { isPermanentPullFailure } from "../../../../../provider/run/images/retry-pull";
-import { armFault } from "../../../../../simulator/cluster/faults";
-import { simulatedStack } from "../../../../simulation/simulated-stack";
-import { buildCommandResult } from "../../../../support/command-result-builder";
+import { isPermanentPullFailure } from "../../../../provider/run/retry-pull";
+import { armFault } from "../../../../simulator/cluster/faults";
+import { simulatedStack } from "../../../simulation/simulated-stack";
+import { buildCommandResult } from "../../../support/command-result-builder";
 
 describe("isPermanentPullFailure", () => {
   const rows = [
