@@ -99,7 +99,11 @@ export async function readEffectiveArguments(query: StackQuery): Promise<Effecti
     given: { ...read.given, ...findIneffectiveSettings(current, read, query) },
     validationErrors: read.validationErrors,
     setByProgram: names,
-    clusterUids: expectedUids(clusters, [allow, given.lists.get("allow")]),
+    clusterUids: expectedUids(
+      clusters,
+      [allow, given.lists.get("allow")],
+      [read.given["talosVersion"], read.given["kubernetesVersion"]],
+    ),
     isEncryptionUnknown: cluster === undefined && current.program?.mayEncrypt === true,
     isUnrelated,
   };

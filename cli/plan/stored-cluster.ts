@@ -12,6 +12,7 @@ import { refuse } from "../../provider/plan/refusal";
 import type { ParsedArguments } from "../command-line/command";
 import type { StackSource } from "./find-stack";
 import { withOffer } from "../../provider/model/allow";
+import { parseVersion } from "../../provider/model/version";
 
 /**
  * The UID of the cluster in the stack's state. Undefined unless the state has one cluster, and if
@@ -30,8 +31,12 @@ export function storedUidOf(
 export function expectedUids(
   clusters: readonly StoredCluster[],
   allow: readonly unknown[],
+  requested: readonly unknown[],
 ): readonly string[] {
-  if (JSON.stringify(allow).includes("cluster-changed")) return [];
+  const versions = requested.map((version) => parseVersion(String(version)));
+  const entries = JSON.stringify(allow).matchAll(/cluster-changed(?:@v?([\w.-]+))?/g);
+  if ([...entries].some(([, version]) => version === undefined || versions.includes(version)))
+    return [];
   const uids = clusters.map(({ inputs, outputs }) => outputs["clusterUid"] ?? inputs["clusterUid"]);
   return uids.flatMap((uid) => textIn(uid) || []);
 }

@@ -1,5 +1,11 @@
 import { splitEntry } from "../errors/allow-entries";
-import { allowEntries, coversDowngrade, lossEntry, resetPrefix } from "../model/allow";
+import {
+  allowEntries,
+  coversDowngrade,
+  lossEntry,
+  resetPrefix,
+  acceptLossEntry,
+} from "../model/allow";
 import { describeMove, type Hop } from "../model/plan";
 import { counted, listed } from "../model/text";
 import { getOrCreate } from "../model/memoize";
@@ -8,6 +14,7 @@ import { unlessPortError } from "../ports";
 import { isActive, type PodFacts } from "../workloads/pod";
 import { workloadOf } from "../workloads/workload";
 import { perRun, type RunState } from "./run-state";
+import { acceptableLosses } from "../model/unresolved";
 
 /** By the entry as the user wrote it. */
 const effects = perRun(() => new Map<string, Set<string>>());
@@ -18,11 +25,12 @@ const atStart = perRun(() => ({
   readyPods: new Map<string, number>(),
 }));
 
-/** Records what was done because of `entry`, which has no version. The narrowest entry in force gets the credit. */
+/** Records what was done because of `entry`, whose version may be omitted. The narrowest entry in force gets the credit. */
 export function noteEffect(run: RunState, entry: string, object: string): void {
   const { expired = [] } = run.request.allowScope ?? {};
   const inForce = allowEntries(run.request).filter((each) => !expired.includes(each));
-  const find = (bare: string) => inForce.find((each) => splitEntry(each).bare === bare);
+  const find = (wanted: string) =>
+    inForce.find((each) => each === wanted || splitEntry(each).bare === wanted);
   const written = find(entry) ?? find(splitEntry(entry).name);
   if (written !== undefined) getOrCreate(effects(run), written, () => new Set()).add(object);
 }
@@ -55,14 +63,22 @@ function noteHops(run: RunState): void {
     for (const hazard of hop.hazards) noteEffect(run, hazard, move);
     for (const version of hop.repairs ?? []) noteEffect(run, `repair-from:${version}`, move);
     noteEffect(run, `retry-fallback:${hop.to}`, move);
-    if (hop.kind === "kubernetes") noteManifests(run, move);
+    noteWaivedChecks(run, hop);
   }
 }
 
-/** talosctl does not report which objects these entries affect. The preview names them. */
-function noteManifests(run: RunState, move: string): void {
+/** Only the preview knows which objects these entries affect, so the result names the hop. */
+function noteWaivedChecks(run: RunState, hop: Hop): void {
+  const move = describeMove(hop);
+  for (const signal of acceptableLosses)
+    noteEffect(run, acceptLossEntry(signal, hop.to), `no stop for ${signal} in ${move}`);
+  if (hop.kind === "talos") {
+    noteEffect(run, "small-boot-partition", `no minimum size of boot partitions in ${move}`);
+    noteEffect(run, "manual-step", `no stop for manual steps in ${move}`);
+  }
+  if (hop.kind !== "kubernetes") return;
   noteEffect(run, "prune-manifests", `pruning in ${move}`);
-  noteEffect(run, "downgrade-manifests", `no check for downgrades in ${move}`);
+  noteEffect(run, "downgrade-manifests", `no stop for downgrades of add-ons in ${move}`);
   for (const entry of run.request.resetManifests ?? [])
     noteEffect(run, entry, `Talos' values for ${entry.slice(resetPrefix.length)}`);
 }

@@ -143,6 +143,10 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
   const { snapshot, state, stored, planned } = initial;
   const { unresolved } = state;
   const open = { ...call, ...initial, id: call.id ?? snapshot.clusterUid };
+  if (call.stored?.clusterUid && stored === undefined)
+    open.progress.info(
+      `Allowed by "cluster-changed": cluster ${snapshot.clusterUid} replaces ${call.stored.clusterUid} in the state.`,
+    );
   // For an update, `diff` has already logged this.
   if (stored === undefined)
     for (const line of unusedRetryWarnings(

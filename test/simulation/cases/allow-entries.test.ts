@@ -61,9 +61,9 @@ describe("the entry of allow that we print", () => {
       } else {
         const { code, text } = await stack.up(request);
         assert.equal(code, "done", text);
-        const result = stack.lines.find((line) => line.startsWith("Done")) ?? "";
-        const named = name === "overrule" ? "pod-network" : `"${entry}"`;
-        assert.ok(name === "cluster-changed" || result.includes(named), result);
+        const result = stack.lines.filter((line) => /^(?:Done|Allowed)/.test(line)).join("\n");
+        const named = { overrule: "pod-network", "cluster-changed": name }[name] ?? `"${entry}"`;
+        assert.ok(result.includes(named), result);
       }
       undo?.();
 

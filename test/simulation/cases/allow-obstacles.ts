@@ -30,7 +30,7 @@ export interface Obstacle {
   readonly entry: string;
   /** Another obstacle of the same kind. Absent if the table of entries says that the entry covers all. */
   readonly second?: (stack: Stack) => Undo;
-  /** The entry only turns a blocker of the preview into a warning, so no result names it. */
+  /** The entry only turns a blocker into a warning. The upgrade would still need the manual step, or the space. */
   readonly isOfPreview?: true;
 }
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { refuseOtherCluster, storedUidOf } from "../../../../cli/plan/stored-cluster";
+import { refuseOtherCluster, storedUidOf, expectedUids } from "../../../../cli/plan/stored-cluster";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { readStackState, type StoredCluster } from "../../../../provider/gate/stack-state";
 import { buildRequest } from "../../../support/request-builder";
@@ -45,5 +45,18 @@ describe("refuseOtherCluster", () => {
       const planned = refuseOtherCluster(makePlan(buildSnapshot(), buildRequest()), identity);
       const codes = planned.kind === "refused" ? planned.refusals.map(({ code }) => code) : [];
       assert.deepEqual(codes, expected);
+    });
+});
+
+describe("expectedUids", () => {
+  const clusters = [{ inputs: {}, outputs: { clusterUid: "old" } }] as unknown as StoredCluster[];
+  for (const [entry, expected] of [
+    ["cluster-changed", []],
+    ["cluster-changed@1.13.9", []],
+    ["cluster-changed@1.13.4", ["old"]],
+    ["downgrade", ["old"]],
+  ] as const)
+    it(`${expected.length === 0 ? "accepts any cluster" : "keeps the stored cluster"} with ${entry}`, () => {
+      assert.deepEqual(expectedUids(clusters, [[entry]], ["v1.13.9", undefined]), expected);
     });
 });
