@@ -48,6 +48,8 @@ import { pendingDamage } from "../damage";
 import { clusterNow } from "../cluster-time";
 import { hasPodExpired } from "../workloads/late-failures";
 import { installerContents } from "../../model/images";
+import { continuedHop } from "../begun-hop";
+import { clusterWideChange } from "../../model/changes/kubernetes-change";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
@@ -80,8 +82,10 @@ export async function observePods(
   const hosts = new Set(changed.map(({ node }) => node));
   for (const template of changed.flatMap(({ verified }) => verified.unhealthy))
     recordUnhealthy(run, template);
-  const others = isClusterObserved(run) ? run.snapshot.nodes.map(({ name }) => name) : [];
-  const damage = pendingDamage(run);
+  const testedSince = controlPlaneTestStart(run);
+  const isEveryNode = isClusterObserved(run) || testedSince !== undefined;
+  const others = isEveryNode ? run.snapshot.nodes.map(({ name }) => name) : [];
+  const damage = testedSince === undefined ? pendingDamage(run) : undefined;
   const observed = new Set([
     ...hosts,
     ...others.filter((name) => !run.progress.nodes.inFlight.has(name) && !damage?.nodes.has(name)),
@@ -105,9 +109,22 @@ export async function observePods(
     faults.push(...findFaults(run, siblings, nodes));
   }
   // In a large cluster, some pod is always starting. The wait for the workloads finds one that never does.
-  const elsewhere = faults.filter((fault) => !hosts.has(fault.pod.node) && !isOnItsWay(fault));
+  const elsewhere = faults
+    .filter((fault) => !hosts.has(fault.pod.node) && !isOnItsWay(fault))
+    .filter(({ pod }) => pod.isMirror || (pod.createdAt ?? 0) < (testedSince ?? Infinity));
   const onHosts = faults.filter(({ pod }) => hosts.has(pod.node));
   return { pods, faults: [...onHosts, ...elsewhere], hosts, observed };
+}
+
+/**
+ * When a declared repair began to change the control plane, until that is verified. A pod that is older has worked with the
+ * broken version, possibly for weeks, so its failure right now points at the change. A newer one proves nothing.
+ */
+function controlPlaneTestStart(run: RunState): number | undefined {
+  const hop = continuedHop(run);
+  if (hop?.kind !== "kubernetes" || hop.isControlPlaneVerified) return undefined;
+  const isDeclared = run.request.repairFrom?.some((version) => version === hop.replaces);
+  return isDeclared ? clusterWideChange(hop)?.at : undefined;
 }
 
 /** A control-plane component that a repair has replaced must work, whatever its predecessor did and its node still runs. */

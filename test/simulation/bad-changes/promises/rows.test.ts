@@ -302,6 +302,16 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     fails,
     beforeKubelets,
   ],
+  "a repair stops at the first API server under which a working application crashes": [
+    { culprit: "kube-apiserver", symptom: "crashes a workload", repair: "an application" },
+    fails,
+    beforeKubelets,
+  ],
+  "a repair stops at the first kube-proxy under which a working application fails": [
+    { culprit: "kube-proxy", symptom: "crashes a workload", repair: "new pods" },
+    fails,
+    beforeKubelets,
+  ],
   "a repair stops at a Flannel that forwards nothing": [
     { culprit: "CNI", symptom: "breaks the network", repair: "an application" },
     fails,
