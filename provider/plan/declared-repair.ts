@@ -1,4 +1,3 @@
-import type { BlockingPdb } from "../disruption/pdb-outlook";
 import { allowCommand, chain, pulumiUp } from "../errors/commands";
 import { joinMessages, type Message, msg } from "../errors/message";
 import { allowEntries, repairEntry } from "../model/allow";
@@ -10,10 +9,6 @@ import type { ClusterSnapshot } from "../model/snapshot";
 import { runningVersions } from "../model/target-versions";
 import { ifSameHop } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
-import { failureReason } from "../workloads/failing-pods";
-import { isUnreadySince } from "../workloads/past-failures";
-import type { PodFacts } from "../workloads/pod";
-import { templateKey } from "../workloads/workload";
 import type { CurrentUpgrade } from "./overruled";
 import { findPath } from "./path/find-path";
 import type { Path, PathRequest } from "./path/search-space";
@@ -22,6 +17,8 @@ interface Cluster {
   readonly snapshot: ClusterSnapshot;
   readonly request: Request;
 }
+
+export type RepairableUpgrade = CurrentUpgrade & Cluster;
 
 /** The running versions that the hop upgrades. */
 function versionsLeftBy(hop: Hop, snapshot: ClusterSnapshot): readonly Version[] {
@@ -67,7 +64,7 @@ export function withTalosRepairFirst(
  */
 export function withRepairAdvice(
   advice: Message,
-  upgrade: CurrentUpgrade & Cluster,
+  upgrade: RepairableUpgrade,
   { isOlderFailure = false } = {},
 ): Message {
   const { plan, request, snapshot, unresolved } = upgrade;
@@ -85,23 +82,6 @@ export function withRepairAdvice(
     );
   }
   return joinMessages(lines, "\n");
-}
-
-/** The same for a PodDisruptionBudget, if it blocks a drain because pods fail. `now` is the cluster's time. */
-export function withPdbRepairAdvice(
-  advice: Message,
-  { pdb, outlook }: BlockingPdb,
-  upgrade: CurrentUpgrade & Cluster & { readonly now: number },
-): Message {
-  const { unreadyPods = [] } = pdb;
-  const isFailing = (pod: PodFacts): boolean => failureReason(pod, upgrade.now) !== undefined;
-  if (outlook !== "degraded" && !unreadyPods.some(isFailing)) return advice;
-  const { unsteadyTemplates = [], upgradeBeganAt = -Infinity } =
-    upgrade.unresolved?.hopAtStart ?? {};
-  const wasBroken = (pod: PodFacts): boolean =>
-    isUnreadySince(pod, upgradeBeganAt) ||
-    unsteadyTemplates.some((each) => each.wasBroken && each.template === templateKey(pod));
-  return withRepairAdvice(advice, upgrade, { isOlderFailure: unreadyPods.some(wasBroken) });
 }
 
 export function repairFindings(hops: readonly Hop[]): readonly Finding[] {

@@ -13,7 +13,6 @@ import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import { groupBy, listed } from "../model/text";
 import { isOlder, minorOf, type Version } from "../model/version";
 import { acceptsKubernetes, talosMinorOf } from "../releases/matrix";
-import type { Repair } from "../state/repair";
 import { findAcceptance } from "./fallbacks";
 import { isEtcdReversible } from "../releases/etcd-versions";
 
@@ -23,6 +22,9 @@ interface Cluster {
   readonly matrix: SupportMatrix;
   readonly held: readonly Rejection[];
 }
+
+/** What the first hop replaces after a failure, and what a later hop of the other component does. */
+type FailedVersions = Readonly<Record<"replaces" | "precedes", Version | undefined>>;
 
 /** Marks the changes that `rollbackOnFailure` will not undo. */
 export function markIrreversible(hops: readonly Hop[], cluster: Cluster): readonly Hop[] {
@@ -80,7 +82,7 @@ export function whyIrreversible(
 export function irreversibleFindings(
   { hops }: Plan,
   request: Request,
-  repair?: Repair,
+  repair?: FailedVersions,
 ): readonly Finding[] {
   if (!request.rollbackOnFailure) return [];
   const messages: string[] = [];
@@ -112,7 +114,11 @@ export function irreversibleFindings(
 }
 
 /** The versions that the hop replaces because they have failed, or are declared broken. */
-function brokenVersionsOf(hop: Hop, hops: readonly Hop[], repair?: Repair): readonly Version[] {
+function brokenVersionsOf(
+  hop: Hop,
+  hops: readonly Hop[],
+  repair?: FailedVersions,
+): readonly Version[] {
   const { repairs = [] } = hop;
   const failed = hop === hops[0] ? repair?.replaces : repair?.precedes;
   const isFirstOfKind = hop === hops.find(({ kind }) => kind === hop.kind);

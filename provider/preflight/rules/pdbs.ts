@@ -16,7 +16,7 @@ import { assessNodes, awaitsRepair, type NodeAssessment } from "../assess-nodes"
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { describeSurgeObstacles, isOpenedBySurge, mayScale, surgeAdvice } from "../surge";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
-import { withPdbRepairAdvice } from "../../plan/declared-repair";
+import { withPdbRepairAdvice } from "../pdb-repair-advice";
 import { forceEntry, isForced, offerToAllow } from "../../model/allow";
 import type { PdbFacts } from "../../ports";
 

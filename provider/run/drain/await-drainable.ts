@@ -20,7 +20,7 @@ import type { PodFacts } from "../../workloads/pod";
 import { failsWithChange } from "../damage";
 import { isForced } from "../../model/allow";
 import { clusterNow } from "../cluster-time";
-import { withPdbRepairAdvice } from "../../plan/declared-repair";
+import { withPdbRepairAdvice } from "../../preflight/pdb-repair-advice";
 
 const intervalMs = 10_000;
 

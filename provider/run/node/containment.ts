@@ -8,6 +8,11 @@ import { perRun, type RunState } from "../run-state";
 import type { NodeTurn } from "./node-turn";
 import { hasPendingPods } from "../workloads/own-pods";
 import { uncordon } from "./return-to-service";
+import { isActive, needsEviction, type PodFacts } from "../../workloads/pod";
+import { isCrashLooping } from "../../workloads/failing-pods";
+import { clusterNow } from "../cluster-time";
+import { liveScheduler, namespacesOf } from "../drain/assess";
+import { unlessPortError } from "../../ports";
 
 /** The failed nodes that are schedulable, because their pods can run nowhere else. */
 const neededNodes = perRun(() => new Set<string>());
@@ -48,6 +53,24 @@ async function contain(turn: NodeTurn): Promise<boolean> {
   run.progress.nodes.contain(node.name);
   if (isInService) await withdrawTraffic(run, node.name);
   return true;
+}
+
+/** Whether a pod that fails on the node could run on no other. False if that cannot be read. */
+export async function hasFailingPinnedPod(run: RunState, node: string): Promise<boolean> {
+  const { kubernetes } = run.ports;
+  const isFailing = (pod: PodFacts): boolean =>
+    pod.node === node &&
+    isActive(pod) &&
+    needsEviction(pod) &&
+    (!pod.ready || isCrashLooping(pod, clusterNow(run)));
+  const failing = (await unlessPortError(kubernetes.podsOnNode(node)))?.filter(isFailing) ?? [];
+  if (failing.length === 0) return false;
+  const facts = await unlessPortError(kubernetes.scheduling(namespacesOf(failing)));
+  if (facts === undefined) return false;
+  const scheduler = liveScheduler({ ...facts, addOns: run.request.addOns });
+  return facts.pods
+    .filter(isFailing)
+    .some((pod) => scheduler.schedulableNodes(pod).every((each) => each === node));
 }
 
 /** For the error of a run: which failed nodes are out of service, and which are not. */

@@ -46,7 +46,7 @@ import { minorDistance } from "../../model/version";
 import { pendingKubernetes } from "../progress";
 import { pendingDamage } from "../damage";
 import { clusterNow } from "../cluster-time";
-import { hasPodExpired } from "../workloads/late-failures";
+import { hasPodExpired } from "../late-failures";
 import { installerContents } from "../../model/images";
 import { continuedHop } from "../begun-hop";
 import { clusterWideChange } from "../../model/changes/kubernetes-change";

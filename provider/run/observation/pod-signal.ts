@@ -66,7 +66,7 @@ import {
   describeRollout,
   isSameWorkload,
 } from "../../model/changes/kubernetes-change";
-import { hasFailedLate } from "../workloads/late-failures";
+import { hasFailedLate } from "../late-failures";
 
 /** Pods that worked before the change must work on the changed nodes. */
 export const podSignal: Signal = { observe, retest };

@@ -17,7 +17,7 @@ import {
 } from "../../model/changes/kubernetes-change";
 import { hasChangedKubernetes } from "../begun-hop";
 import { clusterNow } from "../cluster-time";
-import { hasFailedLate, hasTemplateExpired } from "../workloads/late-failures";
+import { hasFailedLate, hasTemplateExpired } from "../late-failures";
 
 /** By `templateKey`. */
 const memory = perRun(() => ({

@@ -14,7 +14,7 @@ import {
   recordClearedChange,
 } from "../begun-hop";
 import { requireHealthChecks } from "../checks";
-import { containOrWarn, settleService } from "../node/containment";
+import { containOrWarn, settleService, hasFailingPinnedPod } from "../node/containment";
 import { saveEvidence } from "../node/evidence";
 import { annotate, recordAttempt } from "../node/fallback";
 import type { NodeTurn } from "../node/node-turn";
@@ -57,7 +57,6 @@ import { findPart, hasPart } from "../../model/changes/parts";
 import { findEtcdObstacle } from "../etcd/minor-rollback";
 import { removeTerminatedPods } from "../workloads/terminated-pods";
 import { isBrokenVersion } from "../hop-policy";
-import { hasFailingPinnedPod } from "../workloads/own-pods";
 
 /** Saves the logs of the suspected nodes, and contains each or records its rollback. */
 export async function applyRemedies(

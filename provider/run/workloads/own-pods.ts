@@ -3,10 +3,6 @@ import type { RunState } from "../run-state";
 import { readDisplacement, type RecoveryOptions, requireRecovery } from "./workload-baseline";
 import { newCachedReads } from "./cached-reads";
 import { failedDaemonPodRemover } from "./failed-daemon-pods";
-import { isActive, needsEviction, type PodFacts } from "../../workloads/pod";
-import { isCrashLooping } from "../../workloads/failing-pods";
-import { clusterNow } from "../cluster-time";
-import { liveScheduler, namespacesOf } from "../drain/assess";
 
 /** How long pods that can run only on a node wait for its DaemonSets, which may in turn need one of them. */
 const pinnedWaitMs = 180_000;
@@ -48,22 +44,4 @@ export async function hasPendingPods(run: RunState, node: string): Promise<boole
   return (
     (await unlessPortError(readDisplacement(run, newCachedReads(run), node))) === "unscheduled"
   );
-}
-
-/** Whether a pod that fails on the node could run on no other. False if that cannot be read. */
-export async function hasFailingPinnedPod(run: RunState, node: string): Promise<boolean> {
-  const { kubernetes } = run.ports;
-  const isFailing = (pod: PodFacts): boolean =>
-    pod.node === node &&
-    isActive(pod) &&
-    needsEviction(pod) &&
-    (!pod.ready || isCrashLooping(pod, clusterNow(run)));
-  const failing = (await unlessPortError(kubernetes.podsOnNode(node)))?.filter(isFailing) ?? [];
-  if (failing.length === 0) return false;
-  const facts = await unlessPortError(kubernetes.scheduling(namespacesOf(failing)));
-  if (facts === undefined) return false;
-  const scheduler = liveScheduler({ ...facts, addOns: run.request.addOns });
-  return facts.pods
-    .filter(isFailing)
-    .some((pod) => scheduler.schedulableNodes(pod).every((each) => each === node));
 }

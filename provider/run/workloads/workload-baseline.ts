@@ -43,7 +43,7 @@ import { isOnSchedule, recordStartTime } from "./start-times";
 import { unlessComponentFailed } from "../kubernetes/failed-components";
 import { hopPolicy } from "../hop-policy";
 import { repairExcuses, withoutExcusedLosses } from "./excused-losses";
-import { isLateWorkload, noteLateFailures } from "./late-failures";
+import { isLateWorkload, noteLateFailures } from "../late-failures";
 
 const intervalMs = 5_000;
 // A container that dies soon after each start is ready until then.

@@ -56,7 +56,7 @@ describe("an application that fails on the new Talos", () => {
       const stack = await stackWithApplications(shape, { ...rollback, ...more });
       stack.add("Deployment", "app", 2);
       stack.program("app", { behave: onNewTalos({ exitsAfter }) });
-      assert.match(await assertJob(stack, "ROLLED_BACK"), /CHANGE_BREAKS_PODS/);
+      assert.match(await assertJob(stack, "ROLLED_BACK"), /Deployment default\/app/);
       await assertJob(stack, "NODE_FELL_BACK_BEFORE");
       assert.equal(stack.ready(), 2);
       assert.ok(stack.pods().every((pod) => !stack.changed().includes(nodeNameOf(pod) ?? "")));

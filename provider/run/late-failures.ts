@@ -1,14 +1,14 @@
 // Workloads that began to fail only hours after an unfinished run. Its change is then the less likely cause.
-import { groupBy } from "../../model/text";
-import { isCrashLooping } from "../../workloads/failing-pods";
-import { hasFailedLongAfter } from "../../workloads/past-failures";
-import { isActive, type PodFacts } from "../../workloads/pod";
-import { templateKey, workloadKey, workloadName, workloadOf } from "../../workloads/workload";
-import { clusterNow, toClusterTime } from "../cluster-time";
-import { hopPolicy } from "../hop-policy";
-import { nodesWithChange, unchangedNodes } from "../observation/changed-nodes";
-import { perRun, type RunState } from "../run-state";
-import { recordTemplate, unsteadinessOf } from "./earlier-problems";
+import { groupBy } from "../model/text";
+import { isCrashLooping } from "../workloads/failing-pods";
+import { hasFailedLongAfter } from "../workloads/past-failures";
+import { isActive, type PodFacts } from "../workloads/pod";
+import { templateKey, workloadKey, workloadName, workloadOf } from "../workloads/workload";
+import { clusterNow, toClusterTime } from "./cluster-time";
+import { hopPolicy } from "./hop-policy";
+import { nodesWithChange, unchangedNodes } from "./observation/changed-nodes";
+import { perRun, type RunState } from "./run-state";
+import { recordTemplate, unsteadinessOf } from "./workloads/earlier-problems";
 
 const memory = perRun(() => ({
   /** The `workloadKey` of all late failures. */
