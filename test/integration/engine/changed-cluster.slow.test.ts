@@ -99,7 +99,7 @@ describe("engine: the identity of a cluster", function () {
     fixture.configure();
     const output = await fixture.fails("preview");
     assert.match(output, /CLUSTER_CHANGED/);
-    assert.match(output, /pulumi config set allow '\[.*"cluster-changed"\]'/);
+    assert.match(output, /pulumi config set allow '\[.*"cluster-changed@[\d.]+"\]'/);
   });
 
   it("keeps the old values on refresh when the credentials now point to another cluster", async () => {

@@ -21,9 +21,11 @@ import { simulatedStack } from "../simulated-stack";
 import { addPodPolicy, type PodPolicy } from "../../../simulator/cluster/kubernetes/pod-policies";
 import { fieldsOf, listOf } from "../../../provider/model/fields";
 import { readStatus } from "../../../cli/status";
-import { render } from "../../../provider/errors/render";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { startProcess } from "../runner/engine-process";
+import { renderScreen } from "../../../provider/errors/screen";
+import { withToolCommands } from "../../../provider/errors/commands";
+import { pasteKubectl } from "./kubectl";
 
 const plain = { upgradeType: "os", talosVersion: "1.13.9", allow: ["control-plane-downtime"] };
 const surge = { ...plain, drain: { surge: true } };
@@ -173,19 +175,16 @@ describe("drain.surge", () => {
       assert.ok(parsed.kind === "request");
       const { warnings } = await settle(readStatus(parsed.request, false, dependencies));
       return warnings
-        .filter(({ code }) => code === "pod-detached")
-        .map(({ remedy }) => render(remedy))
-        .join();
+        .filter(({ code }) => code === "pod-detached" || code === "run-leftover")
+        .map(({ remedy }) => renderScreen(withToolCommands(remedy), undefined))
+        .join("\n");
     };
     onFirstDetachment(cluster, cluster.kill);
     await cluster.job(surge);
     assert.equal(await readRemedies(), "", "the run still counts as alive");
     await wait(3_600_000);
-    const [, name = "", key = "", value = ""] =
-      /kubectl label pod (\S+) -n default (\S+)=(\w+)/.exec(await readRemedies()) ?? assert.fail();
-    const pod = sim.kubernetes.get("Pod", namespace, name) ?? assert.fail();
-    pod.metadata.labels = { ...pod.metadata.labels, [key]: value };
-    sim.kubernetes.update(pod);
+    assert.equal(detachedPods(sim).length, 1);
+    pasteKubectl(sim, await readRemedies());
     await wait(60_000);
     assert.deepEqual([cluster.pods().length, await readRemedies()], [1, ""]);
     await cluster.upgrade(surge);
