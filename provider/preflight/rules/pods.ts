@@ -58,13 +58,13 @@ const refusals: Record<"finishing" | ProtectedPod["setting"], (pods: string) => 
     code: "bare-pod",
     severity: "blocker",
     message: `The drain would evict pods that no controller recreates: ${pods}.`,
-    remedy: msg`Give these pods a controller. If they may be lost, allow their eviction: ${configSetCommand("drain.barePods", "evict")}.`,
+    remedy: msg`Give these pods a controller. To evict and lose all such pods, now and in later upgrades: ${configSetCommand("drain.barePods", "evict")}.`,
   }),
   "drain.localData": (pods) => ({
     code: "local-data",
     severity: "blocker",
     message: `The drain would delete the data in emptyDir volumes of ${pods}.`,
-    remedy: msg`Move the data to a persistent volume, or allow their eviction: ${configSetCommand("drain.localData", "evict")}.`,
+    remedy: msg`Move the data to a persistent volume. To lose the emptyDir data of all evicted pods, now and in later upgrades: ${configSetCommand("drain.localData", "evict")}.`,
   }),
 };
 
@@ -243,7 +243,7 @@ export function runningWork(facts: Facts): readonly Finding[] {
       ...workFinding(awaited, {
         severity: "note",
         node,
-        remedy: msg`pulumi up waits up to ${describeDuration(request.drain.waitMs)} (drain.waitSeconds) per owner for it to finish. To skip the wait: ${configSetCommand("drain.interrupt", [...owners].toSorted())}`,
+        remedy: msg`pulumi up waits up to ${describeDuration(request.drain.waitMs)} (drain.waitSeconds) per owner for it to finish. To interrupt this work instead, also in later upgrades: ${configSetCommand("drain.interrupt", [...owners].toSorted())}`,
       }),
     ];
   });
