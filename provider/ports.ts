@@ -24,6 +24,7 @@ import type { Installer } from "./ports/installer";
 import type { EmitProgress } from "./model/progress-event";
 import type { InventoryReader } from "./ports/inventory";
 import type { NodeLogs } from "./ports/node-logs";
+import type { Connection } from "./ports/connection";
 import type { Pressure } from "./model/pressure";
 
 /** A failed call of a Talos or Kubernetes port. Adapters map their protocol's codes to these kinds. */
@@ -156,6 +157,8 @@ export interface CommandResult {
   readonly durationMs: number;
   /** An explanation of a recognized failure, without a full stop. For messages only. */
   readonly explanation?: string;
+  /** It has failed while the run had no connection to the cluster. */
+  readonly isCutOff?: boolean;
 }
 
 export interface CommandOptions {
@@ -489,6 +492,8 @@ export interface Ports {
   readonly restorations: Restorations;
   readonly backupStores: BackupStores;
   readonly external: External;
+  /** Present during a run. */
+  readonly connection?: Connection | undefined;
 }
 
 /** The external dependencies of a backup. */

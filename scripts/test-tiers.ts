@@ -23,6 +23,7 @@ const longSimulations = [
   "simulation/bad-changes",
   "simulation/cases",
   "simulation/conditions.test.ts",
+  "simulation/connection",
   "simulation/fallback.test.ts",
   "simulation/fixed-seeds.test.ts",
   "simulation/fleet/seeds.test.ts",

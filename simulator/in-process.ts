@@ -39,6 +39,9 @@ import { liveApiServers } from "./kubernetes-api/kubernetes-api";
 import { defectsOfKind } from "./cluster/defects/passive-defects";
 import type { KubernetesEndpoint } from "../provider/ports/endpoints";
 import { HttpFailure } from "../provider/adapters/kubernetes/http-exchange";
+import { connectionOf } from "./in-process/connection";
+import { overConnection, talosctlOverConnection, talosOverConnection } from "./in-process/over-connection";
+import { retryingReads } from "../provider/adapters/talos/retry-reads";
 
 export interface InProcessOptions {
   /** Version of the simulated talosctl, which determines the upgrade API that it uses. */
@@ -84,17 +87,19 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
     const server = liveApiServers(sim).find((node) => node.address === address);
     return server && simulatedClient(sim, lifetime, { ...options, clock }, server).client();
   };
+  const remote = <Port extends object>(port: Port): Port =>
+    retryingReads(talosOverConnection({ sim, lifetime }, port), clock);
   const ports: InProcess = {
-    talos: talosApiPort(sim, lifetime),
-    talosctl: talosctlPort({
+    talos: remote(talosApiPort(sim, lifetime)),
+    talosctl: talosctlOverConnection({ sim, lifetime }, talosctlPort({
       sim,
       lifetime,
       files,
       clientVersion: options.talosctlVersion,
       fault: options.talosctlFault ?? (() => undefined),
-    }),
+    })),
     kubernetes: kubernetesApi("", { ...kubernetes, nodeClient }),
-    talosInspection: talosInspectionPort(sim, lifetime),
+    talosInspection: remote(talosInspectionPort(sim, lifetime)),
     kubernetesInspection: kubernetesInspection("", kubernetes),
     endpoints: () => [clusterEndpoint(sim)],
     leases: kubernetesLeases("", kubernetes),
@@ -122,7 +127,7 @@ function clusterEndpoint(sim: SimulatedCluster): KubernetesEndpoint {
     name: "cluster",
     host: "kubernetes:6443",
     workedAtStart: hasBackend(),
-    responds: () => Promise.resolve(hasBackend()),
+    responds: () => Promise.resolve(hasBackend() && !connectionOf(sim).isCut("kubernetes")),
   };
 }
 
@@ -130,6 +135,18 @@ function clusterEndpoint(sim: SimulatedCluster): KubernetesEndpoint {
 const parseUrl = memoize(1_000, (path) => new URL(path, "https://kubernetes"));
 
 const latencyMs = 2;
+
+interface SendOptions {
+  readonly body?: { readonly mediaType: string; readonly value: object };
+  readonly timeoutMs?: number | undefined;
+}
+
+/** As Node.js reports them. */
+function connectionError(how: "reset" | "timeout"): Error {
+  return how === "reset"
+    ? Object.assign(new Error("read ECONNRESET"), { code: "ECONNRESET" })
+    : Object.assign(new Error("request timed out"), { name: "TimeoutError" });
+}
 
 /** A client for the engine's Kubernetes adapters that calls the simulated API directly. */
 function simulatedClient(
@@ -144,12 +161,21 @@ function simulatedClient(
     operations: { evictPod },
     calendar: (simulatedTime: number) => new Date(simulationEpoch + simulatedTime),
   };
-  const send = async (
-    method: string,
-    path: string,
-    body?: { readonly mediaType: string; readonly value: object },
-  ): Promise<unknown> => {
-    await lifetime.wait(latencyMs + kubernetesDelay(sim));
+  const send = (method: string, path: string, { body, timeoutMs }: SendOptions = {}) =>
+    overConnection(
+      { sim, lifetime },
+      {
+        api: "kubernetes",
+        name: `${method} ${path}`,
+        node: server?.address,
+        timeoutMs,
+        // A request that is late by exactly its timeout still succeeds.
+        delayMs: Math.max(latencyMs, kubernetesDelay(sim)),
+        perform: () => Promise.resolve().then(() => respond(method, path, body)),
+        fail: connectionError,
+      },
+    );
+  const respond = (method: string, path: string, body: SendOptions["body"]): unknown => {
     requireKubernetesApi(sim);
     const url = parseUrl(path);
     try {
@@ -166,17 +192,16 @@ function simulatedClient(
   const client: KubernetesClient = {
     get: (path) => send("GET", path),
     watch: watchClient(setting, lifetime, () => onObjects?.(1, "watch")),
-    getText: async (path) => {
-      const response = await send("GET", path);
+    getText: async (path, limits) => {
+      const response = await send("GET", path, { timeoutMs: limits?.timeoutMs });
       return typeof response === "string" ? response : JSON.stringify(response);
     },
     query: ({ path, body, method = "POST", contentType = "application/json" }) =>
-      send(method, path, { mediaType: contentType, value: body }),
+      send(method, path, { body: { mediaType: contentType, value: body } }),
     write: async ({ method, path, contentType, body }) =>
       JSON.stringify(
         await send(method, path, {
-          mediaType: contentType,
-          value: JSON.parse(JSON.stringify(body)) as object,
+          body: { mediaType: contentType, value: JSON.parse(JSON.stringify(body)) as object },
         }),
       ),
   };
@@ -222,7 +247,7 @@ export function recordingReporter(
 
 /** The engine's clock: simulated time plus the local clock's offset when the engine started. */
 export function simulatedClockPort(sim: SimulatedCluster, lifetime: ProcessLifetime): Clock {
-  const offset = clockOffset(sim);
+  const offset = clockOffset(sim) + connectionOf(sim).clockAheadMs;
   return {
     now: () => simulationEpoch + sim.clock.now() + offset,
     sleep: (ms) => lifetime.wait(ms),

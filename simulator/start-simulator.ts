@@ -41,6 +41,8 @@ export interface SimulatorOptions {
   readonly real?: RealPrograms;
   /** Gives the kubeconfig a proxy that also reaches each node's own API server. Off by default. */
   readonly exposesNodes?: boolean;
+  /** Lists the workers as endpoints in the talosconfig too, which Talos does not support. Off by default. */
+  readonly hasWorkerEndpoints?: boolean;
   /** Overrides the etcd snapshot that every control-plane node serves. */
   readonly etcdSnapshot?: () => Uint8Array;
 }
@@ -111,6 +113,7 @@ export async function startSimulator(options: SimulatorOptions): Promise<Simulat
       },
       ...(servers === undefined ? {} : { seeEtcd: servers.seeEtcd }),
       realClock,
+      hasWorkerEndpoints: options.hasWorkerEndpoints,
       kubeconfig: () => handedOut,
       isKubernetesUp: () => isKubernetesUp(sim),
       calendar,

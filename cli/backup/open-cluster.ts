@@ -12,11 +12,12 @@ import { kubernetesJournals } from "../../provider/adapters/kubernetes/kubernete
 import { kubernetesLeases } from "../../provider/adapters/kubernetes/kubernetes-leases";
 import { observeForBackup } from "../../provider/observe/observe-for-backup";
 import type { BackupSubject } from "../../provider/backup/subject";
+import { retryingReads } from "../../provider/adapters/talos/retry-reads";
 
 /** The clients that a backup needs. */
 export interface ClusterToBackUp extends Pick<
   OpenCluster,
-  "name" | "talosAuthority" | "talos" | "kubernetes" | "leases" | "journals" | "close"
+  "name" | "talosAuthority" | "talos" | "talosEndpoints" | "kubernetes" | "leases" | "journals" | "close"
 > {
   readonly subject: () => Promise<BackupSubject>;
 }
@@ -53,7 +54,7 @@ export async function openForBackup(
     variables,
     limiter: requestLimiter(maxConcurrentRequests),
   };
-  const talos = talosApi(access, { ...clientOptions, connectTimeoutMs });
+  const talos = retryingReads(talosApi(access, { ...clientOptions, connectTimeoutMs }), ports.clock);
   const kubernetes = kubernetesApi(kubeconfig, clientOptions);
   return {
     name: request.clusterName ?? access.context,

@@ -207,7 +207,6 @@ function shorten(message: Message): Message {
 interface Unreadable {
   readonly name: string;
   readonly address: string;
-  readonly role: string | undefined;
   readonly reason: string;
   readonly cause?: string;
 }
@@ -222,13 +221,13 @@ const codes: Readonly<Record<string, UnreadableCode>> = {
 };
 
 /** The error code and values for an unreadable node. */
-export function unreadableNodeError({ name, address, role = "", reason, cause = "" }: Unreadable): {
+export function unreadableNodeError({ name, address, reason, cause = "" }: Unreadable): {
   readonly code: UnreadableCode;
   readonly values: Required<ValuesOf<"NODE_UNREADABLE">>;
 } {
   return {
     code: codes[cause] ?? "NODE_UNREADABLE",
-    values: { node: name, address, reason, role, cause },
+    values: { node: name, address, reason, cause },
   };
 }
 

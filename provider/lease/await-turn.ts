@@ -199,6 +199,7 @@ export async function waitUntilStable(
 ): Promise<void> {
   const result = await waitFor(ports, {
     what: "the cluster to stop changing",
+    awaitsResponse: true,
     deadlineMs: stabilizeMs,
     intervalMs,
     consecutivePasses: 2,

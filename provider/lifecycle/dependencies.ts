@@ -29,6 +29,7 @@ import type { Repair } from "../state/repair";
 import type { Screen } from "../errors/screen";
 import type { KubernetesEndpoint } from "../ports/endpoints";
 import type { Unresolved } from "../model/unresolved";
+import type { TalosEndpoints } from "./connect/worker-endpoints";
 
 /** A connection to a cluster, for the duration of one provider call. */
 export interface OpenCluster {
@@ -37,6 +38,8 @@ export interface OpenCluster {
   /** SHA-256 of the Talos API's CA; undefined if there is none, as in a simulation. */
   readonly talosAuthority?: string | undefined;
   readonly talos: TalosApi;
+  /** Absent in a simulation. */
+  readonly talosEndpoints?: (() => Promise<TalosEndpoints>) | undefined;
   readonly kubernetes: KubernetesApi;
   readonly leases: Leases;
   readonly journals: Journals;

@@ -30,7 +30,7 @@ export function unmanagedNodeRefusals(
     if (skipped !== undefined) {
       const { reason } = skipped;
       return refuse(
-        unreadableNodeError({ name: node, address, role: "worker", reason, cause: "skipped" }),
+        unreadableNodeError({ name: node, address, reason, cause: "skipped" }),
       );
     }
     return refuse({ code: "NODE_NOT_TALOS", values: { node, address, system } });

@@ -4,7 +4,7 @@ import type { PodFacts } from "../workloads/pod";
  * - `reached`: the pod has responded.
  * - `unreachable`: the API server works and reports the pod as ready, but gets no response from it.
  * - `forbidden`: the user of the kubeconfig may not use `pods/proxy`.
- * - `unknown`: the API server did not respond, or the pod is no longer ready.
+ * - `unknown`: this machine cannot address that API server, or the pod is no longer ready.
  */
 export type Reachability = "reached" | "unreachable" | "forbidden" | "unknown";
 
@@ -18,9 +18,9 @@ export interface PodResponse {
 export interface PodProxy {
   /**
    * Sends the pod's `httpProbe` once, through the API server of the control-plane node with this address, or else through the
-   * kubeconfig's server. Throws no PortError.
+   * kubeconfig's server. Throws PortError `unreachable` if the API server does not respond.
    */
   probePod(pod: PodFacts, address?: string): Promise<Reachability>;
-  /** Sends one GET request to the pod. Undefined without a response. Throws no PortError. */
+  /** Sends one GET request to the pod. Undefined if the pod is silent, as behind a firewall. Throws as `probePod`. */
   queryPod(pod: PodFacts, port: number, path: string): Promise<PodResponse | undefined>;
 }

@@ -98,3 +98,18 @@ export function listingOnce(kubernetes: ObjectReads): ObjectReads {
       getOrCreate(lists, JSON.stringify(selection), () => kubernetes.objects(selection)),
   };
 }
+
+type Method = (...args: readonly unknown[]) => Promise<unknown>;
+
+/** A copy of a port in which each method is wrapped, except for those that are named. */
+export function wrapMethods<Port extends object>(
+  port: Port,
+  except: readonly string[],
+  wrap: (name: string, call: Method) => Method,
+): Port {
+  const entries = Object.entries(port).map(([name, value]: [string, unknown]) => {
+    if (typeof value !== "function" || except.includes(name)) return [name, value];
+    return [name, wrap(name, value as Method)];
+  });
+  return Object.fromEntries(entries) as Port;
+}

@@ -6,6 +6,7 @@ import type { PodProxy, Reachability } from "../ports/pod-proxy";
 import { isServing, type PodFacts, needsEviction } from "../workloads/pod";
 import { templateKey } from "../workloads/workload";
 import { type Facts, kubernetesMoves, nodeMoves, rebootedNodes } from "./facts";
+import { unlessPortError } from "../ports";
 
 interface CoverageInput extends Pick<Facts, "snapshot" | "plan" | "request"> {
   readonly kubernetes: Pick<PodProxy, "probePod">;
@@ -67,7 +68,7 @@ function probeFrom(
 ): Promise<readonly Reachability[]> {
   const remote = targets.filter(({ node }) => servers.every(({ name }) => name !== node));
   const sample = samplePods(remote.length > 0 ? remote : targets);
-  return Promise.all(sample.map((pod) => kubernetes.probePod(pod, address)));
+  return Promise.all(sample.map((pod) => probe(kubernetes, pod, address)));
 }
 
 /** One pod of each template. Prefers kube-system, which is seldom behind a network policy. */
@@ -99,7 +100,7 @@ async function workerGap(
   const names = new Set(workers.map(({ name }) => name));
   const staying = targets.filter((pod) => names.has(pod.node) && !needsEviction(pod));
   const sample = samplePods(staying);
-  const results = await Promise.all(sample.map((pod) => input.kubernetes.probePod(pod, undefined)));
+  const results = await Promise.all(sample.map((pod) => probe(input.kubernetes, pod, undefined)));
   const blocked = sample.filter((_, index) => results[index] === "unreachable").map(templateKey);
   // If the whole sample is blocked, the policy probably covers the other DaemonSets too.
   const usable = staying.filter(
@@ -123,4 +124,12 @@ function gap(severity: Finding["severity"], scope: string, remedy: string): Find
     message: `The run cannot check the pod network of ${scope}.`,
     remedy,
   };
+}
+
+async function probe(
+  kubernetes: Pick<PodProxy, "probePod">,
+  pod: PodFacts,
+  address: string | undefined,
+): Promise<Reachability> {
+  return (await unlessPortError(kubernetes.probePod(pod, address))) ?? "unknown";
 }

@@ -44,6 +44,7 @@ import { overruleCommand, overruledIn, warnOverruled } from "./overruling";
 import { isOverrulable } from "../model/overrulable";
 import { isRecoveringFromReboot } from "./workloads/still-recovering";
 import { unlessComponentFailed } from "./kubernetes/failed-components";
+import { timeOfDay } from "../ports";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -81,7 +82,7 @@ interface AwaitedChecks extends Polled, Pick<Wait<Checked>, WaitOptions> {
 export function isRecentlyConfirmed({ progress, ports }: RunState, leaderAndTerm: string): boolean {
   const { confirmed } = progress;
   return (
-    confirmed?.leaderAndTerm === leaderAndTerm && ports.clock.now() - confirmed.at <= maxPassAgeMs
+    confirmed?.leaderAndTerm === leaderAndTerm && timeOfDay(ports.clock) - confirmed.at <= maxPassAgeMs
   );
 }
 
@@ -103,6 +104,7 @@ export async function waitForChecks(
   let fullAt = clock.now();
   const result = await waitFor<Checked>(run.ports, {
     ...wait,
+    awaitsResponse: true,
     intervalMs: checkIntervalMs,
     consecutivePasses,
     passedAt: ({ leaderAndTerm }) =>
@@ -127,7 +129,7 @@ export async function waitForChecks(
     const { results, leaderAndTerm } = result.value;
     // The checks skip nodes in flight.
     if (checks === allChecks && consecutivePasses > 1 && progress.nodes.skipped.size === 0)
-      progress.confirmed = { at: clock.now(), leaderAndTerm, isComplete: true };
+      progress.confirmed = { at: timeOfDay(clock), leaderAndTerm, isComplete: true };
     return results;
   }
   const accept = offerToOverrule(run, (await findFailingChecks(run, checks)) ?? []);

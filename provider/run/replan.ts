@@ -27,6 +27,7 @@ export async function replan(run: RunState, focus?: Focus): Promise<void> {
   const observe = () => run.observe(attempts++ === 0 ? focus : undefined);
   const result = await waitFor(run.ports, {
     what: "the cluster to be readable",
+    awaitsResponse: true,
     deadlineMs: readableMs,
     intervalMs,
     poll: async () => {

@@ -71,7 +71,7 @@ export interface UpgradeRun {
     readonly kubernetes: Pick<KubernetesInspection, "object" | "customResources">;
     readonly leases: Leases;
     readonly registry?: ImageRegistry | undefined;
-  };
+  } | undefined;
   /** What earlier runs have measured. */
   readonly durations?: StepDurations;
   /** The IP addresses of the Kubernetes endpoint. Never rejects. */

@@ -1,6 +1,6 @@
 import { describeCrash } from "../errors/crash";
 import { msg, joinMessages, type Message } from "../errors/message";
-import { type UpgradeError, withoutChanges } from "../errors/upgrade-error";
+import { UpgradeError, withoutChanges } from "../errors/upgrade-error";
 import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
 import { diagnose, factsOfFailure, recordDiagnosis } from "./advice/diagnose";
 import { explainFailure } from "./advice/explain-failure";
@@ -57,6 +57,7 @@ import { measureClusterTime } from "./cluster-time";
 import { withAllowScope } from "../plan/allow-scope";
 import { allowEntries } from "../model/allow";
 import { describeEffects, rememberStart } from "./allow-effects";
+import { guardRun } from "./connection/guard-run";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -68,10 +69,30 @@ import { describeEffects, rememberStart } from "./allow-effects";
  */
 export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
   const started = upgrade.ports.clock.now();
-  const run = withOverdueWatch(await begin(upgrade));
-  const endSilence = hasClusterChanges(run.planned.plan)
-    ? maintainSilence(run, () => areAlertsExpected(run))
+  const direct = await begin(upgrade);
+  const endSilence = hasClusterChanges(direct.planned.plan)
+    ? maintainSilence(direct, () => areAlertsExpected(direct))
     : undefined;
+  const { run: guarded, lost, release } = guardRun(direct, withOverdueWatch);
+  try {
+    const outcome = await Promise.race([upgradeOrRollBack(guarded), lost]).catch(toUpgradeError);
+    const run = release();
+    if (outcome instanceof UpgradeError)
+      return await failed(run, withAcceptingEntries(run, outcome), started);
+    const { allowed } = outcome;
+    return { kind: "done", ...factsOf(run, started), ...(allowed.length > 0 && { allowed }) };
+  } finally {
+    warnOfOtherNodes(guarded);
+    guarded.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: undefined });
+    direct.watch?.stop();
+    await endSilence?.();
+  }
+}
+
+/** Returns the entries of `allow` that have had an effect, or the error with which the run ends. */
+async function upgradeOrRollBack(
+  run: RunState,
+): Promise<{ readonly allowed: readonly string[] } | UpgradeError> {
   try {
     await measureClusterTime(run);
     announceOverruled(run);
@@ -92,21 +113,14 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     requireNoOtherWriter(run);
     await finishHooks(run);
     await finishNotifications(run);
-    const allowed = await describeEffects(run);
-    return { kind: "done", ...factsOf(run, started), ...(allowed.length > 0 && { allowed }) };
+    return { allowed: await describeEffects(run) };
   } catch (error) {
     const failure = blameOtherWriter(run, await verifyBeforeStop(run, toUpgradeError(error)));
     rememberAcceptingEntries(run, failure);
-    const outcome = await rollBackAfter(run, failure).catch((reason: unknown) => {
+    return rollBackAfter(run, failure).catch((reason: unknown) => {
       run.ports.reporter.warn(msg`The rollback failed: ${withoutChanges(toUpgradeError(reason))}`);
       return failure;
     });
-    return await failed(run, withAcceptingEntries(run, outcome), started);
-  } finally {
-    warnOfOtherNodes(run);
-    run.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: undefined });
-    run.watch?.stop();
-    await endSilence?.();
   }
 }
 

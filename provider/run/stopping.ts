@@ -116,9 +116,9 @@ export function ignoringGracefulStops(run: RunState, except: readonly StopCause[
   return { ...run, stopping: { ...stopping, reason } };
 }
 
-/** Whether an error only reports a requested stop or a lost Lease. */
+/** Whether an error only reports a requested stop, or a lost Lease or connection. None says anything about the change. */
 export function isStop(error: unknown): boolean {
-  return hasCode(error, "RUN_STOPPED", "LEASE_LOST");
+  return hasCode(error, "RUN_STOPPED", "LEASE_LOST", "CONNECTION_LOST");
 }
 
 /** Where a run stopped, for `stopError` and `throwIfStopped`. */

@@ -143,3 +143,10 @@ export function isBusy(result: CommandResult | undefined): boolean {
 export function isDisconnected(result: CommandResult | undefined): boolean {
   return result !== undefined && result.exitCode !== 0 && result.stderr.includes("too_many_pings");
 }
+
+/** Whether the command has failed because its connection broke, so that it says nothing about the node. */
+export function hasLostConnection(result: CommandResult | undefined): boolean {
+  if (result === undefined || result.exitCode === 0) return false;
+  const [lastLine = ""] = lastErrorLines(result.stderr, 1);
+  return result.isCutOff === true || (!result.timedOut && lastLine.includes("code = Unavailable"));
+}

@@ -10,6 +10,7 @@ import { type LeaseRecord, recordText } from "./run-record";
 import { keepAbandoned, nextRollouts, type RolloutEvent, rolloutsAfterFailure } from "./rollouts";
 import { stillRejected, withoutRejection, withRejection } from "./rejections";
 import { isAccepted } from "../model/allow";
+import { verdictOf } from "./unresolved";
 
 /** Changes to a Node's annotations. An undefined value removes one. `hasTaints` concerns the whole cluster. */
 export type AnnotationChanges =
@@ -174,12 +175,12 @@ function withAnnotations(
   return { ...record, nodes: isAnnotated ? [...others, changed] : others };
 }
 
-/** Keeps the first error code. After a failure, a soak period and the waits for running work start again. */
+/** Keeps the code of the first verdict. After a failure, a soak period and the waits for running work start again. */
 function withFailure(record: LeaseRecord, event: Failed): LeaseRecord {
-  const { hop, failure = event.code } = record;
+  const { hop } = record;
   const failed = {
     ...record,
-    failure,
+    failure: verdictOf(record) ?? event.code,
     ...(event.diagnosis && { diagnosis: event.diagnosis }),
     failedChecks: event.checkNames,
     workWaits: undefined,

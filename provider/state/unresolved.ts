@@ -26,7 +26,7 @@ export function readUnresolved(
     isUnverified: last !== undefined || history?.lastRun?.result === "failed",
     startedAt: last && Math.max(...records.map(({ startedAt }) => startedAt)),
     step: last?.step?.name,
-    failure: last?.failure,
+    failure: verdictOf(last),
     ...(last?.diagnosis && { diagnosis: last.diagnosis }),
     failedChecks: last?.failedChecks,
     hasBegun: hop !== undefined || hasVersions(begun) || records.some(wasUpgrading),
@@ -86,4 +86,17 @@ function begunBy(record: LeaseRecord, snapshot: ClusterSnapshot): TargetVersions
     const versions = runningVersions(snapshot, component);
     return new Set(versions).size > 1 ? versions : [];
   });
+}
+
+/** A run that ends with one of these has got no answer. Like a killed one, it has not judged its last change. */
+const unansweredCodes: readonly string[] = [
+  "CLUSTER_CALL_FAILED",
+  "CLUSTER_NOT_OBSERVABLE",
+  "CLUSTER_UNREACHABLE",
+  "LEASE_UNPROVEN",
+];
+
+/** The code of the record's failure, unless that says nothing about the cluster. */
+export function verdictOf(record: Pick<LeaseRecord, "failure"> | undefined): string | undefined {
+  return unansweredCodes.includes(record?.failure ?? "") ? undefined : record?.failure;
 }

@@ -82,7 +82,7 @@ export const maxPassAgeMs = 30_000;
 /** How often the other conditions are read while one is waited for, so that the status names them all. */
 const fullRoundMs = 60_000;
 
-type Clients = Pick<Ports, "clock" | "reporter">;
+type Clients = Pick<Ports, "clock" | "reporter" | "connection">;
 
 /**
  * Waits until all conditions pass in the same round, and returns the reads of that round.
@@ -101,6 +101,7 @@ export async function awaitConditions<Reads>(
   const status = createStatus(ports, wait.node);
   let due = nextDue(all);
   let fullRoundAt = -Infinity;
+  let outages = ports.connection?.outages();
   try {
     for (;;) {
       const interruption = wait.interruption();
@@ -122,6 +123,11 @@ export async function awaitConditions<Reads>(
         reads = wait.newReads();
         await probeAll(outdated);
       }
+      if (due.some(isOverdue)) await ports.connection?.confirm();
+      if (ports.connection?.outages() !== outages) {
+        outages = ports.connection?.outages();
+        for (const each of all) Object.assign(each, afterOutage(each));
+      }
       if (all.every(hasPassed) && !(await changesCluster(all))) return reads;
       due = nextDue(all);
       status.show(all.some(isFailing) ? all.filter(isFailing) : due);
@@ -135,6 +141,16 @@ export async function awaitConditions<Reads>(
 function track<Reads>(condition: Condition<Reads>): Tracked<Reads> {
   const times = { blockedMs: 0, unreadableMs: 0 };
   return { condition, status: "unconfirmed", reason: "", remedy: "", isAnnounced: false, ...times };
+}
+
+/** What was read before an outage is stale, and what has failed during it says nothing. */
+function afterOutage<Reads>({ condition, blockedMs }: Tracked<Reads>): Partial<Tracked<Reads>> {
+  const latestMs = Math.max(0, (condition.deadline?.ms ?? Infinity) - fullRoundMs);
+  return { status: "unconfirmed", passes: undefined, blockedMs: Math.min(blockedMs, latestMs) };
+}
+
+function isOverdue<Reads>({ condition: { deadline }, blockedMs }: Tracked<Reads>): boolean {
+  return deadline !== undefined && blockedMs >= deadline.ms;
 }
 
 function hasPassed({ status }: Pick<Tracked<never>, "status">): boolean {

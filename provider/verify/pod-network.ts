@@ -1,6 +1,7 @@
 import type { Reachability } from "../ports/pod-proxy";
 import type { PodFacts } from "../workloads/pod";
 import { templateKey } from "../workloads/workload";
+import { PortError } from "../ports";
 
 /** The way from an API server to a pod on another node. */
 export interface NetworkPath {
@@ -10,7 +11,8 @@ export interface NetworkPath {
 }
 
 export interface Probe extends NetworkPath {
-  readonly result: Reachability;
+  /** `no-answer`: the API server itself did not respond. */
+  readonly result: Reachability | "no-answer";
 }
 
 /** Seen from a changed node: to its pods, or from its API server to the pods of others. */
@@ -20,6 +22,14 @@ export type Direction = "inbound" | "outbound";
 export function summarizeProbes(probes: readonly Probe[]): "works" | "fails" | "unknown" {
   if (probes.some(({ result }) => result === "reached")) return "works";
   return probes.some(({ result }) => result === "unreachable") ? "fails" : "unknown";
+}
+
+/** Throws PortError if these probes show nothing only because no API server has responded to them. */
+export function requireAnswer(probes: readonly Probe[]): void {
+  const [first] = probes;
+  if (first === undefined || probes.some(({ result }) => result !== "no-answer")) return;
+  const server = first.server === "" ? "the API server" : `the API server of ${first.server}`;
+  throw new PortError({ kind: "unreachable", message: `${server} does not respond` });
 }
 
 export interface NetworkEvidence {

@@ -26,6 +26,11 @@ export class WaitDeadline {
     this.fewestMissing = Math.min(fewest, missing);
   }
 
+  /** No more than the timeout itself. */
+  leaveAtLeast(ms: number): void {
+    this.endsAt = Math.max(this.endsAt, this.clock.now() + Math.min(ms, this.options.deadlineMs));
+  }
+
   hasPassed(at: number): boolean {
     return at >= this.endsAt;
   }

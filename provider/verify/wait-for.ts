@@ -1,8 +1,8 @@
 import type { Message } from "../errors/message";
 import { render } from "../errors/render";
 import { UpgradeError, hasCode } from "../errors/upgrade-error";
-import { type Clock, PortError, type Ports, type Reporter } from "../ports";
-import { startWait } from "../model/progress-event";
+import { PortError, type Ports, isPortError } from "../ports";
+import { startWait, type WaitSubject } from "../model/progress-event";
 import { Confirmation, type ConfirmationOptions, type Pass } from "./wait-confirmation";
 import { type DeadlineOptions, WaitDeadline } from "./wait-deadline";
 import { Pacing, type PacingOptions } from "./wait-pacing";
@@ -17,10 +17,15 @@ export interface Wait<T> extends DeadlineOptions, ConfirmationOptions<T>, Pacing
   /** Called before each poll. Returns an error to cancel the wait. */
   readonly interruption?: () => UpgradeError | undefined;
   /**
-   * Checks the condition once. A PortError or UpgradeError counts as "not yet", since a cluster is not always reachable
-   * during an upgrade. LEASE_LOST, NODE_LEFT_KUBERNETES and errors of any other type end the wait.
+   * The wait is for something to respond, such as a node that boots. Silence at the deadline is then a timeout. In any other
+   * wait it shows nothing about the condition, and ends the wait with CLUSTER_CALL_FAILED.
    */
-  readonly poll: () => Promise<PollResult<T>>;
+  readonly awaitsResponse?: true;
+  /**
+   * Checks the condition once. A request without a response counts as `no-answer`, and any other PortError or UpgradeError
+   * as "not yet". LEASE_LOST, NODE_LEFT_KUBERNETES and errors of any other type end the wait.
+   */
+  readonly poll: () => Promise<PollResult<T> | NoAnswer>;
 }
 
 /** The result of one poll. */
@@ -31,6 +36,12 @@ export type PollResult<T> =
       readonly missing?: number;
     })
   | Failed;
+
+/** A request got no response, so the condition neither holds nor fails. */
+export interface NoAnswer {
+  readonly kind: "no-answer";
+  readonly reason: string;
+}
 
 /** Not yet. The reason is shown to the user. */
 export interface Waiting {
@@ -59,10 +70,10 @@ export type WaitResult<T> =
  * Polls until enough consecutive polls pass or the deadline is reached. Reports what it is waiting for and why,
  * whenever the reason changes and every 30 s.
  *
- * @throws UpgradeError from a failed poll or an interruption; LEASE_LOST, NODE_LEFT_KUBERNETES.
+ * @throws UpgradeError from a failed poll or an interruption; CLUSTER_CALL_FAILED, LEASE_LOST, NODE_LEFT_KUBERNETES.
  */
 export async function waitFor<T>(
-  ports: { readonly clock: Clock; readonly reporter: Reporter },
+  ports: WaitPorts,
   wait: Wait<T>,
 ): Promise<WaitResult<T>> {
   const endWait = startWait(ports.reporter, wait);
@@ -73,30 +84,43 @@ export async function waitFor<T>(
   }
 }
 
+type WaitPorts = Pick<Ports, "clock" | "reporter" | "connection">;
+
+/** What a wait gets at least after an outage, in which its polls may have failed for that reason alone. */
+const afterOutageMs = 60_000;
+
 async function pollUntilDone<T>(
-  ports: Pick<Ports, "clock" | "reporter">,
+  ports: WaitPorts,
   wait: Wait<T>,
 ): Promise<WaitResult<T>> {
-  const { clock } = ports;
+  const { clock, connection } = ports;
   const report = createStatusReporter(ports, wait, clock.now());
   const deadline = new WaitDeadline(clock, wait);
   const confirmation = new Confirmation(wait);
   const pacing = new Pacing(clock, wait);
+  let outages = connection?.outages();
+  const isOver = async (polledAt: number): Promise<boolean> => {
+    // A poll can fail without a request to the cluster, as the user's health checks do while this machine is offline.
+    if (deadline.hasPassed(polledAt)) await connection?.confirm();
+    if (connection?.outages() !== outages) deadline.leaveAtLeast(afterOutageMs);
+    outages = connection?.outages();
+    return deadline.hasPassed(polledAt) && !deadline.tryExtend();
+  };
   for (;;) {
     const interruption = wait.interruption?.();
     if (interruption !== undefined) throw interruption;
     // The poll's start counts: one that spanned the deadline, as when this machine was suspended, may be stale.
     const polledAt = clock.now();
-    const isOver = (): boolean => deadline.hasPassed(polledAt) && !deadline.tryExtend();
     pacing.beforePoll();
     const result = await pollOnce(wait);
     if (result.kind === "failed") throw result.error;
 
-    if (result.kind === "waiting") {
+    if (result.kind !== "passed") {
       confirmation.recordMiss();
       report(result.reason);
-      if (result.missing !== undefined) deadline.recordMissing(result.missing);
-      if (isOver()) return timedOut(result.reason, result.remedy);
+      if (result.kind === "waiting" && result.missing !== undefined)
+        deadline.recordMissing(result.missing);
+      if (await isOver(polledAt)) return endWithout(wait, result);
       await pacing.afterMiss(deadline);
       continue;
     }
@@ -104,19 +128,34 @@ async function pollUntilDone<T>(
     const confirmInMs = confirmation.recordPass(result, polledAt);
     if (confirmInMs === undefined && result.lagging === undefined) return result;
     if (result.lagging !== undefined) report(result.lagging);
-    if (isOver()) return timedOut(result.lagging ?? "passed once; confirming");
+    if (await isOver(polledAt)) return timedOut(result.lagging ?? "passed once; confirming");
     await (confirmInMs === undefined
       ? pacing.whileLagging()
       : pacing.beforeConfirming(confirmInMs));
   }
 }
 
-async function pollOnce<T>(wait: Wait<T>): Promise<PollResult<T>> {
+async function pollOnce<T>(wait: Wait<T>): Promise<PollResult<T> | NoAnswer> {
   try {
     return await wait.poll();
   } catch (error) {
-    return asWaiting(error);
+    const waiting = asWaiting(error);
+    return isNoAnswer(error) ? { kind: "no-answer", reason: waiting.reason } : waiting;
   }
+}
+
+function isNoAnswer(error: unknown): boolean {
+  return isPortError(error, "unreachable") || hasCode(error, "CLUSTER_UNREACHABLE");
+}
+
+function endWithout<T>(wait: Wait<T>, last: Waiting | NoAnswer): WaitResult<never> {
+  if (last.kind === "waiting") return timedOut(last.reason, last.remedy);
+  if (wait.awaitsResponse) return timedOut(last.reason);
+  throw unansweredError(wait, last.reason);
+}
+
+function unansweredError({ node = "cluster", what }: WaitSubject, reason: string): UpgradeError {
+  return callFailedError(`${node}: waited for ${what}: ${reason}`);
 }
 
 function timedOut(lastReason: string, remedy: Message = ""): WaitResult<never> {
@@ -155,18 +194,19 @@ interface RetriedRequest<T> extends Partial<
  * @throws UpgradeError at the deadline; LEASE_LOST and NODE_LEFT_KUBERNETES, which are not retried.
  */
 export async function withRetry<T>(
-  ports: Pick<Ports, "clock" | "reporter">,
+  ports: WaitPorts,
   { request, error, ...wait }: RetriedRequest<T>,
 ): Promise<T> {
   const result = await waitFor(ports, {
     deadlineMs: retryTimeoutMs,
     intervalMs: retryIntervalMs,
+    awaitsResponse: true,
     ...wait,
     poll: async () => ({ kind: "passed", value: await request() }),
   });
   if (result.kind === "passed") return result.value;
   if (error !== undefined) throw error(result.lastReason);
-  throw callFailedError(`${wait.node ?? "cluster"}: waited for ${wait.what}: ${result.lastReason}`);
+  throw unansweredError(wait, result.lastReason);
 }
 
 export function callFailedError(reason: string): UpgradeError {

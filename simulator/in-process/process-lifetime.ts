@@ -5,6 +5,7 @@ import { isUsableEndpoint, countFormerAddressRequest } from "../cluster/faults/t
 import { findNode } from "../cluster/nodes";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { ClusterError, type SimulatedErrorCode } from "../cluster/cluster-error";
+import { connectionOf } from "./connection";
 
 /** The lifetime of a simulated engine process. After `kill`, its waits never end. */
 export interface ProcessLifetime {
@@ -19,15 +20,20 @@ export interface ProcessLifetime {
 export function createProcessLifetime(sim: SimulatedCluster): ProcessLifetime {
   let isKilled = false;
   const timers = new Set<{ cancel(): void }>();
+  const connection = connectionOf(sim);
+  const schedule = (ms: number, resolve: () => void): void => {
+    const timer = sim.clock.after(ms, () => {
+      timers.delete(timer);
+      // A machine that sleeps runs no timer.
+      if (connection.asleepMs() > 0) schedule(connection.asleepMs(), resolve);
+      else resolve();
+    });
+    timers.add(timer);
+  };
   return {
     wait: (ms) =>
       new Promise((resolve) => {
-        if (isKilled) return;
-        const timer = sim.clock.after(ms, () => {
-          timers.delete(timer);
-          resolve();
-        });
-        timers.add(timer);
+        if (!isKilled) schedule(ms, resolve);
       }),
     repeat: (ms, poll) =>
       new Promise((resolve, reject) => {

@@ -14,6 +14,7 @@ import { parseObjectPath } from "../kubernetes-api/request";
 import { serveWatch } from "../kubernetes-api/serve-watch";
 import { type EventHistory, recordEvents } from "../kubernetes-api/verbs/read-objects";
 import { type ProcessLifetime, requireKubernetesApi } from "./process-lifetime";
+import { connectionOf } from "./connection";
 
 /** The real client's timeout of a request. */
 const requestTimeoutMs = 10_000;
@@ -35,6 +36,11 @@ export function watchClient(
   const { sim } = setting;
   const history = getOrCreate(histories, sim, recordWithoutCopying);
   return async ({ path, seconds, onEvent, signal }) => {
+    const network = connectionOf(sim);
+    if (network.isCut("kubernetes")) {
+      await lifetime.wait(requestTimeoutMs);
+      throw new Error("request timed out");
+    }
     requireKubernetesApi(sim);
     const url = new URL(`${path}&timeoutSeconds=${seconds}`, "https://kubernetes");
     const target = parseObjectPath(url.pathname, servedResources(sim));
@@ -51,6 +57,7 @@ export function watchClient(
     };
     const abort = (): void => connection.fail(new Error("aborted"));
     signal.addEventListener("abort", abort);
+    const untrack = network.track("kubernetes", () => connection.fail(new Error("socket hang up")));
     const timeout = sim.clock.after(seconds * 1_000 + requestTimeoutMs, () =>
       connection.deliver(() => connection.fail(new Error("request timed out"))),
     );
@@ -63,6 +70,7 @@ export function watchClient(
     }
     await connection.closed.finally(() => {
       timeout.cancel();
+      untrack();
       signal.removeEventListener("abort", abort);
       stopServing?.();
     });

@@ -118,8 +118,11 @@ export async function openTalosApi(
   admit: Admit = () => undefined,
 ): Promise<TalosApi> {
   const history = createResourceHistory(setting.sim, setting.calendar);
+  const workers = [...setting.sim.nodes.values()].filter(
+    ({ role }) => role === "worker" && setting.hasWorkerEndpoints === true,
+  );
   const opened = await Promise.all(
-    controlPlanesOf(setting.sim).map(async (node) => {
+    [...controlPlanesOf(setting.sim), ...workers].map(async (node) => {
       const endpoint = await openTalosEndpoint({ node, setting, identity, history, admit });
       return { name: node.name, endpoint };
     }),
@@ -178,7 +181,7 @@ export async function openTalosEndpoint(options: TalosEndpointOptions): Promise<
     }
   };
   const follow = (): void => {
-    const isUsable = isUsableEndpoint(setting.sim, node);
+    const isUsable = node.role === "worker" ? node.isUp : isUsableEndpoint(setting.sim, node);
     if (!isUsable && server !== undefined) {
       server.forceShutdown();
       server = undefined;

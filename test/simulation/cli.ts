@@ -49,6 +49,8 @@ const usage = `Simulates cluster upgrades, generated from seeds.
                                                the same for a written row; omitted dimensions have their default
   npm run simulate -- --promises N --with repair
                                                also draw this optional dimension, here or for --promise-seed
+  npm run simulate -- --promises N --with condition
+                                               also draw an imperfect connection or clock, here or for --untidy
 
   npm run simulate -- --interrupt "3+2 legacy both one hop" --by "kill -9" [--event N]
                                                interrupt this run at every event, or print the timeline for one
@@ -107,13 +109,16 @@ async function main(): Promise<number> {
   if (values.interrupt !== undefined) return interrupt(values.interrupt, values.by, values.event);
   if (values.reference !== undefined)
     return reference(Number(values.from), Number(values.reference), values.surge);
-  if (values.untidy !== undefined) return untidy(Number(values.from), Number(values.untidy));
-  if (values["untidy-seed"] !== undefined) return replayUntidy(Number(values["untidy-seed"]));
+  const optional = parseOptionalDimensions(values.with ?? []);
+  const hasCondition = optional.includes("condition");
+  if (values.untidy !== undefined)
+    return untidy(Number(values.from), Number(values.untidy), hasCondition);
+  if (values["untidy-seed"] !== undefined)
+    return replayUntidy(Number(values["untidy-seed"]), hasCondition);
   if (values.fleet !== undefined) return fleet(Number(values.from), Number(values.fleet));
   if (values["fleet-seed"] !== undefined) return replayFleet(Number(values["fleet-seed"]));
   if (values["late-faults"] !== undefined)
     return lateFaults(Number(values.from), Number(values["late-faults"]));
-  const optional = parseOptionalDimensions(values.with ?? []);
   if (values.promises !== undefined)
     return promises(Number(values.from), Number(values.promises), optional);
   if (values["promise-seed"] !== undefined)
@@ -231,12 +236,12 @@ async function reference(first: number, count: number, surge = false): Promise<n
   return tally.stoppedHalfWay.length + tally.otherFailures.length === 0 ? 0 : 1;
 }
 
-async function untidy(first: number, count: number): Promise<number> {
-  return (await scoreUntidySeeds(first, count, print)).length === 0 ? 0 : 1;
+async function untidy(first: number, count: number, hasCondition: boolean): Promise<number> {
+  return (await scoreUntidySeeds(first, count, print, hasCondition)).length === 0 ? 0 : 1;
 }
 
-async function replayUntidy(seed: number): Promise<number> {
-  const scenario = drawUntidyScenario(seed);
+async function replayUntidy(seed: number, hasCondition: boolean): Promise<number> {
+  const scenario = drawUntidyScenario(seed, hasCondition);
   print(`Scenario: ${JSON.stringify(scenario)}\n`);
   const { errors } = await runUntidy(scenario, print);
   print(errors.length === 0 ? "PASSED" : `FAILED: ${errors.join("; ")}`);

@@ -96,7 +96,7 @@ export function kubernetesApi(
         checkPermission(open, { verb: "patch", group: "", resource: "pods", namespace }),
       ),
     ...serviceProxy(client, read),
-    ...podProxy(client, options.nodeClient),
+    ...podProxy(client, options),
     workload: (kind, namespace, name) => {
       const path = `/apis/apps/v1/namespaces/${segment(namespace)}/${kind.toLowerCase()}s/${segment(name)}`;
       const call = `read ${kind} ${namespace}/${name}`;

@@ -11,7 +11,7 @@ import { type Clock, PortError, timeOfDay } from "../../ports";
 import { proxyFor } from "../system/proxies";
 import { openBridge, type Route } from "./bridge";
 import { addressOf, type Endpoint, isAddress, type TalosAccess } from "./talosconfig";
-import { codeOf, detailsOf, grpcCode, isCertificateFailure } from "./port-error";
+import { codeOf, detailsOf, grpcCode, isCertificateFailure, OnlyWorkersError } from "./port-error";
 import { refusedCertificate } from "./refused-certificate";
 
 export interface Connection {
@@ -27,10 +27,12 @@ export interface ConnectionOptions {
   readonly keepAliveMs?: number;
   /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
   readonly variables?: Readonly<Record<string, string>>;
+  /** The texts of the endpoints that have answered that they are workers. Calls add to it, and do not use them again. */
+  readonly workers?: Set<string>;
 }
 
 interface Connections {
-  /** Calls the endpoint that responded last, and fails over to the others while it is unavailable. */
+  /** Calls the endpoint that responded last, and fails over to the others while it is unavailable, or is a worker. */
   onAny<T>(call: (connection: Connection) => Promise<T>): Promise<T>;
   /** Calls this endpoint only. */
   on<T>(endpoint: Endpoint, call: (connection: Connection) => Promise<T>): Promise<T>;
@@ -47,7 +49,7 @@ interface OpenConnection extends Connection {
 
 /** Connects on the first call. Calls throw PortError `unreachable` if no endpoint responds. */
 export function openConnections(access: TalosAccess, options: ConnectionOptions): Connections {
-  const { clock, connectTimeoutMs = 10_000 } = options;
+  const { clock, connectTimeoutMs = 10_000, workers = new Set<string>() } = options;
   const opening = Promise.all(
     access.endpoints.map((endpoint) => connect(access, endpoint, { ...options, connectTimeoutMs })),
   );
@@ -59,16 +61,22 @@ export function openConnections(access: TalosAccess, options: ConnectionOptions)
   ): Promise<T> {
     const deadline = { clock, at: clock.now() + connectTimeoutMs };
     const failures: EndpointFailure[] = [];
-    for (const connection of await firstReadyFirst(candidates, deadline)) {
+    const serving = candidates.filter(({ endpoint }) => !workers.has(endpoint.text));
+    for (const connection of await firstReadyFirst(serving, deadline)) {
       const outcome = await attempt(connection, call, deadline);
       if (outcome.kind === "value") {
         preferred = connection;
         return outcome.value;
       }
+      if (outcome.kind === "worker") {
+        workers.add(connection.endpoint.text);
+        continue;
+      }
       const { reason, isConnected } = outcome;
       const { endpoint, route } = connection;
       failures.push({ endpoint, route, reason: route.problem() ?? reason, isConnected });
     }
+    if (failures.length === 0) throw new OnlyWorkersError(candidates.map(({ endpoint }) => endpoint.text));
     throw unreachable(await explained(access, failures, connectTimeoutMs));
   }
 
@@ -117,6 +125,7 @@ interface Deadline {
 
 type Outcome<T> =
   | { readonly kind: "value"; readonly value: T }
+  | { readonly kind: "worker" }
   | ({ readonly kind: "unavailable" } & Pick<EndpointFailure, "reason" | "isConnected">);
 
 async function attempt<T>(
@@ -131,6 +140,7 @@ async function attempt<T>(
   try {
     return { kind: "value", value: await call(connection) };
   } catch (error) {
+    if (error instanceof WorkerEndpointError || refusesToForward(error)) return { kind: "worker" };
     if (codeOf(error) !== grpcCode.unavailable) throw error;
     const isConnected = connection.channel.getConnectivityState(false) === connectivityState.READY;
     return { kind: "unavailable", reason: detailsOf(error), isConnected };
@@ -156,6 +166,14 @@ async function settle(
     });
     if (!hasChanged) return "silent";
   }
+}
+
+/** Thrown by a call that has found out in its own way that its endpoint is a worker. */
+export class WorkerEndpointError extends Error {}
+
+/** A worker serves only requests for itself (v1.13.0 internal/app/apid/pkg/director/director.go). */
+function refusesToForward(error: unknown): boolean {
+  return codeOf(error) === grpcCode.permissionDenied && detailsOf(error) === "no request forwarding";
 }
 
 interface EndpointFailure {

@@ -83,3 +83,11 @@ export function toPortError(error: unknown, call: string): PortError {
     { cause: error },
   );
 }
+
+/** No endpoint is left, because all have answered that they are workers. */
+export class OnlyWorkersError extends PortError {
+  constructor(endpoints: readonly string[]) {
+    const message = `every endpoint of the talosconfig is a worker (${endpoints.join(", ")})`;
+    super({ kind: "unsupported", message });
+  }
+}

@@ -31,6 +31,7 @@ import {
 import type { TalosClient, Target } from "./talos-client";
 import type { Installer } from "../../ports/installer";
 import { inventoryFacts, type InventoryResponses } from "./inventory-facts";
+import { type InventoryReading } from "../../ports/inventory";
 
 export type { TalosApiOptions };
 
@@ -52,9 +53,11 @@ export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosAp
       const text = unwrapMachineConfiguration(spec?.yamlSpec ?? "");
       return { text, version: Number(metadata?.version) };
     },
-    inventory: async (node, now) =>
-      inventoryFacts(await requestInventory(client, node), now ?? timeOfDay(options.clock)),
-    otherEndpoints: otherEndpointsFinder(access.endpoints, resources),
+    inventory: async (node, now = timeOfDay(options.clock)) => {
+      const { isIncomplete, ...responses } = await requestInventory(client, node);
+      return { ...inventoryFacts(responses, now), ...(isIncomplete && { isIncomplete }) };
+    },
+    otherEndpoints: otherEndpointsFinder(access.endpoints, client),
     close,
   };
 }
@@ -204,9 +207,18 @@ function nodeReads(resources: Resources) {
 }
 
 /** The responses are secret: they include the machine configuration. */
-export async function requestInventory(client: Client, node: string): Promise<InventoryResponses> {
+export async function requestInventory(
+  client: Client,
+  node: string,
+): Promise<InventoryResponses & Pick<InventoryReading, "isIncomplete">> {
   const resources = resourcesOf(client);
-  const list = (kind: ResourceKind) => unlessPortError(resources.list({ node }, kind));
+  const failures: PortError[] = [];
+  const optional = <T>(request: Promise<T>): Promise<T | undefined> =>
+    request.catch((error: unknown) => {
+      if (!(error instanceof PortError)) throw error;
+      return void failures.push(error);
+    });
+  const list = (kind: ResourceKind) => optional(resources.list({ node }, kind));
   const [
     links,
     routes,
@@ -223,9 +235,9 @@ export async function requestInventory(client: Client, node: string): Promise<In
     list(resourceKinds.ownRoutes),
     list(resourceKinds.pciDevices),
     list(resourceKinds.extensions),
-    unlessPortError(resources.spec({ node }, resourceKinds.resolvers, "resolvers")),
-    unlessPortError(client().then((talos) => talos.services({ node }))),
-    unlessPortError(nodeReads(resources).machineConfiguration(node)),
+    optional(resources.spec({ node }, resourceKinds.resolvers, "resolvers")),
+    optional(client().then((talos) => talos.services({ node }))),
+    optional(nodeReads(resources).machineConfiguration(node)),
     list(resourceKinds.linkSpecs),
     list(resourceKinds.addressSpecs),
     list(resourceKinds.operatorSpecs),
@@ -241,6 +253,7 @@ export async function requestInventory(client: Client, node: string): Promise<In
     linkSpecs,
     addressSpecs,
     operatorSpecs,
+    ...(failures.some(({ kind }) => kind === "unreachable") && { isIncomplete: true }),
   };
 }
 
@@ -251,8 +264,9 @@ async function nodenameOf({ spec }: Resources, target: Target): Promise<string> 
 /** Caches node names: an endpoint's name does not change, and a node cannot respond in the middle of its upgrade. */
 function otherEndpointsFinder(
   endpoints: readonly Endpoint[],
-  resources: Resources,
+  client: Client,
 ): TalosApi["otherEndpoints"] {
+  const resources = resourcesOf(client);
   const known = new Map<Endpoint | string, string>();
   const nameOf = async (key: Endpoint | string, target: Target): Promise<string | undefined> => {
     const name = known.get(key) ?? (await nodenameOf(resources, target).catch(() => ""));
@@ -260,12 +274,14 @@ function otherEndpointsFinder(
     known.set(key, name);
     return name;
   };
-  return (node) =>
-    otherEndpoints(node, {
-      endpoints,
+  return async (node) => {
+    const workers = (await client()).workerEndpoints();
+    return otherEndpoints(node, {
+      endpoints: endpoints.filter(({ text }) => !workers.includes(text)),
       nameOf: (endpoint) => nameOf(endpoint, { endpoint }),
       nameOfNode: (each) => nameOf(each, { node: each }),
     });
+  };
 }
 
 /** Owns its connection. */

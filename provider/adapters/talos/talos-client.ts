@@ -12,10 +12,10 @@ import {
 import { extract } from "tar-stream";
 import { PortError, timeOfDay, isPortError } from "../../ports";
 import { renewable, type RequestLimiter, unlimited } from "../../ports/requests";
-import { type Connection, type ConnectionOptions, openConnections } from "./connections";
+import { type Connection, type ConnectionOptions, openConnections, WorkerEndpointError } from "./connections";
 import type { ResourceKind } from "./facts";
 import * as messages from "./messages";
-import { toPortError } from "./port-error";
+import { toPortError, codeOf, detailsOf, grpcCode } from "./port-error";
 import type { Endpoint, TalosAccess } from "./talosconfig";
 import { decode, encode, type Fields, type Message, type Request } from "./wire-format";
 import { runInstaller } from "./run-installer";
@@ -45,7 +45,9 @@ const toleratedPingMs = 310_000;
 const ping = { name: "Version", path: "/machine.MachineService/Version", response: {} };
 
 /** This module loads gRPC, so import it lazily. */
-export function talosClient(access: TalosAccess, options: TalosClientOptions) {
+export function talosClient(access: TalosAccess, given: TalosClientOptions) {
+  const workers = new Set<string>();
+  const options = { ...given, workers };
   const first = openConnections(access, options);
   const opened = new Set([first]);
   let currentAccess = access;
@@ -68,6 +70,9 @@ export function talosClient(access: TalosAccess, options: TalosClientOptions) {
     const send = ({ client }: Connection) =>
       collectResponses(rpc, client, metadataFor(target), {
         deadline: timeOfDay(clock) + callTimeoutMs,
+      }).catch((error: unknown) => {
+        const isOfEndpoint = target === "any" || isEndpoint(target);
+        throw isOfEndpoint && needsControlPlane(error) ? new WorkerEndpointError() : error;
       });
     return onConnections(async (connections) => {
       try {
@@ -111,6 +116,7 @@ export function talosClient(access: TalosAccess, options: TalosClientOptions) {
 
   return {
     install,
+    workerEndpoints: (): readonly string[] => [...workers],
     ...machineCalls(invoke),
     ...logCalls(invoke),
     ...resourceCalls(invoke),
@@ -120,6 +126,12 @@ export function talosClient(access: TalosAccess, options: TalosClientOptions) {
       for (const each of opened) each.close();
     },
   };
+}
+
+/** v1.13.0 internal/app/machined/internal/server/v1alpha1/v1alpha1_server.go, checkControlplane. */
+function needsControlPlane(error: unknown): boolean {
+  const isUnimplemented = codeOf(error) === grpcCode.unimplemented;
+  return isUnimplemented && detailsOf(error).endsWith("only available on control plane nodes");
 }
 
 /** "not authorized" is excluded: new credentials for the same role would be denied too. */

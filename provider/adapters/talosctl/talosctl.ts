@@ -30,6 +30,8 @@ interface TalosctlOptions {
   /** A file with mode 0600 in a directory with mode 0700. It must exist for as long as the client is used. */
   readonly talosconfigPath: string;
   readonly context: string | undefined;
+  /** For commands that name no endpoints. If it is absent or returns none, they use those of the talosconfig. */
+  readonly defaultEndpoints?: () => Promise<readonly string[]>;
   /** This process's environment variables. talosctl receives only those that it needs. */
   readonly environment: Readonly<Record<string, string>>;
   /** A directory with secrets, such as the talosconfig, to remove if this process is killed during a command. */
@@ -53,11 +55,11 @@ export function talosctl(options: TalosctlOptions): Talosctl {
     supervision: Supervision = supervised,
   ): Promise<CommandResult> =>
     withExplanation(await exec({ ...program, arguments: argv, supervision }, command));
-  const target = (node: string, endpoints: readonly string[] = []): CommandTarget => ({
+  const target = async (node: string, endpoints: readonly string[] = []): Promise<CommandTarget> => ({
     talosconfigPath: options.talosconfigPath,
     context: options.context,
     node,
-    endpoints,
+    endpoints: endpoints.length > 0 ? endpoints : ((await options.defaultEndpoints?.()) ?? []),
   });
   const withFile = <T>(text: string, use: (path: string) => Promise<T>): Promise<T> =>
     withPrivateFile(dirname(options.talosconfigPath), text, use);
@@ -65,16 +67,16 @@ export function talosctl(options: TalosctlOptions): Talosctl {
   return {
     path: options.path,
     version,
-    health: (node, command) => run(healthArguments(target(node), command), command),
-    etcdSnapshot: (node, path, command) =>
-      run(etcdSnapshotArguments(target(node), path), command, {
+    health: async (node, command) => run(healthArguments(await target(node), command), command),
+    etcdSnapshot: async (node, path, command) =>
+      run(etcdSnapshotArguments(await target(node), path), command, {
         ...supervised,
         unfinishedFile: unfinishedSnapshot(path),
       }),
     upgrade: async ({ node, image, legacy, rebootMode, wait = true, endpoints }, command) =>
       run(
         upgradeArguments({
-          target: target(node, endpoints),
+          target: await target(node, endpoints),
           clientVersion: await version(),
           image,
           legacy,
@@ -86,33 +88,33 @@ export function talosctl(options: TalosctlOptions): Talosctl {
         // cmd/talosctl/cmd/talos/upgrade.go). Killing it is safe, because the node's state is observed afterwards.
         { ...command, graceMs: 0 },
       ),
-    reboot: ({ node, rebootMode, endpoints, revertsBootEntry = false }, command) => {
-      const at = target(node, endpoints);
+    reboot: async ({ node, rebootMode, endpoints, revertsBootEntry = false }, command) => {
+      const at = await target(node, endpoints);
       const argv = revertsBootEntry ? rollbackArguments(at) : rebootArguments(at, rebootMode);
       return run(argv, { ...command, graceMs: 0 });
     },
     stageConfiguration: (node, text, command) =>
-      withFile(text, (path) => run(applyArguments(target(node), path, "staged"), command)),
+      withFile(text, async (path) => run(applyArguments(await target(node), path, "staged"), command)),
     applyConfiguration: (node, text, command) =>
-      withFile(text, (path) => run(applyArguments(target(node), path, "no-reboot"), command)),
+      withFile(text, async (path) => run(applyArguments(await target(node), path, "no-reboot"), command)),
     patchOffline: (_node, { text, patch }, command) =>
       withFile(text, async (path) => {
         const { exitCode } = await run(offlinePatchArguments(path, patch), command);
         return exitCode === 0 ? readFile(path, "utf8") : undefined;
       }),
-    patchConfiguration: (node, patch, command) => run(patchArguments(target(node), patch), command),
+    patchConfiguration: async (node, patch, command) => run(patchArguments(await target(node), patch), command),
     upgradeKubernetes: async ({ node, ...task }, command) =>
       run(
         upgradeKubernetesArguments({
-          target: target(node),
+          target: await target(node),
           clientVersion: await version(),
           ...task,
         }),
         command,
       ),
-    forfeitLeadership: (node, command) => run(forfeitLeadershipArguments(target(node)), command),
-    pullImage: (node, image, { namespace, ...command }) =>
-      run(imagePullArguments(target(node), image, namespace), command),
+    forfeitLeadership: async (node, command) => run(forfeitLeadershipArguments(await target(node)), command),
+    pullImage: async (node, image, { namespace, ...command }) =>
+      run(imagePullArguments(await target(node), image, namespace), command),
     // Unsupervised: it only reads one file and finishes faster than the supervisor starts.
     validateConfiguration: (text, { mode }, command) =>
       withFile(text, async (path) =>

@@ -62,6 +62,13 @@ export const leaseErrors = {
     next: () =>
       msg`To see who holds it, run ${cliCommand("unlock", { needsAccess: true })} and answer n. When no other upgrade is running, run ${pulumiUp} again: it skips what is done.`,
   },
+  CONNECTION_LOST: {
+    title: "The run lost its connection to the cluster.",
+    why: ({ silence = "", after = "", reboot = optional() }) =>
+      `For ${after}, ${silence}.${reboot === "" ? "" : ` That began during ${reboot}, whose outcome is unknown.`} The run has blamed no release, and has started no rollback for it.`,
+    next: ({ node = optional() }) =>
+      msg`Restore the network between this machine and the cluster.${node === "" ? "" : ` If this machine reaches the cluster only through ${node}, check its console.`} Then run ${pulumiUp} again: it first verifies what this run has changed.`,
+  },
   LEASE_UNPROVEN: {
     title: "Cannot rule out that another run is upgrading this cluster.",
     why: ({ lease = optional("The Lease"), reason = "" }) =>

@@ -181,14 +181,14 @@ export const planErrors = {
   NODE_UNREADABLE: {
     title: "A node cannot be read.",
     why: ({ node = "", address = "", reason = "" }) => `${node} (${address}): ${reason}.`,
-    next: ({ node = "<node>", address = "<address>", cause = optional(), role = optional() }) => {
+    next: ({ address = "<address>", cause = optional() }) => {
       switch (cause) {
         case "unconfigured":
           return msg`The node lost its machine configuration. Apply it again: talosctl apply-config --insecure -n ${address} -f <its configuration>, then run ${pulumiPreview}.`;
         case "another-machine":
           return msg`Check which node has that address: kubectl get nodes -o wide. After an address change, the kubelet reports the new address within minutes. Otherwise give each machine its own address, then run ${pulumiPreview}.`;
         default:
-          return msg`Try: talosctl version -n ${address}. If it is booting, wait a few minutes. If it stays down, repair it${role === "worker" ? `, or, if its machine is gone permanently, run: kubectl delete node ${node}` : ""}. Then run ${pulumiPreview}.`;
+          return msg`Try: talosctl version -n ${address}. If it is booting, wait a few minutes. If it stays unreachable, repair it, or the network between it and the endpoints. Then run ${pulumiPreview}.`;
       }
     },
   },

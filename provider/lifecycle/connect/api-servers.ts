@@ -131,10 +131,9 @@ export function endpointOf(
   { connect, server }: NodeFailoverClient,
   kubeconfig: string,
 ): KubernetesEndpoint {
-  const url = parseKubeconfig(kubeconfig).server;
   return {
     name,
-    host: URL.canParse(url) ? new URL(url).host : name,
+    host: serverHost(kubeconfig),
     workedAtStart: server() === undefined,
     responds: async () => {
       try {
@@ -146,6 +145,12 @@ export function endpointOf(
       }
     },
   };
+}
+
+/** Host and port, without the credentials that a URL may have. */
+export function serverHost(kubeconfig: string): string {
+  const { server } = parseKubeconfig(kubeconfig);
+  return URL.canParse(server) ? new URL(server).host : "the server of the kubeconfig";
 }
 
 /** The IP addresses of the kubeconfig's server. Empty if its name does not resolve on this machine. */

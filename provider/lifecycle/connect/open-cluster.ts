@@ -20,7 +20,7 @@ import {
   type ClusterReads,
 } from "../../observe/read-cluster";
 import { observe, type ObserveOptions } from "../../observe/observe";
-import { type Clock, type Files, type KubernetesApi, PortError, type TalosApi } from "../../ports";
+import { type Clock, type Files, type KubernetesApi, PortError, type TalosApi, isPortError } from "../../ports";
 import { unusedProxy } from "../../adapters/system/proxies";
 import { requestLimiter } from "../../ports/requests";
 import { readEnvironment } from "../../adapters/system/environment";
@@ -32,7 +32,6 @@ import type { OpenCluster } from "../dependencies";
 import { endpointForTalosctl } from "./endpoint-for-talosctl";
 import { explainUnreachable } from "./explain-unreachable";
 import { readKubeconfig, readTalosconfig } from "./read-access";
-import { unreachableAfter } from "../../ports/waiting";
 import type { Server } from "../../adapters/kubernetes/node-failover";
 import {
   endpointOf,
@@ -40,9 +39,11 @@ import {
   maxConcurrentRequests,
   nodeClientOf,
   openKubernetesClient,
-  resolveEndpoint,
-} from "./api-servers";
+  resolveEndpoint, serverHost } from "./api-servers";
 import type { KubernetesEndpoint } from "../../ports/endpoints";
+import { retryingReads } from "../../adapters/talos/retry-reads";
+import { onlyWorkersRemedy, surveyEndpoints } from "./worker-endpoints";
+import { OnlyWorkersError } from "../../adapters/talos/port-error";
 
 /** How long prefetched responses stay valid: about the time that listing many nodes takes. */
 const freshMs = 2_000;
@@ -77,16 +78,17 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
     renew: async () => (await readTalosconfig(request, ports)).access,
   };
   const shared = { ...connection, client: lazyTalosClient(access, connection) };
-  const talos = talosApi(access, shared);
+  const talos = retryingReads(talosApi(access, shared), clock);
   const { close } = shared.client;
   const talosEndpoints = access.endpoints.map(({ host }) => host);
-  let isTalosReachable = false;
-  const onTalos = (): void => {
-    isTalosReachable = true;
+  // Once Talos has responded: the address at which Kubernetes is expected.
+  let kubernetesHost: string | undefined;
+  const onTalos = (host: string): void => {
+    kubernetesHost = host;
   };
   try {
     // Load gRPC first, so that it does not count against the connection timeout.
-    await shared.client.client();
+    const endpointRoles = surveyEndpoints(await shared.client.client(), access.endpoints, clock);
     const readAgain = () => readKubeconfig(request, files);
     const connecting = connect(talos, given, {
       apiOptions,
@@ -95,18 +97,20 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
       readAgain,
       talosEndpoints,
     });
-    const message = `no response within ${connectionTimeoutMs / 1000} s`;
-    const { inspection, kubeconfigInUse, takeSnapshot, ...clients } = await unreachableAfter(
-      clock,
-      { ms: connectionTimeoutMs, message },
+    const deadline = clock.sleep(connectionTimeoutMs).then(() => {
+      throw timeoutError(access, kubernetesHost);
+    });
+    const { inspection, kubeconfigInUse, takeSnapshot, ...clients } = await Promise.race([
       connecting,
-    );
+      deadline,
+    ]);
     return {
       name: access.context,
       talosAuthority: authorityOf(access),
       talos,
+      talosEndpoints: endpointRoles,
       ...clients,
-      inspection: { talos: talosInspection(access, shared), kubernetes: inspection },
+      inspection: { talos: retryingReads(talosInspection(access, shared), clock), kubernetes: inspection },
       readAccess: async () => ({
         kubeconfig: kubeconfigInUse(),
         talosconfig: (await readTalosconfig(request, ports).catch(() => ({ text }))).text,
@@ -128,7 +132,7 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
       endpoints: talosEndpoints,
     };
     // A diagnosis needs the Talos API.
-    const [diagnosis, isLockedOut] = isTalosReachable
+    const [diagnosis, isLockedOut] = kubernetesHost !== undefined
       ? await Promise.all([
           explainUnreachable(failure, { talos, clock, files }, cluster),
           given !== undefined && isLockedOutByCordon(failure, talos, apiOptions),
@@ -139,6 +143,20 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
     ports.warn?.(fallbackWarning);
     return openCluster({ ...request, kubeconfig: undefined }, ports);
   }
+}
+
+/** Names the API that is still awaited, and its address. */
+function timeoutError({ endpoints }: TalosAccess, kubernetesHost: string | undefined): UpgradeError {
+  const hosts = kubernetesHost ?? endpoints.map(({ text }) => text).join(", ");
+  const message = `no response from ${hosts} within ${connectionTimeoutMs / 1000} s`;
+  const api = kubernetesHost === undefined ? "Talos API" : "Kubernetes API";
+  return contactError(api, new PortError({ kind: "unreachable", message }));
+}
+
+/** Node.js names the address of a refused connection, but not that of a timeout. */
+function withHost(error: unknown, host: string): unknown {
+  if (!isPortError(error, "unreachable") || error.message.includes(host)) return error;
+  return new PortError({ kind: error.kind, message: `${error.message} (${host})` }, { cause: error });
 }
 
 /** A kubeconfig that the user has set is not replaced: it may limit the run's permissions on purpose. */
@@ -164,7 +182,7 @@ async function isLockedOutByCordon(
 interface ConnectOptions extends Pick<OpeningPorts, "warn"> {
   readonly apiOptions: KubernetesApiOptions;
   readonly talosEndpoints: readonly string[];
-  readonly onTalos: () => void;
+  readonly onTalos: (kubernetesHost: string) => void;
   readonly readAgain: () => Promise<string | undefined>;
 }
 
@@ -179,9 +197,10 @@ async function connect(
   const requestedAt = clock.now();
   const members = readMembers(talos);
   const ownKubeconfig = await kubeconfigFromTalos(talos);
-  onTalos();
   const known: KnownCluster = { talosEndpoints };
   const kubeconfig = givenKubeconfig ?? ownKubeconfig;
+  const host = serverHost(kubeconfig);
+  onTalos(host);
   const { client, preferred, standby, nodeClient, nodeServer, kubeconfigInUse } = openClients(
     { talos, known, givenKubeconfig, ownKubeconfig },
     options,
@@ -209,7 +228,7 @@ async function connect(
     ...startKubernetesReads(inUse, clusterUid),
   };
   known.uid = await clusterUid.catch((error: unknown) => {
-    throw toUnreachable(error, "Kubernetes API");
+    throw toUnreachable(withHost(error, host), "Kubernetes API");
   });
   const server = nodeServer();
   const endpointAddresses = async (): Promise<string[]> => {
@@ -359,6 +378,7 @@ function withRemedy(
   variables: Readonly<Record<string, string>>,
 ): unknown {
   if (!hasCode(error, "CLUSTER_UNREACHABLE")) return error;
+  if (error.cause instanceof OnlyWorkersError) return withValues(error, { remedy: onlyWorkersRemedy });
   const remedy =
     error.values["api"] === "Kubernetes API" && URL.canParse(proxy)
       ? `The proxy-url of the talosconfig (${new URL(proxy).protocol}//${new URL(proxy).host}) applies only to Talos. Set proxy-url in the kubeconfig too, or HTTPS_PROXY for both.`

@@ -20,6 +20,7 @@ import { desiredVersions } from "../../model/desired-system";
 import { mayLoseDocuments } from "../../model/lossy-talosctl";
 import { configuredVersion, imageEntries } from "../../model/changes/kubernetes-images";
 import { documentLossFixedIn } from "../../errors/client-check";
+import type { TalosEndpoints } from "./worker-endpoints";
 
 interface TalosctlPorts {
   readonly files: Files;
@@ -38,6 +39,8 @@ export interface TalosctlSelection {
   readonly ahead?: Promise<VersionsAhead> | undefined;
   /** For a run, in which the nodes' versions change. Only a run gets the older clients that are optional. */
   readonly talos?: Pick<TalosApi, "version">;
+  /** For commands that contact the cluster. */
+  readonly talosEndpoints?: (() => Promise<TalosEndpoints>) | undefined;
 }
 
 /**
@@ -85,6 +88,10 @@ export async function withTalosctl<T>(
   };
   const { text } = await readTalosconfig(request, ports);
   let opened = 0;
+  const defaultEndpoints = async (): Promise<readonly string[]> => {
+    const { workers = [], others = [] } = (await options.talosEndpoints?.()) ?? {};
+    return workers.length === 0 ? [] : others;
+  };
   return withTemporaryDirectory((directory) => {
     const open = (fresh: string): OpenTalosctl => {
       const file = directory.transientFile(`talosconfig-${String((opened += 1))}`, fresh);
@@ -93,6 +100,7 @@ export async function withTalosctl<T>(
           path,
           talosconfigPath: file.path,
           context: request.context,
+          defaultEndpoints,
           environment: environment.variables,
           secretsDirectory: directory.path,
         });

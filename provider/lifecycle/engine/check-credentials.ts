@@ -4,6 +4,7 @@ import { timeOfDay } from "../../ports";
 import { credentialFindings, type Credentials } from "../../preflight/credential-findings";
 import { readCredentialExpiry } from "../connect/credential-expiry";
 import type { Dependencies, OpenCluster } from "../dependencies";
+import { workerEndpointFindings } from "../connect/worker-endpoints";
 
 interface Connection {
   readonly request: Credentials;
@@ -11,15 +12,19 @@ interface Connection {
   readonly snapshot: ClusterSnapshot;
 }
 
-/** The credentials of an open connection that need renewal, and an endpoint that has failed. Sends no request. */
+/** The credentials of an open connection that need renewal, and endpoints that are not used. Sends no request. */
 export async function checkCredentials(
-  { request, cluster: { isKubeconfigRejected, nodeServer }, snapshot }: Connection,
+  { request, cluster: { isKubeconfigRejected, nodeServer, talosEndpoints }, snapshot }: Connection,
   { files, clock }: Pick<Dependencies, "files" | "clock">,
 ): Promise<readonly Finding[]> {
   const expiry = await readCredentialExpiry(request, files);
   const now = timeOfDay(clock);
   const findings = credentialFindings({ request, snapshot, expiry, now, isKubeconfigRejected });
-  return nodeServer === undefined ? findings : [...findings, endpointFinding(nodeServer)];
+  return [
+    ...findings,
+    ...(nodeServer === undefined ? [] : [endpointFinding(nodeServer)]),
+    ...(talosEndpoints === undefined ? [] : workerEndpointFindings(await talosEndpoints())),
+  ];
 }
 
 function endpointFinding(nodeServer: string): Finding {

@@ -64,7 +64,7 @@ export async function runUnderLease(
   const log = dependencies.openRunLog?.(talosctlLogPath(location));
   const prepared = { ...upgrade, durations, uncheckedImages, log };
   const running = dependencies.withTalosctl(
-    { request, snapshot, talos: cluster.talos },
+    { request, snapshot, talos: cluster.talos, talosEndpoints: cluster.talosEndpoints },
     (talosctl) =>
       withLease(upgrade, dependencies, (leased) =>
         runAndReport({ ...prepared, talosctl, leased }, dependencies),

@@ -4,7 +4,7 @@ import { begunRollouts, describeRollout, isKubeProxy } from "../../model/changes
 import { isPatch } from "../../model/changes/parts";
 import type { Node } from "../../model/node";
 import { isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../../model/plan";
-import { counted } from "../../model/text";
+import { counted, groupBy, listed } from "../../model/text";
 import type { WorkloadRollout } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { configurationReader } from "../../observe/configuration-reader";
@@ -13,6 +13,7 @@ import { changeKey } from "../progress";
 import { describeChanges, describeEvictions, toUpgradeError } from "../run-result";
 import { perRun, type RunState } from "../run-state";
 import { describeReverts } from "../rollback/revert-patch";
+import { patchStateOn } from "../../model/changes/kubernetes-images";
 
 /** By the version of their Kubernetes hop. */
 const rolloutsByHop = perRun(() => new Map<Version, readonly WorkloadRollout[]>());
@@ -111,11 +112,34 @@ function describeRollouts(run: RunState): readonly string[] {
     .filter((text) => !earlier.includes(text));
 }
 
-function describeUnseen({ progress, planned }: RunState): readonly string[] {
+/** What the run has started since its last observation. */
+function describeUnseen(run: RunState): readonly string[] {
+  const { progress, planned, snapshot } = run;
   const pending = new Set(planned.plan.changes.map(changeKey));
-  return progress.begun
-    .filter((change) => pending.has(changeKey(change)))
-    .map((change) => `${describeBegun(change)}, and may have finished`);
+  const started = progress.begun
+    .filter((change) => !("node" in change && isPatch(change)) && pending.has(changeKey(change)))
+    .map(describeBegun);
+  const cordoned = snapshot.nodes.length > 1 ? [...progress.nodes.inFlight] : [];
+  return [
+    ...[...describeUnseenPatches(run), ...started].map((text) => `${text}, and may have finished`),
+    ...(cordoned.length > 0 ? [`${listed(cordoned)} may still be cordoned`] : []),
+  ];
+}
+
+function describeUnseenPatches({ progress, snapshot }: RunState): readonly string[] {
+  const unseen = progress.begun.filter(isPatch).filter(({ node, part }) => {
+    const known = snapshot.nodes.find(({ name }) => name === node);
+    const isSeen = known !== undefined && patchStateOn(part, known) === "applied";
+    return !isSeen && progress.patched.get(node) !== "revert";
+  });
+  const byChange = groupBy(
+    unseen,
+    ({ part, to }) => `the ${part.kind === "kubelet" ? "kubelet" : "control plane"} to ${to}`,
+  );
+  return [...byChange].map(([change, patches]) => {
+    const nodes = listed([...new Set(patches.map(({ node }) => node))]);
+    return `the upgrade of ${change} was started on ${nodes}`;
+  });
 }
 
 function describeBegun(change: UpgradeKubernetes | UpgradeNode): string {

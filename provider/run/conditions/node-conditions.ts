@@ -19,6 +19,7 @@ import { beforeDown, stopError } from "../stopping";
 import { podsCanRestart } from "../workloads/pods-can-restart";
 import { type CachedReads, newCachedReads } from "../workloads/cached-reads";
 import { pressureHasEnded } from "./node-pressure";
+import { timeOfDay } from "../../ports";
 
 /**
  * When the conditions are read: before the cordon, before the first eviction, and before the reboot. The only node of a
@@ -175,7 +176,7 @@ export async function awaitNodeConditions(
 ): Promise<CachedReads> {
   if (moment === "before") hookEffects(run).delete(node.name);
   const reads = await awaitEntries(run, node, moment, entries);
-  passedAt(run).set(node.name, run.ports.clock.now());
+  passedAt(run).set(node.name, timeOfDay(run.ports.clock));
   return reads;
 }
 
@@ -187,7 +188,7 @@ export async function refreshNodeConditions(
 ): Promise<void> {
   const ofPods = entries.filter(({ afterCordon }) => afterCordon === "read");
   await awaitEntries(run, node, moment, ofPods);
-  const ageMs = run.ports.clock.now() - (passedAt(run).get(node.name) ?? -Infinity);
+  const ageMs = timeOfDay(run.ports.clock) - (passedAt(run).get(node.name) ?? -Infinity);
   if (ageMs > maxPassAgeMs) await awaitNodeConditions(run, node, moment);
 }
 

@@ -168,6 +168,7 @@ export async function removeTaints(
   taints.areOwned = true;
   const reason = await waitFor(run.ports, {
     what: "the taints of this upgrade to be removed",
+    awaitsResponse: true,
     deadlineMs: removeDeadlineMs,
     intervalMs,
     poll: async () => ({ kind: "passed", value: await untaint(run, [...tainted]) }),

@@ -14,7 +14,7 @@ import {
 } from "../../model/etcd-health";
 import { isSameMachine, type Node } from "../../model/node";
 import { controlPlaneOf, type EtcdView } from "../../model/snapshot";
-import { PortError } from "../../ports";
+import { PortError, timeOfDay } from "../../ports";
 import { waitForCatchUp } from "../../ports/waiting";
 import { asWaiting, firstLineOf } from "../../verify/wait-for";
 import { isRecentlyConfirmed } from "../checks";
@@ -124,7 +124,7 @@ function etcdCondition(run: RunState, guard: Guard): Condition {
     },
     onPassed: () => {
       const leaderAndTerm = leadershipFingerprint(seen.etcd);
-      progress.confirmed = { at: ports.clock.now(), leaderAndTerm, isComplete: false };
+      progress.confirmed = { at: timeOfDay(ports.clock), leaderAndTerm, isComplete: false };
       return guard.prepare(seen);
     },
   };
@@ -134,9 +134,11 @@ export function quorumAtRisk(node: string, { what, remedy }: Obstacle): UpgradeE
   return new UpgradeError("QUORUM_AT_RISK", { values: { node, obstacles: what, remedy } });
 }
 
-/** Rechecks the conditions of `keepsQuorum` once. False if the node is the leader or a member is unreachable. */
+/** Rechecks the conditions of `keepsQuorum` once. False if the node is the leader, a member is unreachable, or an outage has made the result stale. */
 export async function isSafeNow(run: RunState, node: Node): Promise<boolean> {
+  const outages = run.ports.connection?.outages();
   const seen = await checkOnce(run, node.name, memberReader(run, node.name));
+  if (run.ports.connection?.outages() !== outages) return false;
   return seen.obstacles.length === 0 && !leads(seen.etcd, node.name);
 }
 

@@ -9,6 +9,7 @@ import { minorDistance } from "../../model/version";
 import { checkApiServer } from "./serving-api-servers";
 import { findFailedComponent } from "./failed-components";
 import { abortError } from "../stopping";
+import { awaitedNodes } from "../connection/known-nodes";
 
 /** Even a cancelled run waits this long, so that it usually leaves every API server running. */
 const usualRestartMs = 90_000;
@@ -58,9 +59,11 @@ export async function awaitComponents(
     const server = await checkApiServer(run, node);
     return server.kind === "passed" ? checkPods(run, node.name, wanted) : server;
   };
+  awaitedNodes(run).add(node.name);
   const result = await waitFor(run.ports, {
     node: node.name,
     what: "its control-plane components to restart",
+    awaitsResponse: true,
     deadlineMs: usualRestartMs + run.request.timeouts.verifyMs + steadyMs,
     interruption: () =>
       clock.now() - started < usualRestartMs
@@ -69,7 +72,9 @@ export async function awaitComponents(
     intervalMs: 1_000,
     poll,
   });
-  return result.kind === "passed" ? result.value : result.lastReason;
+  const missing = result.kind === "passed" ? result.value : result.lastReason;
+  if (missing === undefined) awaitedNodes(run).delete(node.name);
+  return missing;
 }
 
 async function checkPods(

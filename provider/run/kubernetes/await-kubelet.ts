@@ -39,6 +39,7 @@ export async function awaitKubelet(
   const result = await waitFor(ports, {
     node: target.node,
     what: `its kubelet to run ${target.to}`,
+    awaitsResponse: true,
     deadlineMs: request.rollbackOnFailure ? Math.min(verifyMs, failedComponentMs) : verifyMs,
     intervalMs: 2_000,
     poll,

@@ -29,6 +29,7 @@ export async function countServingApiServers(
   // An API that stays down must not prevent its repair.
   const result = await waitFor(run.ports, {
     what: "the serving API servers to be counted",
+    awaitsResponse: true,
     deadlineMs: 10_000,
     intervalMs: 2_000,
     poll: async () => {

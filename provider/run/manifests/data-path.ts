@@ -1,6 +1,6 @@
 import { isKubeProxy } from "../../model/changes/kubernetes-change";
 import { groupBy } from "../../model/text";
-import { type Probe, summarizeProbes } from "../../verify/pod-network";
+import { type Probe, summarizeProbes, requireAnswer } from "../../verify/pod-network";
 import { withRetry, waitFor } from "../../verify/wait-for";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
@@ -51,7 +51,7 @@ function failuresByNode(probes: readonly Probe[]): readonly Probe[] {
     .flatMap((group) => group.find(({ result }) => result === "unreachable") ?? []);
 }
 
-/** A clause, if the newest of these pods of kube-proxy do not work as their predecessors did. */
+/** A clause, if the newest of these pods of kube-proxy do not work as their predecessors did. Throws PortError. */
 export async function findSyncFailure(
   run: RunState,
   pods: readonly PodFacts[],
@@ -94,6 +94,7 @@ async function findFailedProbes(run: RunState, node?: string): Promise<readonly 
       !isolatedNodes.includes(pod.node) &&
       pod.node === (node ?? pod.node),
   );
+  requireAnswer(probes);
   const failed = failuresByNode(probes);
   const areUp = await Promise.all(failed.map(({ pod }) => isNodeUp(run, pod.node)));
   return failed.filter((_, index) => areUp[index]);
@@ -110,7 +111,7 @@ export async function isNodeUp({ ports, snapshot }: RunState, node: string): Pro
 /** Time for a network agent that has lost its API server or its kubelet to restart. */
 const recoveryMs = 90_000;
 
-/** Waits until the pod network works as before the hop. Returns the error if it does not. What cannot be read passes. */
+/** Waits until the pod network works as before the hop. Returns the error if it does not. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export async function awaitPodNetwork(
   run: RunState,
   node?: string,
@@ -121,7 +122,7 @@ export async function awaitPodNetwork(
     deadlineMs: recoveryMs,
     intervalMs: 5_000,
     poll: async () => {
-      const reason = await unlessPortError(findNetworkFailure(run, node));
+      const reason = await unlessPortError(findNetworkFailure(run, node), "not-permitted");
       return reason === undefined
         ? { kind: "passed", value: undefined }
         : { kind: "waiting", reason };
@@ -136,8 +137,8 @@ export async function requirePodNetwork(run: RunState, node?: string): Promise<v
   if (run.progress.recordedHop?.kind !== "kubernetes") return;
   const error = await awaitPodNetwork(run, node);
   if (error === undefined) return;
-  // What an earlier run has changed may have worked for days.
-  if (!hasChangedKubernetes(run)) throw error;
+  // What an earlier run has verified may have worked for days.
+  if (!hasChangedKubernetes(run) && !wasInterrupted(run)) throw error;
   const blamed = node ?? (await findIsolatedKubelet(run));
   concludeRegression(run, {
     signal: "data-path",
@@ -148,6 +149,12 @@ export async function requirePodNetwork(run: RunState, node?: string): Promise<v
     evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
   });
   throw error;
+}
+
+/** Whether an earlier run has ended without a verdict on a part of the Kubernetes hop. */
+function wasInterrupted({ unresolved: { hopAtStart: hop, failure } }: RunState): boolean {
+  if (hop?.kind !== "kubernetes" || failure !== undefined) return false;
+  return !hop.isControlPlaneVerified || hop.nodes.some(({ patched }) => !patched?.isWatched);
 }
 
 /** One of the nodes whose pods cannot be reached, if all of them have a new kubelet. */

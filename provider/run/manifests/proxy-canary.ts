@@ -39,11 +39,12 @@ import {
   pauseWithNewTemplate,
 } from "./trial-template";
 import { differences } from "../../preflight/manifest-differences";
-import { expectsHealthPort, probeHealthPort } from "./proxy-health-port";
+import { probeHealthPort } from "./proxy-health-port";
 import { pauseNote } from "./paused-rollout";
 import { requireNoPodDown } from "./pods-down";
 import { requireChecksOfChange } from "../checks";
 import { hopPolicy } from "../hop-policy";
+import { expectsHealthPort } from "./proxy-sync";
 
 /** For a crash loop to show, and to last. */
 const minDeadlineMs = 180_000;
@@ -181,6 +182,8 @@ async function replacePod(
     // Until the controller has seen the template, it would start another pod of the old one.
     if (pod !== undefined && !isUnobserved(daemonSet)) replaced ??= await removePod(run, pod);
     if (replaced === undefined) return { kind: "waiting", reason: "its pod is being replaced" };
+    // Only an observation that begins after the pod has settled tests its health port.
+    const isSettled = pod !== undefined && hasSettled(pod, { workingMs: (each) => workingMs(run, each) });
     problems = await observeRollouts(run, recordedRollouts(run).filter(isKubeProxy));
     if (pod === undefined || pod.uid === replaced.uid)
       return { kind: "waiting", reason: "its pod is being replaced" };
@@ -188,10 +191,12 @@ async function replacePod(
     const failures = problems.filter(({ kind }) => kind === "failing");
     const selected = select(failures);
     if (selected !== undefined) return { kind: "passed", value: selected };
-    const reason = failures.map(describeFailure)[0] ?? (await whyUnproven(run, pod, replaced));
-    return reason === undefined
-      ? { kind: "passed", value: undefined }
-      : { kind: "waiting", reason };
+    const [reason] = failures.map(describeFailure);
+    if (reason !== undefined) return { kind: "waiting", reason };
+    if (!isSettled) return { kind: "waiting", reason: `pod ${pod.name} must stay ready` };
+    if (replaced.needsHealthPort && (await probeHealthPort(run, pod)) !== "open")
+      return { kind: "waiting", reason: `pod ${pod.name} does not respond on its health port` };
+    return { kind: "passed", value: undefined };
   };
   const result = await waitFor(run.ports, {
     what: `the new kube-proxy to work on ${node}`,
@@ -218,18 +223,6 @@ async function removePod(run: RunState, pod: PodFacts): Promise<ReplacedPod> {
   // No PDB applies to the rollout of a DaemonSet, whose controller would delete the pod too.
   if (result?.kind !== "accepted") await kubernetes.deletePod(pod);
   return { uid: pod.uid, needsHealthPort };
-}
-
-async function whyUnproven(
-  run: RunState,
-  pod: PodFacts,
-  replaced: ReplacedPod,
-): Promise<string | undefined> {
-  if (!hasSettled(pod, { workingMs: (each) => workingMs(run, each) }))
-    return `pod ${pod.name} must stay ready`;
-  if (replaced.needsHealthPort && (await probeHealthPort(run, pod)) !== "open")
-    return `pod ${pod.name} does not respond on its health port`;
-  return undefined;
 }
 
 /** A pod of someone else's template says nothing about the new version. */

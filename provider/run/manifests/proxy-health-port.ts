@@ -1,7 +1,7 @@
 import type { PodResponse } from "../../ports/pod-proxy";
 import type { RunState } from "../run-state";
 import { type PodFacts, restartCount } from "../../workloads/pod";
-import { queryLivez, sampleProxies } from "./proxy-sync";
+import { queryLivez, sampleProxies, expectsHealthPort } from "./proxy-sync";
 import { workingMs } from "../observation/pod-history";
 import { minSteadyMs } from "../observation/pod-symptoms";
 
@@ -14,7 +14,7 @@ export function portStateOf(response: PodResponse | undefined): PortState {
   return /:10256\b.*connection refused/.test(response.body) ? "closed" : "unknown";
 }
 
-/** Throws no PortError. */
+/** Throws PortError. */
 export async function probeHealthPort(run: RunState, pod: PodFacts): Promise<PortState> {
   return portStateOf(await queryLivez(run, pod));
 }
@@ -37,11 +37,7 @@ export function movesHealthPort(settings: string): boolean {
   return /healthz-?(?:bind-?address|port)(?!\W+(?:0\.0\.0\.0:)?10256\b)/i.test(settings);
 }
 
-export function expectsHealthPort({ progress }: RunState): boolean {
-  return progress.recordedHop?.kubernetes?.dataPath?.hasHealthPort === true;
-}
-
-/** Whether none of these pods has opened the port in time, unlike their predecessors. Throws no PortError. */
+/** Whether none of these pods has opened the port in time, unlike their predecessors. Throws PortError. */
 export async function hasLostHealthPort(
   run: RunState,
   pods: readonly PodFacts[],

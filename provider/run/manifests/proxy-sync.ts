@@ -15,7 +15,7 @@ export interface ProxyReport {
   readonly livez: PodResponse | undefined;
 }
 
-/** The IP families for which these pods of kube-proxy cannot write their rules. Throws no PortError. */
+/** The IP families for which these pods of kube-proxy cannot write their rules. Throws as `queryLivez`. */
 export async function readUnsyncedFamilies(
   run: RunState,
   pods: readonly PodFacts[],
@@ -28,9 +28,18 @@ export function sampleProxies(pods: readonly PodFacts[]): readonly PodFacts[] {
   return pods.filter(({ ready }) => ready).slice(0, maxPods);
 }
 
-/** /healthz also fails on a node that is being deleted. */
-export function queryLivez({ ports }: RunState, pod: PodFacts): Promise<PodResponse | undefined> {
-  return ports.kubernetes.queryPod(pod, 10_256, "/livez");
+export function expectsHealthPort({ progress }: RunState): boolean {
+  return progress.recordedHop?.kubernetes?.dataPath?.hasHealthPort === true;
+}
+
+/**
+ * /healthz also fails on a node that is being deleted.
+ *
+ * @throws PortError if the API server does not respond, unless the port did not work before the change either.
+ */
+export function queryLivez(run: RunState, pod: PodFacts): Promise<PodResponse | undefined> {
+  const query = run.ports.kubernetes.queryPod(pod, 10_256, "/livez");
+  return expectsHealthPort(run) ? query : unlessPortError(query);
 }
 
 async function readReport(run: RunState, pod: PodFacts): Promise<ProxyReport> {

@@ -7,10 +7,10 @@ import { needsRollbackTest, type ObservedRegression } from "../failure/judge";
 import { concludedRegressions, concludeRegression, judgedNodes } from "../failure/regressions";
 import { runsChange } from "../observation/changed-nodes";
 import { isRolledBack, type RunState } from "../run-state";
-import { isUnverified } from "../workloads/workload-baseline";
 import { changedTurn, type TurnOutcome, outcomeOf } from "./changed-turns";
 import type { NodeTurn } from "./node-turn";
 import { isAnotherNodeFailing, isHealthyNow, recoversOnOldSystem, findFault } from "./node-faults";
+import { wasInterrupted } from "./resumed-turn";
 
 /** Only its own rollback shows whether a node would work without its change. */
 const definite: Evidence = { withChange: "keeps-failing", withoutChange: "needs-rollback" };
@@ -85,9 +85,9 @@ async function blameEarlierNode(
   changed: ChangedNode,
   outcome: TurnOutcome | undefined,
 ): Promise<ObservedRegression | undefined> {
-  // A node of an earlier run may have worked for days, unless that run was killed during its turn.
-  const wasInterrupted = isUnverified(run, changed.node) && run.unresolved.failure === undefined;
-  const isRecent = outcome !== undefined || (wasInterrupted && run.progress.backup !== undefined);
+  // A node of an earlier run may have worked for days, unless that run was interrupted during its turn.
+  const mayAct = run.progress.backup !== undefined || run.request.rollbackOnFailure;
+  const isRecent = outcome !== undefined || (wasInterrupted(run, changed.node) && mayAct);
   const turn = isRecent ? changedTurn(run, changed) : undefined;
   const signal = turn && (await findFault(turn));
   if (turn === undefined || signal === undefined) return undefined;

@@ -1,10 +1,9 @@
 import { UpgradeError, hasCode } from "../../errors/upgrade-error";
 import { schematicIn } from "../../model/images";
-import type { Node } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import type { RebootMode, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import { type CommandResult, unlessPortError } from "../../ports";
+import { type CommandResult, unlessPortError, type UpgradeCommand } from "../../ports";
 import { awaitNodeConditions } from "../conditions/node-conditions";
 import { requireNoCoveredPod } from "../drain/drain-guards";
 import { isSafeNow, obstacleReader, quorumAtRisk } from "../etcd/quorum";
@@ -17,6 +16,8 @@ import { installsWithReboot, type NodeTurn, installedImage } from "./node-turn";
 import { bootsAsPlanned } from "../conditions/staged-configuration";
 import { reportSlowShutdown } from "./slow-shutdown";
 import { changesBootEntry } from "../../model/changes/part-traits";
+import { whileRebooting } from "../connection/guard-run";
+import { describeReboot } from "./silent-reboot";
 
 // Each attempt waits a minute, which is long enough for the Talos upgrade mutex of a dead upgrade to expire.
 const maxAttempts = 5;
@@ -65,12 +66,12 @@ async function rebootWithRetries(turn: NodeTurn): Promise<void> {
     turn.change = await followNode(run.ports, turn.change);
     if (node.role === "controlplane") await recordStaticPods(run, node.name);
     if (!(await isStillSafe(turn))) await awaitSafe(turn);
-    const reboot = await rebootOnce(turn);
+    const reboot = await whileRebooting(run, describeReboot(turn), () => rebootOnce(turn));
     if (reboot.kind === "booted") {
       turn.change = { ...turn.change, address: reboot.address };
       return;
     }
-    if (tries === maxAttempts) throw notBootedError(node, reboot);
+    if (tries === maxAttempts) throw notBootedError(turn, reboot);
     if (reboot.kind === "disconnected") downloads(run).areSlow = true;
     // Not a status line, which the next attempt would replace at once.
     run.ports.reporter.info(`${node.name}: ${reasons[reboot.kind]}; retrying`);
@@ -99,12 +100,17 @@ type NotBooted = Exclude<Reboot, { readonly kind: "booted" }>;
 const reasons: Readonly<Record<NotBooted["kind"], string>> = {
   busy: "refused the upgrade",
   disconnected: "closed talosctl's connection (too_many_pings) while it downloaded the installer",
+  dropped: "did not receive the request to reboot",
   "held-back": "was held back from rebooting",
 };
 
-function notBootedError({ name }: Node, reboot: NotBooted): UpgradeError {
+function notBootedError({ node: { name }, change }: NodeTurn, reboot: NotBooted): UpgradeError {
   if (reboot.kind === "held-back") return quorumAtRisk(name, reboot.obstacle);
   const { outcome } = reboot;
+  if (reboot.kind === "dropped") {
+    const values = { node: name, to: change.to, image: change.image, outcome };
+    return new UpgradeError("NODE_NOT_UPGRADED", { values });
+  }
   return new UpgradeError("NODE_BUSY", { values: { node: name, outcome, tries: maxAttempts } });
 }
 
@@ -117,7 +123,12 @@ const lingerMs = 120_000;
  */
 async function rebootOnce(turn: NodeTurn): Promise<Reboot> {
   const { run, node, change, expected, deadlineMs } = turn;
+  const outages = run.ports.connection?.outages();
   const bootId = await bootIdWithRetry(run.ports, change);
+  const endpoints = await run.ports.talos.otherEndpoints(change.address);
+  // The last check of quorum is stale.
+  if (run.ports.connection?.outages() !== outages)
+    return { kind: "dropped", outcome: "the connection to the cluster was interrupted" };
   const installs = installsWithReboot(turn);
   if (installs) turn.bootId = bootId;
   // Waiting is preferred, because only a talosctl that waits learns why an installation failed.
@@ -125,7 +136,7 @@ async function rebootOnce(turn: NodeTurn): Promise<Reboot> {
   const controller = new AbortController();
   // A node that has rebooted for another reason needs no second reboot.
   const command =
-    bootId === turn.bootId ? startCommand(requestReboot(turn, wait, controller.signal)) : noCommand;
+    bootId === turn.bootId ? startCommand(requestReboot(turn, { wait, endpoints }, controller.signal)) : noCommand;
   let shutdownMs = 0;
   try {
     const reboot = await waitForReboot(run.ports, {
@@ -159,14 +170,13 @@ const noCommand: StartedCommand = {
 
 async function requestReboot(
   turn: NodeTurn,
-  wait: boolean,
+  { wait, endpoints }: Required<Pick<UpgradeCommand, "wait" | "endpoints">>,
   signal: AbortSignal,
 ): Promise<CommandResult> {
   const { run, change, deadlineMs } = turn;
   const { ports } = run;
   const { address, image, legacy } = change;
   const rebootMode = rebootModeFor(change, run);
-  const endpoints = await ports.talos.otherEndpoints(address);
   if (!installsWithReboot(turn)) {
     ports.reporter.emit({ kind: "phase-started", of: "node", name: change.node, does: "reboots" });
     const { direction } = run;

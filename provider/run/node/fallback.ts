@@ -48,7 +48,7 @@ export async function recordAttempt(
   throw stop ?? new UpgradeError("CLUSTER_CALL_FAILED", { values: { reason } });
 }
 
-function previousSystem({
+export function previousSystem({
   change: { from },
   expected,
 }: NodeTurn): Pick<Fallback, "from" | "extensions"> {
@@ -177,6 +177,7 @@ export async function annotate(
     const result = await waitFor(ports, {
       node,
       what: "its annotations to be updated",
+    awaitsResponse: true,
       deadlineMs: annotateTimeoutMs,
       intervalMs,
       poll: async () => {

@@ -129,6 +129,7 @@ async function awaitInstallerExit(turn: NodeTurn): Promise<void> {
     node: turn.change.node,
     what: "its installer to finish",
     deadlineMs: turn.deadlineMs,
+    awaitsResponse: true,
     intervalMs: 5_000,
     poll: async () => {
       await throwIfDeleted(ports.kubernetes, turn.change);

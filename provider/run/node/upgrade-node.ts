@@ -56,6 +56,7 @@ import { listed, nameOf } from "../../model/text";
 import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
 import { removeTerminatedPods } from "../workloads/terminated-pods";
 import { countServingApiServers } from "../kubernetes/serving-api-servers";
+import { timeOfDay } from "../../ports";
 
 const drainedNodes = perRun(() => new Set<string>());
 
@@ -147,7 +148,7 @@ export async function upgradeNode(
   const turn = startTurn(run, change, deadlineMs);
   ports.reporter.emit({ kind: "phase-started", of: "node", name: change.node, does: "waits" });
   await pauseBefore(run, change.node);
-  const started = ports.clock.now();
+  const started = timeOfDay(ports.clock);
 
   const procedure = procedureFor(change);
   await check(turn);
@@ -167,7 +168,7 @@ export async function upgradeNode(
   const kind = turn.node.role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
   // A reboot says little about how long the next upgrade will take.
   if (hasPart(turn.parts, "system"))
-    progress.timings.push({ kind, ms: ports.clock.now() - started });
+    progress.timings.push({ kind, ms: timeOfDay(ports.clock) - started });
 }
 
 /** What a turn does after its checks, and how it cleans up after a failure. */
@@ -255,9 +256,9 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   await completeNodeBaseline(run, node);
 
   await renewBackup(run);
-  const observedAt = run.ports.clock.now();
+  const observedAt = timeOfDay(run.ports.clock);
   await awaitNodeConditions(run, node, "drained");
-  if (run.ports.clock.now() - observedAt > maxPassAgeMs) {
+  if (timeOfDay(run.ports.clock) - observedAt > maxPassAgeMs) {
     // The conditions may have waited for a changed node that has rebooted by itself.
     await requireChangedNodesHealthy(run);
     await awaitNodeConditions(run, node, "drained");

@@ -32,6 +32,7 @@ export async function awaitNodeReady(
   const result = await waitFor(run.ports, {
     node: change.node,
     what: "it to be ready",
+    awaitsResponse: true,
     deadlineMs: run.request.timeouts.verifyMs,
     intervalMs,
     whileWaiting: failedDaemonPodRemover(run.ports, change.node),
@@ -71,6 +72,7 @@ export async function awaitApiServer({ run, node, change }: NodeTurn): Promise<v
   const wait = { node: node.name, what: "its API server to serve" };
   const result = await waitFor(run.ports, {
     ...wait,
+    awaitsResponse: true,
     deadlineMs: run.request.timeouts.verifyMs,
     intervalMs,
     poll: () =>

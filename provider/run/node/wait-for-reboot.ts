@@ -6,7 +6,7 @@ import { type UpgradeNode, takesLegacyPath } from "../../model/plan";
 import { PortError, type Ports } from "../../ports";
 import { type PollResult, firstLineOf, waitFor } from "../../verify/wait-for";
 import { throwIfDeleted } from "../drain/cordon";
-import { describeOutcome, isBusy, isDisconnected, type StartedCommand } from "../talosctl-command";
+import { describeOutcome, isBusy, isDisconnected, type StartedCommand, hasLostConnection } from "../talosctl-command";
 import {
   type ExpectedSystem,
   followMachine,
@@ -61,6 +61,8 @@ export type Reboot =
   | { readonly kind: "busy"; readonly outcome: string }
   /** It closed the connection of a waiting talosctl before it accepted the upgrade. */
   | { readonly kind: "disconnected"; readonly outcome: string }
+  /** talosctl lost its connection, and the node has not rebooted. */
+  | { readonly kind: "dropped"; readonly outcome: string }
   /** The run prevented the reboot. */
   | { readonly kind: "held-back"; readonly obstacle: Obstacle };
 
@@ -80,6 +82,7 @@ export async function waitForReboot(ports: Ports, awaited: AwaitedReboot): Promi
   const wait = {
     node: change.node,
     what: `it to boot Talos ${change.to}`,
+    awaitsResponse: true as const,
     intervalMs,
     wakeUp: command.ended,
     poll: createPoll(ports, awaited),
@@ -226,6 +229,8 @@ function createPreRebootPoll(
     if (isBusy(command.result())) return { kind: "passed", value: { kind: "busy", outcome } };
     if (awaited.wait && isDisconnected(command.result()))
       return { kind: "passed", value: { kind: "disconnected", outcome } };
+    if (hasLostConnection(command.result()))
+      return { kind: "passed", value: { kind: "dropped", outcome } };
     return { kind: "failed", error: notUpgraded(awaited, outcome) };
   };
 }
@@ -280,7 +285,7 @@ function renamed({ node, to }: UpgradeNode, name: string): UpgradeError {
   return new UpgradeError("NODE_RENAMED", { values: { node, name, to } });
 }
 
-function notBack({ change, bootId }: AwaitedReboot, lastAnswer: string): UpgradeError {
+export function notBack({ change, bootId }: Pick<AwaitedReboot, "change" | "bootId">, lastAnswer: string): UpgradeError {
   const { node, image, to } = change;
   const values = { node, image, to };
   if (certificateError.test(lastAnswer)) {

@@ -6,6 +6,7 @@ import { perRun, type RunState } from "../run-state";
 import { post } from "./run-messages";
 import { distinctWebhooks } from "./webhooks";
 import { hasAnnouncedRegression } from "./announce-regression";
+import { timeOfDay } from "../../ports";
 
 /** Bounds of the time after which a node is due. A measured duration includes the drain, which can take hours. */
 const minExpectedMs = 2 * 60_000;
@@ -78,7 +79,7 @@ function followPhase(run: RunState, node: string, phase: string | undefined): vo
 function beginAbsence(run: RunState, node: string): void {
   const { absences } = watches(run);
   if (absences.has(node)) return;
-  const absence = { since: run.ports.clock.now(), isUp: false, isInHook: false };
+  const absence = { since: timeOfDay(run.ports.clock), isUp: false, isInHook: false };
   absences.set(node, absence);
   void watchAbsence(run, node, absence);
 }
@@ -90,13 +91,13 @@ async function watchAbsence(run: RunState, node: string, absence: Absence): Prom
   const kind = role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
   const measuredMs = meanDurations(run.progress.timings)[kind] ?? run.durations?.[kind] ?? 0;
   const limitMs = Math.min(Math.max(measuredMs, minExpectedMs), maxExpectedMs) + graceMs;
-  while (clock.now() - absence.since < limitMs || absence.isInHook) {
+  while (timeOfDay(clock) - absence.since < limitMs || absence.isInHook) {
     await clock.sleep(pollMs);
     if (absences.get(node) !== absence) return;
   }
   overdue.add(node);
   const state = absence.isUp ? "is up but not verified" : "is not back";
-  const elapsed = describeDuration(clock.now() - absence.since);
+  const elapsed = describeDuration(timeOfDay(clock) - absence.since);
   const reason = redact(`The run is still ${absence.lastWait ?? "waiting"}`);
   const summary = `${node} is overdue: it ${state} ${elapsed} after its shutdown began. ${reason}`;
   reporter.warn(summary);

@@ -130,6 +130,7 @@ async function awaitStableBoot(
   const result = await waitFor(run.ports, {
     node,
     what: `it to stay up for ${describeDuration(steadyMs)}`,
+    awaitsResponse: true,
     deadlineMs: steadyMs + run.request.timeouts.verifyMs,
     intervalMs: 10_000,
     interruption: () => abortError(run, `after ${node} had rebooted by itself`),

@@ -10,7 +10,7 @@ import type { PodFacts } from "../../workloads/pod";
 import { runsChange, unchangedNodes } from "./changed-nodes";
 import type { Evidence } from "../../model/regression";
 import { findRegression } from "../failure/regressions";
-import { clusterNow } from "../cluster-time";
+import { readInventory } from "./read-inventory";
 
 /** What is known of a lasting loss without the change. */
 export interface LossControl extends Omit<Evidence, "withChange"> {
@@ -43,7 +43,7 @@ async function readOtherService(run: RunState, id: string): Promise<LossControl>
   const [name] = unchangedNodes(run).slice(-1);
   const other = run.snapshot.nodes.find((node) => node.name === name);
   if (other === undefined) return untested;
-  const { services = [] } = await run.ports.talos.inventory(other.address, clusterNow(run));
+  const { services = [] } = (await unlessPortError(readInventory(run, other.address))) ?? {};
   if (!services.some((service) => service.id === id && service.state === "running"))
     return untested;
   return { withoutChange: "works", detail: `it keeps running on the unchanged ${other.name}` };

@@ -1,6 +1,6 @@
 import { type ChangedNode, lossSignals, type NodeBaseline } from "../../model/unresolved";
 import { requestLimiter } from "../../ports/requests";
-import { type PollResult, waitFor } from "../../verify/wait-for";
+import { type PollResult, waitFor, withRetry, type NoAnswer } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { perRun, type RunState } from "../run-state";
 import { abortError } from "../stopping";
@@ -19,7 +19,7 @@ import {
   type NodeLoss,
   recordedLoss,
 } from "./node-losses";
-import { unlessPortError } from "../../ports";
+import { unlessPortError, PortError } from "../../ports";
 import { listKnownTargets } from "./network-paths";
 import type { Evidence, Regression } from "../../model/regression";
 import { isCleared, isConfirmed } from "../failure/judge";
@@ -190,13 +190,15 @@ function isIntact(comparison: Comparison, { signal }: Pick<NodeLoss, "signal">):
 /** Gives a loss time to end, and returns the last comparison. One that cannot be read does not end the wait at once. */
 async function awaitComparison(run: RunState, subject: Subject): Promise<Comparison> {
   const { clock } = run.ports;
-  let last = await compare(run, subject);
+  let last = await awaitAnswer(run, subject);
   const first = last.loss ?? unrefutedLoss(run, subject, last);
   if (first === undefined) return last;
   let loss = first;
   let since = clock.now();
-  const poll = async (): Promise<PollResult<undefined>> => {
+  const poll = async (): Promise<PollResult<undefined> | NoAnswer> => {
     last = await compare(run, subject);
+    if (last.loss === undefined && last.noAnswer !== undefined)
+      return { kind: "no-answer", reason: last.noAnswer };
     if (last.loss !== undefined && last.loss.signal !== loss.signal) since = clock.now();
     loss = last.loss ?? loss;
     if (last.loss !== undefined && (await isUndecided(run, subject, loss))) {
@@ -220,6 +222,18 @@ async function awaitComparison(run: RunState, subject: Subject): Promise<Compari
     poll,
   });
   return last;
+}
+
+/** The first comparison that shows a loss, or in which every request got a response. */
+async function awaitAnswer(run: RunState, subject: Subject): Promise<Comparison> {
+  const request = async (): Promise<Comparison> => {
+    const comparison = await compare(run, subject);
+    if (comparison.loss !== undefined || comparison.noAnswer === undefined) return comparison;
+    throw new PortError({ kind: "unreachable", message: comparison.noAnswer });
+  };
+  const interruption = () => abortError(run, `while ${subject.node} did not respond`);
+  const wait = { node: subject.node, what: "it to be compared with its earlier state" };
+  return withRetry(run.ports, { ...wait, request, interruption });
 }
 
 /** A service that has restarted may stay up, and a cable without a switch has no carrier while its other end reboots. */

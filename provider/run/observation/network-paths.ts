@@ -9,6 +9,8 @@ import { perRun, type RunState } from "../run-state";
 import { unchangedNodes } from "./changed-nodes";
 import { isExempt } from "./pod-faults";
 import { findRegression } from "../failure/regressions";
+import { unlessPortError } from "../../ports";
+import { respondingServers } from "../connection/known-nodes";
 
 // These bound the requests for one node, in a cluster of any size.
 const maxPods = 4;
@@ -39,7 +41,7 @@ export async function measureNetwork(
     ...pathsBetween([name], onePerNode(run, others)),
   ]);
   // This machine may have no route to the control-plane nodes. For a worker's pod, any of them is another node.
-  const needsEndpoint = probes.every(({ result }) => result === "unknown");
+  const needsEndpoint = probes.every(showsNothing);
   if (needsEndpoint) {
     const onWorkers = others.filter((pod) => isRemote(run, { server: "", pod }));
     const pods = role === "worker" ? own : onePerNode(run, onWorkers);
@@ -78,7 +80,7 @@ export async function probeAcrossNodes(
     );
   const probes = await send(otherServers(run, []));
   // This machine may have no route to the control-plane nodes.
-  return probes.every(({ result }) => result === "unknown") ? send([""]) : probes;
+  return probes.every(showsNothing) ? [...probes.filter(isUnanswered), ...(await send([""]))] : probes;
 }
 
 /** Probes the paths of a baseline again, with the pods that are at their ends now. Throws PortError. */
@@ -171,9 +173,22 @@ function sendProbes(run: RunState, paths: readonly NetworkPath[]): Promise<Probe
     // The endpoint leads to the only control-plane node, even through a tunnel.
     const server =
       servers.length > 1 ? servers.find(({ name }) => name === path.server) : undefined;
-    return { ...path, result: await run.ports.kubernetes.probePod(path.pod, server?.address) };
+    const result = await unlessPortError(run.ports.kubernetes.probePod(path.pod, server?.address));
+    const responders = respondingServers(run);
+    if (result !== undefined && result !== "unknown") responders.add(path.server);
+    // This machine may have no route to the nodes' API servers. One that has never responded does not apply.
+    const isExpected = server === undefined || responders.has(path.server);
+    return { ...path, result: result ?? (isExpected ? "no-answer" : "unknown") };
   });
   return Promise.all(probes);
+}
+
+function isUnanswered({ result }: Probe): boolean {
+  return result === "no-answer";
+}
+
+function showsNothing({ result }: Probe): boolean {
+  return result === "unknown" || result === "no-answer";
 }
 
 function pathsBetween(servers: readonly string[], pods: readonly PodFacts[]): NetworkPath[] {

@@ -8,15 +8,17 @@ import {
   lossSignals,
   type NodeBaseline,
 } from "../../model/unresolved";
-import { unlessPortError } from "../../ports";
+import { unlessPortError, isPortError } from "../../ports";
 import { compareInventory, describeLoss, type Loss } from "../../verify/compare-inventory";
-import { type Direction, type Probe, summarizeProbes } from "../../verify/pod-network";
+import { type Direction, type Probe, summarizeProbes, requireAnswer } from "../../verify/pod-network";
 import { perRun, type RunState } from "../run-state";
 import { isProxyForbidden, measureNetwork, probeNetwork } from "./network-paths";
 import type { Regression } from "../../model/regression";
 import { findRegression } from "../failure/regressions";
 import { isOverruled } from "../overruling";
 import { clusterNow } from "../cluster-time";
+import { withRetry } from "../../verify/wait-for";
+import { readInventory } from "./read-inventory";
 
 /** Something that a node had before its change, and lacks now. */
 export interface NodeLoss {
@@ -32,6 +34,8 @@ export interface Comparison {
   readonly loss: NodeLoss | undefined;
   readonly isNetworkIntact: boolean;
   readonly isInventoryIntact: boolean;
+  /** Present if a request got no response, so that the comparison must be repeated: the reason. */
+  readonly noAnswer?: string | undefined;
 }
 
 /** The first two sets hold the `bootId` of baselines, which differs in each hop. */
@@ -53,7 +57,7 @@ export function recordedLoss(
   return undefined;
 }
 
-/** Reads what the node is compared with after its change. Call before its drain. What cannot be read is left out. */
+/** Reads what the node is compared with after its change. Call before its drain. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export async function recordNodeBaseline(run: RunState, node: Node): Promise<void> {
   const { ports, progress } = run;
   const earlier = progress.recordedHop?.nodes.find((each) => each.node === node.name);
@@ -66,10 +70,22 @@ export async function recordNodeBaseline(run: RunState, node: Node): Promise<voi
     pressure: hasCausedPressure ? undefined : node.pressure,
     endpoints: run.endpoints?.filter(({ workedAtStart }) => workedAtStart).map(({ name }) => name),
     at: Math.round(clusterNow(run)),
-    network: await unlessPortError(measureNetwork(run, node)),
-    inventory: await ports.talos.inventory(node.address, clusterNow(run)),
+    network: await measureWithRetry(run, node),
+    inventory: await withRetry(ports, {
+      node: node.name,
+      what: "its inventory to be read",
+      request: () => readInventory(run, node.address),
+    }),
   };
   progress.nodeBaselines.set(node.name, { ...before, bootId: node.bootId });
+}
+
+function measureWithRetry(run: RunState, node: Node): Promise<NodeBaseline["network"]> {
+  return withRetry(run.ports, {
+    node: node.name,
+    what: "its pod network to be measured",
+    request: () => unlessPortError(measureNetwork(run, node), "not-permitted"),
+  });
 }
 
 /** Call after the drain. A control-plane node may have had the only pods to probe, which now run on other nodes. */
@@ -77,7 +93,7 @@ export async function completeNodeBaseline(run: RunState, node: Node): Promise<v
   const { nodeBaselines } = run.progress;
   const before = nodeBaselines.get(node.name);
   if (node.role !== "controlplane" || before?.network?.peers.length !== 0) return;
-  const network = await unlessPortError(measureNetwork(run, node));
+  const network = await measureWithRetry(run, node);
   if (network !== undefined && network.peers.length > 0)
     nodeBaselines.set(node.name, { ...before, network });
 }
@@ -94,9 +110,14 @@ export async function compareNode(
   { name, address }: Pick<Node, "name" | "address">,
   before: NodeBaseline,
 ): Promise<Comparison> {
-  const [network, inventory] = await Promise.all([
-    compareNetwork(run, name, before),
-    run.ports.talos.inventory(address, clusterNow(run)),
+  const unanswered: string[] = [];
+  const noteFailure = (error: unknown): undefined => {
+    if (!isPortError(error)) throw error;
+    if (error.kind !== "not-permitted") unanswered.push(error.message);
+  };
+  const [network = "unknown", inventory = {}] = await Promise.all([
+    compareNetwork(run, name, before).catch(noteFailure),
+    readInventory(run, address).catch(noteFailure),
   ]);
   const { failures, warnings, unchecked } = compareInventory(before.inventory ?? {}, inventory);
   const losses = failures
@@ -111,7 +132,14 @@ export async function compareNode(
     memory(run).networkChecked.add(before.bootId);
   if (isInventoryIntact) memory(run).inventoryChecked.add(before.bootId);
   const loss = typeof network === "string" ? losses[0] : network;
-  return { loss, isNetworkIntact, isInventoryIntact };
+  const noAnswer = unanswered.length === 0 || (await isDown(run, name)) ? undefined : unanswered[0];
+  return { loss, isNetworkIntact, isInventoryIntact, noAnswer };
+}
+
+/** The silence of such a node is an answer, on which other checks act. */
+async function isDown({ ports }: RunState, name: string): Promise<boolean> {
+  const nodes = await unlessPortError(ports.kubernetes.nodes(name));
+  return nodes !== undefined && !nodes.some(({ ready }) => ready);
 }
 
 /** A lost carrier or setting counts as a lost link. */
@@ -126,14 +154,14 @@ async function compareNetwork(
   { network }: NodeBaseline,
 ): Promise<NodeLoss | "intact" | "unknown"> {
   if (network === undefined || isLossAllowed(run, "pod-network")) return "unknown";
-  const probes = await unlessPortError(probeNetwork(run, node, network));
-  if (probes === undefined) return "unknown";
+  const probes = await probeNetwork(run, node, network);
   for (const direction of ["inbound", "outbound"] as const) {
     if (summarizeProbes(probes[direction]) !== "fails") continue;
     const failed = probes[direction].filter(({ result }) => result === "unreachable");
     const symptom = failed.slice(0, 1).map(describeProbe).join();
     return { signal: "pod-network", symptom, network: { direction, failed } };
   }
+  for (const each of [probes.inbound, probes.outbound]) requireAnswer(each);
   return summarizeProbes([...probes.inbound, ...probes.outbound]) === "works"
     ? "intact"
     : "unknown";

@@ -27,6 +27,7 @@ import { stagedRefusals } from "../../plan/reboot-refusals";
 import { findPart } from "../../model/changes/parts";
 import { describePrevious } from "../../model/changes/part-traits";
 import { findEtcdObstacle } from "../etcd/minor-rollback";
+import { readPreviousConfiguration } from "../node/resumed-turn";
 
 /** One node's rollback: a reboot without an installer, through the phases of an upgrade. */
 export interface NodeRollback {
@@ -126,7 +127,7 @@ export async function stagePrevious(rollback: NodeRollback): Promise<void> {
   const onDisk = live.staged?.digest ?? live.configurationDigest;
   if (step !== "reboot" || onDisk === open.configuration) return;
   const { name: node, address } = live;
-  const text = turn.previousConfiguration ?? (await readFromBackup(turn.run, open));
+  const text = turn.previousConfiguration ?? (await readPreviousConfiguration(turn.run, open));
   if (text === undefined)
     throw callFailedError(`this run cannot read the previous machine configuration of ${node}`);
   const options = { deadlineMs: stageMs, withoutLease: isOffline };
@@ -136,14 +137,6 @@ export async function stagePrevious(rollback: NodeRollback): Promise<void> {
       `${node} did not accept its previous machine configuration: ${describeRedactedOutcome(result)}`,
     );
   progress.notes.push(`the previous machine configuration was applied to ${node}`);
-}
-
-async function readFromBackup(
-  { ports }: RunState,
-  { staged, configuration }: OpenRollback,
-): Promise<string | undefined> {
-  const text = await ports.files.readText(staged?.previous ?? "").catch(() => undefined);
-  return digestConfiguration(text ?? "") === configuration ? text : undefined;
 }
 
 /**

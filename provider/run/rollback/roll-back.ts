@@ -44,6 +44,7 @@ import {
 import { assignBlame, planRounds, type Round, suspectRollouts } from "./kubernetes-suspects";
 import { awaitNodeReady } from "../node/verify-node";
 import { ignoringGracefulStops } from "../stopping";
+import { readPreviousConfigurations, wasInterrupted } from "../node/resumed-turn";
 
 /** A fault that many kubelets have shows in the logs of any of them. */
 const maxSavedLogs = 3;
@@ -69,10 +70,26 @@ export async function rollBackAfter(failed: RunState, error: UpgradeError): Prom
       await saveEvidence(run, node);
     return (await undoKubernetes(run, cause, dueRegressions(run))) ?? error;
   }
+  await prepareForInterruptedTurns(run);
   const rollbacks = await applyRemedies(run, error);
   if (rollbacks.length > 0) return undoBoots(run, cause, rollbacks);
   const ofCluster = dueRegressions(run).filter(({ nodes }) => nodes.length === 0);
   return (await undoKubernetes(run, cause, ofCluster)) ?? error;
+}
+
+/** A node that an interrupted run has left broken fails the first health check, which precedes the backup. */
+async function prepareForInterruptedTurns(run: RunState): Promise<void> {
+  const isDue = judgedNodes(run, "reverted").some((node) => wasInterrupted(run, node));
+  if (!isDue || !run.request.rollbackOnFailure) return;
+  await readPreviousConfigurations(run);
+  if (run.progress.backup === undefined) await backUpForRollback(run, { isRetry: true });
+}
+
+/** `isRetry` expects what the nodes had before an earlier run changed them. */
+async function backUpForRollback(run: RunState, { isRetry = false } = {}): Promise<void> {
+  await backUpEtcd.action(run, run.request.timeouts.backupMs);
+  const nodes = run.snapshot.nodes.map(({ name }) => name);
+  await recordBaseline(run, nodes, { isRetry });
 }
 
 /** Finishes the rollbacks of an earlier run, if the plan has any. Throws the UpgradeError that says how they ended. */
@@ -197,13 +214,7 @@ async function undoKubernetes(
   const rollback = planKubernetesRollback(run, cause, regressions);
   if (rollback === undefined) return undefined;
   // What a killed run has broken fails the first health check, which precedes the backup.
-  if (run.progress.backup === undefined) {
-    await backUpEtcd.action(run, run.request.timeouts.backupMs);
-    await recordBaseline(
-      run,
-      run.snapshot.nodes.map(({ name }) => name),
-    );
-  }
+  if (run.progress.backup === undefined) await backUpForRollback(run);
   announce(run);
   try {
     const { confirmed, problem, ...change } = await rollBackKubernetes(run, rollback);

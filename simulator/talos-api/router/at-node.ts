@@ -71,6 +71,7 @@ export async function atNode<Result>(
 ): Promise<Result> {
   const { endpoint, caller, path } = request;
   const { sim } = endpoint.setting;
+  requireForwarding(request);
   const target = request.target === undefined ? endpoint.node : reachNode(sim, request.target);
   if (!mayCall(path, caller.roles)) {
     throw new StatusError(status.PERMISSION_DENIED, "not authorized");
@@ -95,6 +96,12 @@ export async function atNode<Result>(
   } finally {
     ending.release();
   }
+}
+
+/** A worker serves only requests for itself (v1.13.0 internal/app/apid/pkg/director/director.go). */
+function requireForwarding({ endpoint: { node }, target }: NodeRequest): void {
+  if (node.role === "worker" && ![undefined, node.name, node.address].includes(target))
+    throw new StatusError(status.PERMISSION_DENIED, "no request forwarding");
 }
 
 /** Methods that os:reader may call are read-only. */

@@ -49,6 +49,8 @@ export function refuseBefore(node: SimulatedNode, version: string, service: stri
 export interface TalosApiSetting {
   readonly sim: SimulatedCluster;
   readonly operations: Operations;
+  /** Workers listen too. Off by default. */
+  readonly hasWorkerEndpoints?: boolean | undefined;
   /** The kubeconfig that Talos hands out. */
   readonly kubeconfig: () => string;
   /** Whether a Kubernetes API server is available. */

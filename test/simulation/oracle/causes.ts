@@ -127,6 +127,7 @@ export const causesOf = {
   ETCD_WITHOUT_LEADER: unreachable,
   CLUSTER_CALL_FAILED: { ...unreachable, anywhere: [...unreachable.anywhere, ...kubernetesWork] },
   CLUSTER_NOT_OBSERVABLE: unreachable,
+  CONNECTION_LOST: { anywhere: [...connectivity, ...kubernetesApi, ...others], onNode: boot },
   NO_HEALTHY_CONTROL_PLANE: { ...unreachable, onNode: [...boot, "kubelet-other-version"] },
   HEALTH_CHECK_FAILED: { ...unhealthy, actions: ["diagnostic", "unready-pods"] },
   CHECKS_FAILED: {

@@ -99,6 +99,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
     (seen.wasKilledBefore || seen.actions.has("broken-lease")) &&
     wasUnhealthyOrCaused(seen, reason),
   LEASE_UNPROVEN: wasUnhealthyOrCaused,
+  CONNECTION_LOST: wasUnhealthyOrCaused,
   // Single nodes.
   NODE_NOT_UPGRADED: (seen, reason) => isCaused(seen, reason) && lacksRequestedImage(seen, reason),
   NODE_FELL_BACK: (seen, reason) => isCaused(seen, reason) && lacksRequestedImage(seen, reason),

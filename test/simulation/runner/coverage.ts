@@ -82,6 +82,7 @@ export const rare: readonly string[] = [
   "HEALTH_CHECK_CLOSED",
   "LEADER_NOT_HANDED_OFF",
   "LEASE_HELD",
+  "CONNECTION_LOST",
   "LEASE_LOST",
   "LEASE_TAKEOVER_UNSAFE",
   "LEASE_UNPROVEN",

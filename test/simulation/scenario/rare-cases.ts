@@ -132,7 +132,7 @@ export const rareCases = {
   GUARDED_POD_LEFT: recreatedPod,
   LEADER_NOT_HANDED_OFF: reelectedLeader,
   LEASE_TAKEOVER_UNSAFE: nodeDownAfterKill,
-  LEASE_UNPROVEN: leaseExpiresDuringHandOff,
+  CONNECTION_LOST: apiLostDuringHandOff,
   NODES_LEFT_OUT: lockedBehind,
   STILL_PENDING: stuckAnnotation,
   "generic-image": imageWithoutExtensions,
@@ -264,9 +264,9 @@ function nodeDownAfterKill({ random, sim }: RareCaseInput): Partial<Scenario> {
 
 /**
  * The Kubernetes API goes down while the leader is re-elected after every hand-off. Each hand-off needs a valid
- * lease, and by the second one the Lease has expired.
+ * lease, and the run gives up while it waits for one.
  */
-function leaseExpiresDuringHandOff({
+function apiLostDuringHandOff({
   random,
   sim,
   move,
@@ -275,7 +275,7 @@ function leaseExpiresDuringHandOff({
   const node = leaderOf(sim);
   if (node === undefined || !movesTalos(move, scenario)) return undefined;
   const begins = afterText(logTexts.leaderHandOff);
-  const lastsMs = minute * (12 + random.integer(30));
+  const lastsMs = minute * (35 + random.integer(30));
   return {
     request: { ...scenario.request, lease: { durationSeconds: 15 } },
     faults: [{ fault: { kind: "kubernetes-api-away" }, begins, lastsMs }],

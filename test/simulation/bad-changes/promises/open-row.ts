@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
 import { pauseImage } from "../../../../simulator/cluster/add-ons/install-objects";
 import { isActive, isPodReady } from "../../../../simulator/cluster/kubernetes/read-objects";
@@ -18,6 +19,7 @@ import type { Row } from "./row";
 import { type IsShowing, type Scene, symptoms } from "./symptoms";
 import { type Exposure, trackExposure } from "./exposure";
 import { disableKubeProxy } from "../../../../simulator/cluster/add-ons/disabled-components";
+import { imposeCondition } from "../../connection/conditions";
 
 /** A preview and its update, with what the simulator saw of them. */
 export interface Job extends JobResult {
@@ -70,6 +72,7 @@ export async function openRow(row: Row, log?: Log): Promise<OpenRow> {
   const isShowing = symptoms[row.symptom](scene);
   failsCheck = () => isShowing() && (row.symptom === "fails a health check" || stack.ready() === 0);
   await stack.wait(30 * minuteMs);
+  imposeCondition(stack.sim, row.condition, createHash("sha256").update(JSON.stringify(row)).digest().readUInt16BE());
   const jobs: Job[] = [];
   const runJob = async (request: Properties): Promise<Job> => {
     log?.(`\n=== Job ${jobs.length + 1}: ${JSON.stringify(request)}`);

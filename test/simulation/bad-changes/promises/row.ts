@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { seededRandom } from "../../../../simulator/cluster/seeded-random";
 import { type Shape, shapes } from "../applications";
+import { conditions } from "../../connection/conditions";
 
 /** A seed draws each dimension independently. The first value is the default of a written row, and a repeated one is likelier. */
 const dimensions = {
@@ -75,6 +76,8 @@ const optionalDimensions = {
   repair: ["none", "nothing", "schedulers", "an application", "new pods"],
   /** What the upgrades to the running versions have left in `allow`. */
   forgotten: ["none", "lose-workload", "overrule", "force-drain", "retry-fallback"],
+  /** The state of the runner and of its connection. */
+  condition: conditions,
 } as const;
 
 export type OptionalDimension = keyof typeof optionalDimensions;

@@ -8,6 +8,7 @@ import { referenceClusters } from "../clusters";
 import { disturbCluster, healthChecksFor } from "./disturb-cluster";
 import { hourMs, minuteMs, requests, running, type UntidyScenario } from "./scenario";
 import { leadMs, longAgoMs } from "./schedule";
+import { imposeCondition } from "../../connection/conditions";
 
 export const templateSettings = {
   rollbackOnFailure: true,
@@ -30,7 +31,8 @@ export async function runUntidy(
 ): Promise<UntidyResult> {
   const stack = await openCluster(scenario, log);
   const { sim, clock } = stack;
-  const { disturbances } = scenario;
+  const { disturbances, connection } = scenario;
+  if (connection) imposeCondition(sim, connection.condition, connection.seed);
   const cancelled = disturbances.find(({ when }) => when === "long after a cancelled job");
   const beforeMs = Math.max(minuteMs, ...disturbances.map(leadMs));
   const firstJobAt = clock.now() + beforeMs + (cancelled ? longAgoMs : 0);

@@ -1,5 +1,6 @@
 import { type Random, seededRandom } from "../../../../simulator/cluster/seeded-random";
 import { choose, happens, oneOf } from "../../scenario/choose";
+import { type Condition, conditions } from "../../connection/conditions";
 
 export const [secondMs, minuteMs, hourMs] = [1_000, 60_000, 3_600_000];
 
@@ -52,9 +53,12 @@ export interface UntidyScenario {
   readonly request: keyof typeof requests;
   readonly healthChecks?: "none" | "the manual's" | "tuppr's";
   readonly disturbances: readonly Disturbance[];
+  /** Default: a perfect connection. */
+  readonly connection?: { readonly condition: Condition; readonly seed: number };
 }
 
-export function drawUntidyScenario(seed: number): UntidyScenario {
+/** The condition is drawn last, and only on request, so that a seed keeps its meaning. */
+export function drawUntidyScenario(seed: number, hasCondition = false): UntidyScenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) >>> 0);
   // With the minutes that one hop takes. Large clusters are drawn less often, because they are slow to simulate.
   const [cluster, hopMinutes] = choose<[string, number]>(random, [
@@ -72,7 +76,9 @@ export function drawUntidyScenario(seed: number): UntidyScenario {
   const disturbances = Array.from({ length: 1 + random.integer(3) }, () =>
     drawDisturbance(random, runMs),
   );
-  return { cluster, request, healthChecks, disturbances };
+  const scenario = { cluster, request, healthChecks, disturbances };
+  if (!hasCondition) return scenario;
+  return { ...scenario, connection: { condition: oneOf(random, conditions.slice(1)), seed } };
 }
 
 function drawDisturbance(random: Random, runMs: number): Disturbance {

@@ -6,11 +6,12 @@ export async function scoreUntidySeeds(
   first: number,
   count: number,
   print: (line: string) => void,
+  hasCondition = false,
 ): Promise<readonly number[]> {
   const failing: number[] = [];
   const counts = new Map<string, number>();
   for (let seed = first; seed < first + count; seed += 1) {
-    const { codes, reverts, errors } = await runUntidy(drawUntidyScenario(seed));
+    const { codes, reverts, errors } = await runUntidy(drawUntidyScenario(seed, hasCondition));
     if (errors.length > 0) {
       failing.push(seed);
       print(`Seed ${seed}: ${errors.join("; ")} (${codes.join(", ")})`);

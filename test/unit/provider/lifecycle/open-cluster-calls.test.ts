@@ -44,10 +44,10 @@ describe("the calls of openCluster", () => {
     }
   };
 
-  it("are six per worker, eight per control-plane node and six cluster-wide, one of them for alarms", async () => {
+  it("are six per worker, eight per control-plane node, one per endpoint and six cluster-wide, one of them for alarms", async () => {
     // A frozen clock keeps the prefetched responses fresh on a slow machine.
     const now = lenientClock.now();
-    await withCluster((cluster) => cluster.observe(), { ...lenientClock, now: () => now });
+    await withCluster((cluster) => Promise.all([cluster.observe(), cluster.talosEndpoints?.()]), { ...lenientClock, now: () => now });
     const { total, methods } = simulator.calls();
     const byName = callsByName(simulator);
     const workers = Object.keys(byName).filter((name) => name.includes("worker"));
@@ -56,9 +56,9 @@ describe("the calls of openCluster", () => {
       workers.map(() => 6),
     );
     const controlPlane = [1, 2, 3].map((number) => byName[`demo-control-plane-${String(number)}`]);
-    assert.deepEqual(controlPlane, [8, 8, 8]);
+    assert.deepEqual(controlPlane, [9, 9, 9]);
     assert.equal(methods["/machine.MachineService/EtcdAlarmList"], 1);
-    assert.equal(total, 20 * 6 + 3 * 8 + 6, JSON.stringify(methods));
+    assert.equal(total, 20 * 6 + 3 * 8 + 3 + 6, JSON.stringify(methods));
   });
 
   it("repeat the cluster-wide calls in every observation after the first", async () => {
@@ -79,7 +79,7 @@ describe("the calls of openCluster", () => {
       later = 2_001;
       await cluster.observe();
     }, clock);
-    assert.equal(simulator.calls().total, 20 * 6 + 3 * 8 + 6 + 4);
+    assert.equal(simulator.calls().total, 20 * 6 + 3 * 8 + 3 + 6 + 4);
   });
 
   it("are three more for a node whose kubelet has not reported since its boot", async () => {

@@ -22,7 +22,7 @@ describe("refuse", () => {
       hazard: undefined,
       node: "cp-1",
       message:
-        "… cp-1 (10.0.0.2): no answer. … talosctl version -n 10.0.0.2. … repair it. Then run pulumi preview.",
+        "… cp-1 (10.0.0.2): no answer. … talosctl version -n 10.0.0.2. … Then run pulumi preview.",
     });
   });
 

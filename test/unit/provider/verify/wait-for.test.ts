@@ -62,7 +62,20 @@ async function waitWith<T>(
 const yes = (): PollResult<string> => ({ kind: "passed", value: "up" });
 const no = (): PollResult<string> => ({ kind: "waiting", reason: "still down" });
 
+const silence = (): never => {
+  throw new PortError({ kind: "unreachable", message: "request timed out" });
+};
+
 describe("waitFor", () => {
+  it("reports no timeout of its condition if the last poll got no answer", async () => {
+    await assert.rejects(waitWith([no, silence]), { code: "CLUSTER_CALL_FAILED" });
+  });
+
+  it("takes silence for a timeout if it waits for a response", async () => {
+    const { result } = await waitWith([no, silence], { awaitsResponse: true });
+    assert.equal(result.kind, "timed-out");
+  });
+
   it("redacts a secret before truncating the reason", async () => {
     rememberSecrets("password: correct-horse-battery");
     const reason = `${"x".repeat(185)} correct-horse-battery`;

@@ -7,6 +7,7 @@ import {
   startApiServer,
   statusBody,
 } from "./fake-api-server";
+import { unlessPortError } from "../../../../../provider/ports";
 
 function podWith(httpGet: object = {}, { hostNetwork = false, ready = "True" } = {}) {
   const readinessProbe = { httpGet: { port: 80, ...httpGet }, timeoutSeconds: 1 };
@@ -66,14 +67,18 @@ describe("podProxy", () => {
     ["a failed connection to the pod", noRoute, "unreachable"],
     ["a timeout", "silence", "unreachable"],
     ["a pod that is no longer ready", noRoute, "unknown", ok(podWith({}, { ready: "False" }))],
-    ["an API server that fails afterwards", noRoute, "unknown", "hangUp"],
-    ["an API server that is shutting down", status(503, "shutting down"), "unknown"],
-    ["a load balancer's error", { status: 502, body: "Bad Gateway" }, "unknown"],
+    ["an API server that fails afterwards", noRoute, "no answer", "hangUp"],
+    ["an API server that is shutting down", status(503, "shutting down"), "no answer"],
+    ["a load balancer's error", { status: 502, body: "Bad Gateway" }, "no answer"],
+    ["throttling", status(429, "too many requests"), "no answer"],
+    ["a connection that is reset", "hangUp", "no answer"],
+    ["a timeout of an API server that is gone", "silence", "no answer", "hangUp"],
+    ["a pod's own error", { status: 503, body: "not ready" }, "unknown"],
   ];
   for (const [title, proxy, result, pod = ok(podWith())] of rows)
     it(`returns ${result} for ${title}`, async () => {
       responses = { proxy, pod };
-      assert.equal(await probe(), result);
+      assert.equal((await unlessPortError(probe(), "unreachable")) ?? "no answer", result);
     });
 
   it("does not send a liveness probe, which fails during a slow start", () => {

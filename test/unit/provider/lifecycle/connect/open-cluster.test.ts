@@ -109,6 +109,19 @@ describe("openCluster", () => {
     }
   });
 
+  it("names the Kubernetes API, its address and its setting if only that one is silent", async () => {
+    let timeOut = (): void => undefined;
+    const timeout = new Promise<void>((resolve) => (timeOut = resolve));
+    const clock = { ...lenientClock, sleep: (ms: number) => (ms < 9_000 ? lenientClock.sleep(ms) : timeout) };
+    mock.method(kubernetes, "exchange", () => new Promise(() => timeOut()));
+    const request = buildRequest({ talosconfig: { kind: "path", path: own.talosconfigPath } });
+    const [, host = ""] = /server: https:\/\/(\S+)/.exec(own.kubeconfig) ?? [];
+    await assert.rejects(openCluster(request, { ...ports, clock }), (error: UpgradeError) => {
+      assert.equal(error.values["api"], "Kubernetes API");
+      return error.message.includes(host) && error.message.includes("kubeconfigPath");
+    });
+  });
+
   it("rejects a kubeconfig of another cluster", async () => {
     const kubeconfig = { kind: "content", content: other.kubeconfig };
     await assert.rejects(observe({ kubeconfig }), /CLUSTER_MISMATCH/);

@@ -1,0 +1,20 @@
+import type { Inventory } from "../../model/inventory";
+import { clusterNow } from "../cluster-time";
+import type { RunState } from "../run-state";
+
+const maxAttempts = 3;
+
+/**
+ * Reads a node's inventory. A part is left out only if Talos refuses it, or stays silent on it while the node responds.
+ *
+ * @throws PortError if the node does not respond.
+ */
+export async function readInventory(run: RunState, address: string): Promise<Inventory> {
+  const { talos } = run.ports;
+  for (let attempt = 1; ; attempt += 1) {
+    const { isIncomplete, ...inventory } = await talos.inventory(address, clusterNow(run));
+    if (!isIncomplete && inventory.links !== undefined) return inventory;
+    await talos.version(address);
+    if (attempt === maxAttempts) return inventory;
+  }
+}
