@@ -130,10 +130,10 @@ async function readReleases(
   supportMatrix: string | undefined,
   factoriesFor: (matrix: SupportMatrix) => readonly string[],
   { files, images }: ReleaseSources,
-): Promise<Pick<Subject, "matrix" | "broken" | "notes">> {
+): Promise<Pick<Subject, "matrix" | "broken" | "hasCheckedFactory" | "notes">> {
   const data = await readReleaseData(supportMatrix, files);
-  if (images === undefined) return { matrix: data.matrix, broken: [], notes: [] };
-  const { matrix, broken, problem } = await factoryMatrix(data, factoriesFor(data.matrix), images);
+  if (images === undefined) return { matrix: data.matrix, broken: [], hasCheckedFactory: false, notes: [] };
+  const { matrix, broken, problem, isLive } = await factoryMatrix(data, factoriesFor(data.matrix), images);
   const notes = problem === undefined ? [] : [`Newer patches may exist: ${problem}.`];
-  return { matrix, broken, notes };
+  return { matrix, broken, hasCheckedFactory: isLive, notes };
 }

@@ -24,15 +24,19 @@ export function withoutRepeats(rows: readonly Row[]): readonly Row[] {
 
 /** The running versions, and one row for each level. */
 export function surveyTable(
-  { running, rows, isComplete }: Survey,
+  { running, rows, isComplete, hasCheckedFactory }: Survey,
   { paint, columns }: { readonly paint: Paint; readonly columns: number },
 ): readonly string[] {
   const talos = `Talos ${span(running.talos)}`;
   const talosWidth = Math.max(15, talos.length + 3);
   const header = `${"Running".padEnd(labelWidth)}${talos.padEnd(talosWidth)}Kubernetes ${span(running.kubernetes)}`;
   if (rows.every((row) => row.kind === "none")) return [paint.strong(header)];
-  if (isComplete && rows.every((row) => row.kind === "option" && isCurrent(row)))
-    return [paint.strong(header), paint.good("Up to date: there is no newer version to take.")];
+  if (isComplete && rows.every((row) => row.kind === "option" && isCurrent(row))) {
+    const verdict = hasCheckedFactory
+      ? paint.good("Up to date: there is no newer version to take.")
+      : "The release data has nothing newer. Later releases were not checked.";
+    return [paint.strong(header), verdict];
+  }
   const lines = rows.flatMap((row) => {
     const label = labels[row.level].padEnd(labelWidth);
     if (row.kind === "none") return `${label}none`;

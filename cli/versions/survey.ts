@@ -43,6 +43,8 @@ export interface Subject extends Cluster {
   readonly durations: StepDurations;
   /** Talos versions that an image factory marks as broken. */
   readonly broken: readonly Version[];
+  /** Whether an image factory has listed its versions. */
+  readonly hasCheckedFactory: boolean;
   readonly failed: readonly ComponentVersion[];
   readonly notes: readonly string[];
   readonly plan: (request: Request) => Promise<Planned>;
@@ -84,6 +86,7 @@ export interface Survey {
   readonly isLive: boolean;
   /** False if a node could not be read. */
   readonly isComplete: boolean;
+  readonly hasCheckedFactory: boolean;
   /** Each version once, in ascending order. */
   readonly running: Readonly<Record<keyof VersionPair, readonly Version[]>>;
   readonly allowed: readonly string[];
@@ -104,6 +107,7 @@ export async function surveyVersions(subject: Subject): Promise<Survey> {
   const newest = rows.at(-1);
   return {
     isLive: subject.isLive,
+    hasCheckedFactory: subject.hasCheckedFactory,
     isComplete: snapshot.unreadable.length === 0,
     running: {
       talos: distinct(talosVersionsOf(snapshot)),

@@ -74,7 +74,7 @@ Release data of 2099-01-01. Run plan for all checks and remedies.
 
   // Arguments, exit code, and a pattern of the output.
   const cases = rowsOf(`
-    1.14.4/1.37.2                    | 0 | Up to date
+    1.14.4/1.37.2                    | 0 | not checked
     1.14.9/1.37.2                    | 0 | 1.14.9 is newer than 1.14.4
     1.14.4/1.36.4                    | 2 | already running.*same as Next minor
     1.16.0/1.37.2                    | 1 | covers Talos 1.8 to 1.15, not 1.16
