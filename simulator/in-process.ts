@@ -40,7 +40,11 @@ import { defectsOfKind } from "./cluster/defects/passive-defects";
 import type { KubernetesEndpoint } from "../provider/ports/endpoints";
 import { HttpFailure } from "../provider/adapters/kubernetes/http-exchange";
 import { connectionOf } from "./in-process/connection";
-import { overConnection, talosctlOverConnection, talosOverConnection } from "./in-process/over-connection";
+import {
+  overConnection,
+  talosctlOverConnection,
+  talosOverConnection,
+} from "./in-process/over-connection";
 import { retryingReads } from "../provider/adapters/talos/retry-reads";
 
 export interface InProcessOptions {
@@ -91,13 +95,16 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
     retryingReads(talosOverConnection({ sim, lifetime }, port), clock);
   const ports: InProcess = {
     talos: remote(talosApiPort(sim, lifetime)),
-    talosctl: talosctlOverConnection({ sim, lifetime }, talosctlPort({
-      sim,
-      lifetime,
-      files,
-      clientVersion: options.talosctlVersion,
-      fault: options.talosctlFault ?? (() => undefined),
-    })),
+    talosctl: talosctlOverConnection(
+      { sim, lifetime },
+      talosctlPort({
+        sim,
+        lifetime,
+        files,
+        clientVersion: options.talosctlVersion,
+        fault: options.talosctlFault ?? (() => undefined),
+      }),
+    ),
     kubernetes: kubernetesApi("", { ...kubernetes, nodeClient }),
     talosInspection: remote(talosInspectionPort(sim, lifetime)),
     kubernetesInspection: kubernetesInspection("", kubernetes),

@@ -17,7 +17,14 @@ import { retryingReads } from "../../provider/adapters/talos/retry-reads";
 /** The clients that a backup needs. */
 export interface ClusterToBackUp extends Pick<
   OpenCluster,
-  "name" | "talosAuthority" | "talos" | "talosEndpoints" | "kubernetes" | "leases" | "journals" | "close"
+  | "name"
+  | "talosAuthority"
+  | "talos"
+  | "talosEndpoints"
+  | "kubernetes"
+  | "leases"
+  | "journals"
+  | "close"
 > {
   readonly subject: () => Promise<BackupSubject>;
 }
@@ -54,7 +61,10 @@ export async function openForBackup(
     variables,
     limiter: requestLimiter(maxConcurrentRequests),
   };
-  const talos = retryingReads(talosApi(access, { ...clientOptions, connectTimeoutMs }), ports.clock);
+  const talos = retryingReads(
+    talosApi(access, { ...clientOptions, connectTimeoutMs }),
+    ports.clock,
+  );
   const kubernetes = kubernetesApi(kubeconfig, clientOptions);
   return {
     name: request.clusterName ?? access.context,

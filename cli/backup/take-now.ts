@@ -101,7 +101,11 @@ function backUp(
 ): Promise<BackupState> {
   const { clock, files, backupStores, restorations, toolVersion } = dependencies;
   // There is no target version, so talosctl only has to match the running one.
-  const talosctlOptions = { request: { ...request, talosVersion: undefined }, snapshot: subject, talosEndpoints: cluster.talosEndpoints };
+  const talosctlOptions = {
+    request: { ...request, talosVersion: undefined },
+    snapshot: subject,
+    talosEndpoints: cluster.talosEndpoints,
+  };
   return dependencies.withTalosctl(talosctlOptions, (talosctl) =>
     takeBackup(
       { talos: cluster.talos, talosctl, files, clock, backupStores, reporter },

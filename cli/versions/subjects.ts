@@ -132,8 +132,13 @@ async function readReleases(
   { files, images }: ReleaseSources,
 ): Promise<Pick<Subject, "matrix" | "broken" | "hasCheckedFactory" | "notes">> {
   const data = await readReleaseData(supportMatrix, files);
-  if (images === undefined) return { matrix: data.matrix, broken: [], hasCheckedFactory: false, notes: [] };
-  const { matrix, broken, problem, isLive } = await factoryMatrix(data, factoriesFor(data.matrix), images);
+  if (images === undefined)
+    return { matrix: data.matrix, broken: [], hasCheckedFactory: false, notes: [] };
+  const { matrix, broken, problem, isLive } = await factoryMatrix(
+    data,
+    factoriesFor(data.matrix),
+    images,
+  );
   const notes = problem === undefined ? [] : [`Newer patches may exist: ${problem}.`];
   return { matrix, broken, hasCheckedFactory: isLive, notes };
 }

@@ -29,9 +29,7 @@ export function unmanagedNodeRefusals(
     if (successor !== undefined || !upgradesKubernetes) return [];
     if (skipped !== undefined) {
       const { reason } = skipped;
-      return refuse(
-        unreadableNodeError({ name: node, address, reason, cause: "skipped" }),
-      );
+      return refuse(unreadableNodeError({ name: node, address, reason, cause: "skipped" }));
     }
     return refuse({ code: "NODE_NOT_TALOS", values: { node, address, system } });
   });

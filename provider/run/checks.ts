@@ -82,7 +82,8 @@ interface AwaitedChecks extends Polled, Pick<Wait<Checked>, WaitOptions> {
 export function isRecentlyConfirmed({ progress, ports }: RunState, leaderAndTerm: string): boolean {
   const { confirmed } = progress;
   return (
-    confirmed?.leaderAndTerm === leaderAndTerm && timeOfDay(ports.clock) - confirmed.at <= maxPassAgeMs
+    confirmed?.leaderAndTerm === leaderAndTerm &&
+    timeOfDay(ports.clock) - confirmed.at <= maxPassAgeMs
   );
 }
 

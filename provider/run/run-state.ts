@@ -66,12 +66,14 @@ export interface UpgradeRun {
   /** Without it, webhooks hear of every repeated failure. */
   readonly sentFailures?: SentFailures;
   /** For the edits of Talos' manifests. A rehearsal's copy has none. */
-  readonly manifestAccess?: {
-    readonly talos: Pick<TalosInspection, "manifests">;
-    readonly kubernetes: Pick<KubernetesInspection, "object" | "customResources">;
-    readonly leases: Leases;
-    readonly registry?: ImageRegistry | undefined;
-  } | undefined;
+  readonly manifestAccess?:
+    | {
+        readonly talos: Pick<TalosInspection, "manifests">;
+        readonly kubernetes: Pick<KubernetesInspection, "object" | "customResources">;
+        readonly leases: Leases;
+        readonly registry?: ImageRegistry | undefined;
+      }
+    | undefined;
   /** What earlier runs have measured. */
   readonly durations?: StepDurations;
   /** The IP addresses of the Kubernetes endpoint. Never rejects. */

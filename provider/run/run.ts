@@ -83,7 +83,12 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     return { kind: "done", ...factsOf(run, started), ...(allowed.length > 0 && { allowed }) };
   } finally {
     warnOfOtherNodes(guarded);
-    guarded.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: undefined });
+    guarded.ports.reporter.emit({
+      kind: "phase-started",
+      of: "cluster",
+      name: "",
+      does: undefined,
+    });
     direct.watch?.stop();
     await endSilence?.();
   }

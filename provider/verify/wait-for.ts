@@ -72,10 +72,7 @@ export type WaitResult<T> =
  *
  * @throws UpgradeError from a failed poll or an interruption; CLUSTER_CALL_FAILED, LEASE_LOST, NODE_LEFT_KUBERNETES.
  */
-export async function waitFor<T>(
-  ports: WaitPorts,
-  wait: Wait<T>,
-): Promise<WaitResult<T>> {
+export async function waitFor<T>(ports: WaitPorts, wait: Wait<T>): Promise<WaitResult<T>> {
   const endWait = startWait(ports.reporter, wait);
   try {
     return await pollUntilDone(ports, wait);
@@ -89,10 +86,7 @@ type WaitPorts = Pick<Ports, "clock" | "reporter" | "connection">;
 /** What a wait gets at least after an outage, in which its polls may have failed for that reason alone. */
 const afterOutageMs = 60_000;
 
-async function pollUntilDone<T>(
-  ports: WaitPorts,
-  wait: Wait<T>,
-): Promise<WaitResult<T>> {
+async function pollUntilDone<T>(ports: WaitPorts, wait: Wait<T>): Promise<WaitResult<T>> {
   const { clock, connection } = ports;
   const report = createStatusReporter(ports, wait, clock.now());
   const deadline = new WaitDeadline(clock, wait);

@@ -28,7 +28,10 @@ interface Request<T> extends Call {
 }
 
 /** Sends a request over the cluster's connection, and honours its timeout. */
-export async function overConnection<T>({ sim, lifetime }: Client, request: Request<T>): Promise<T> {
+export async function overConnection<T>(
+  { sim, lifetime }: Client,
+  request: Request<T>,
+): Promise<T> {
   const { api, timeoutMs = callTimeoutMs, perform, fail } = request;
   const connection = connectionOf(sim);
   const { delayMs = 0, loses } = connection.disturb?.(request) ?? {};

@@ -76,7 +76,8 @@ export function openConnections(access: TalosAccess, options: ConnectionOptions)
       const { endpoint, route } = connection;
       failures.push({ endpoint, route, reason: route.problem() ?? reason, isConnected });
     }
-    if (failures.length === 0) throw new OnlyWorkersError(candidates.map(({ endpoint }) => endpoint.text));
+    if (failures.length === 0)
+      throw new OnlyWorkersError(candidates.map(({ endpoint }) => endpoint.text));
     throw unreachable(await explained(access, failures, connectTimeoutMs));
   }
 
@@ -173,7 +174,9 @@ export class WorkerEndpointError extends Error {}
 
 /** A worker serves only requests for itself (v1.13.0 internal/app/apid/pkg/director/director.go). */
 function refusesToForward(error: unknown): boolean {
-  return codeOf(error) === grpcCode.permissionDenied && detailsOf(error) === "no request forwarding";
+  return (
+    codeOf(error) === grpcCode.permissionDenied && detailsOf(error) === "no request forwarding"
+  );
 }
 
 interface EndpointFailure {

@@ -12,7 +12,12 @@ import {
 import { extract } from "tar-stream";
 import { PortError, timeOfDay, isPortError } from "../../ports";
 import { renewable, type RequestLimiter, unlimited } from "../../ports/requests";
-import { type Connection, type ConnectionOptions, openConnections, WorkerEndpointError } from "./connections";
+import {
+  type Connection,
+  type ConnectionOptions,
+  openConnections,
+  WorkerEndpointError,
+} from "./connections";
 import type { ResourceKind } from "./facts";
 import * as messages from "./messages";
 import { toPortError, codeOf, detailsOf, grpcCode } from "./port-error";

@@ -55,7 +55,10 @@ export function talosctl(options: TalosctlOptions): Talosctl {
     supervision: Supervision = supervised,
   ): Promise<CommandResult> =>
     withExplanation(await exec({ ...program, arguments: argv, supervision }, command));
-  const target = async (node: string, endpoints: readonly string[] = []): Promise<CommandTarget> => ({
+  const target = async (
+    node: string,
+    endpoints: readonly string[] = [],
+  ): Promise<CommandTarget> => ({
     talosconfigPath: options.talosconfigPath,
     context: options.context,
     node,
@@ -94,15 +97,20 @@ export function talosctl(options: TalosctlOptions): Talosctl {
       return run(argv, { ...command, graceMs: 0 });
     },
     stageConfiguration: (node, text, command) =>
-      withFile(text, async (path) => run(applyArguments(await target(node), path, "staged"), command)),
+      withFile(text, async (path) =>
+        run(applyArguments(await target(node), path, "staged"), command),
+      ),
     applyConfiguration: (node, text, command) =>
-      withFile(text, async (path) => run(applyArguments(await target(node), path, "no-reboot"), command)),
+      withFile(text, async (path) =>
+        run(applyArguments(await target(node), path, "no-reboot"), command),
+      ),
     patchOffline: (_node, { text, patch }, command) =>
       withFile(text, async (path) => {
         const { exitCode } = await run(offlinePatchArguments(path, patch), command);
         return exitCode === 0 ? readFile(path, "utf8") : undefined;
       }),
-    patchConfiguration: async (node, patch, command) => run(patchArguments(await target(node), patch), command),
+    patchConfiguration: async (node, patch, command) =>
+      run(patchArguments(await target(node), patch), command),
     upgradeKubernetes: async ({ node, ...task }, command) =>
       run(
         upgradeKubernetesArguments({
@@ -112,7 +120,8 @@ export function talosctl(options: TalosctlOptions): Talosctl {
         }),
         command,
       ),
-    forfeitLeadership: async (node, command) => run(forfeitLeadershipArguments(await target(node)), command),
+    forfeitLeadership: async (node, command) =>
+      run(forfeitLeadershipArguments(await target(node)), command),
     pullImage: async (node, image, { namespace, ...command }) =>
       run(imagePullArguments(await target(node), image, namespace), command),
     // Unsupervised: it only reads one file and finishes faster than the supervisor starts.

@@ -20,7 +20,14 @@ import {
   type ClusterReads,
 } from "../../observe/read-cluster";
 import { observe, type ObserveOptions } from "../../observe/observe";
-import { type Clock, type Files, type KubernetesApi, PortError, type TalosApi, isPortError } from "../../ports";
+import {
+  type Clock,
+  type Files,
+  type KubernetesApi,
+  PortError,
+  type TalosApi,
+  isPortError,
+} from "../../ports";
 import { unusedProxy } from "../../adapters/system/proxies";
 import { requestLimiter } from "../../ports/requests";
 import { readEnvironment } from "../../adapters/system/environment";
@@ -39,7 +46,9 @@ import {
   maxConcurrentRequests,
   nodeClientOf,
   openKubernetesClient,
-  resolveEndpoint, serverHost } from "./api-servers";
+  resolveEndpoint,
+  serverHost,
+} from "./api-servers";
 import type { KubernetesEndpoint } from "../../ports/endpoints";
 import { retryingReads } from "../../adapters/talos/retry-reads";
 import { onlyWorkersRemedy, surveyEndpoints } from "./worker-endpoints";
@@ -110,7 +119,10 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
       talos,
       talosEndpoints: endpointRoles,
       ...clients,
-      inspection: { talos: retryingReads(talosInspection(access, shared), clock), kubernetes: inspection },
+      inspection: {
+        talos: retryingReads(talosInspection(access, shared), clock),
+        kubernetes: inspection,
+      },
       readAccess: async () => ({
         kubeconfig: kubeconfigInUse(),
         talosconfig: (await readTalosconfig(request, ports).catch(() => ({ text }))).text,
@@ -132,12 +144,13 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
       endpoints: talosEndpoints,
     };
     // A diagnosis needs the Talos API.
-    const [diagnosis, isLockedOut] = kubernetesHost !== undefined
-      ? await Promise.all([
-          explainUnreachable(failure, { talos, clock, files }, cluster),
-          given !== undefined && isLockedOutByCordon(failure, talos, apiOptions),
-        ])
-      : [];
+    const [diagnosis, isLockedOut] =
+      kubernetesHost !== undefined
+        ? await Promise.all([
+            explainUnreachable(failure, { talos, clock, files }, cluster),
+            given !== undefined && isLockedOutByCordon(failure, talos, apiOptions),
+          ])
+        : [];
     close();
     if (isLockedOut !== true) throw diagnosis ?? failure;
     ports.warn?.(fallbackWarning);
@@ -146,7 +159,10 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
 }
 
 /** Names the API that is still awaited, and its address. */
-function timeoutError({ endpoints }: TalosAccess, kubernetesHost: string | undefined): UpgradeError {
+function timeoutError(
+  { endpoints }: TalosAccess,
+  kubernetesHost: string | undefined,
+): UpgradeError {
   const hosts = kubernetesHost ?? endpoints.map(({ text }) => text).join(", ");
   const message = `no response from ${hosts} within ${connectionTimeoutMs / 1000} s`;
   const api = kubernetesHost === undefined ? "Talos API" : "Kubernetes API";
@@ -156,7 +172,10 @@ function timeoutError({ endpoints }: TalosAccess, kubernetesHost: string | undef
 /** Node.js names the address of a refused connection, but not that of a timeout. */
 function withHost(error: unknown, host: string): unknown {
   if (!isPortError(error, "unreachable") || error.message.includes(host)) return error;
-  return new PortError({ kind: error.kind, message: `${error.message} (${host})` }, { cause: error });
+  return new PortError(
+    { kind: error.kind, message: `${error.message} (${host})` },
+    { cause: error },
+  );
 }
 
 /** A kubeconfig that the user has set is not replaced: it may limit the run's permissions on purpose. */
@@ -378,7 +397,8 @@ function withRemedy(
   variables: Readonly<Record<string, string>>,
 ): unknown {
   if (!hasCode(error, "CLUSTER_UNREACHABLE")) return error;
-  if (error.cause instanceof OnlyWorkersError) return withValues(error, { remedy: onlyWorkersRemedy });
+  if (error.cause instanceof OnlyWorkersError)
+    return withValues(error, { remedy: onlyWorkersRemedy });
   const remedy =
     error.values["api"] === "Kubernetes API" && URL.canParse(proxy)
       ? `The proxy-url of the talosconfig (${new URL(proxy).protocol}//${new URL(proxy).host}) applies only to Talos. Set proxy-url in the kubeconfig too, or HTTPS_PROXY for both.`

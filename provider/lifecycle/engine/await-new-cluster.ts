@@ -23,7 +23,7 @@ export async function awaitNewCluster(
       { clock: dependencies.clock, reporter: progress },
       {
         what: "the new cluster to start",
-    awaitsResponse: true,
+        awaitsResponse: true,
         deadlineMs: request.timeouts.healthMs,
         intervalMs: 5_000,
         poll: async (): Promise<PollResult<undefined>> => {

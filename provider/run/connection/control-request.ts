@@ -25,7 +25,9 @@ interface ControlContext extends Pick<Ports, "talos" | "kubernetes"> {
  * something about the cluster: because the same API responds to another request, or because the other API shows why it
  * does not.
  */
-export function controlRequest(context: ControlContext): (api: Api) => Promise<Silence | undefined> {
+export function controlRequest(
+  context: ControlContext,
+): (api: Api) => Promise<Silence | undefined> {
   const talosResponds = talosControl(context);
   return async (api) => {
     if (api === "talos") return (await talosResponds()) ? undefined : explainTalos(context);
@@ -70,7 +72,10 @@ async function explainTalos(context: ControlContext): Promise<Silence | undefine
   return context.controlPlane().some(isMissing) ? undefined : "talos";
 }
 
-async function explainKubernetes({ talos, controlPlane }: ControlContext): Promise<Silence | undefined> {
+async function explainKubernetes({
+  talos,
+  controlPlane,
+}: ControlContext): Promise<Silence | undefined> {
   const read = async (node: ControlPlaneNode): Promise<ApiServerFacts> => {
     const status = await talos.machineStatus(node.address).catch(() => undefined);
     return { ...node, isReady: status?.stage === "running" && status.ready };

@@ -45,7 +45,7 @@ interface Read<T> {
 /** Repeats a read until it gets a response, or until its silence is one, because a control request succeeds. */
 async function read<T>(monitor: ConnectionMonitor, request: Read<T>): Promise<T> {
   const { apis, send, silentIn, down } = request;
-  for (let retries = 0; ; ) {
+  for (let retries = 0; ;) {
     const outages = monitor.outages();
     const [outcome] = await monitor.unlessLost(() => Promise.allSettled([send()]));
     const silent = silentIn(outcome);
@@ -91,7 +91,11 @@ function targetOf(api: Api, name: string, [first, second]: readonly unknown[]): 
   return api === "talos" && typeof first === "string" ? first : "";
 }
 
-async function sendOnce<T>(monitor: ConnectionMonitor, api: Api, send: () => Promise<T>): Promise<T> {
+async function sendOnce<T>(
+  monitor: ConnectionMonitor,
+  api: Api,
+  send: () => Promise<T>,
+): Promise<T> {
   try {
     return await monitor.unlessLost(send);
   } catch (error) {
@@ -150,7 +154,11 @@ export function guardEndpoint(
 }
 
 /** These commands change nothing that another attempt could change twice. */
-const repeatable: ReadonlySet<string> = new Set<keyof Talosctl>(["health", "etcdSnapshot", "pullImage"]);
+const repeatable: ReadonlySet<string> = new Set<keyof Talosctl>([
+  "health",
+  "etcdSnapshot",
+  "pullImage",
+]);
 /** One that has to wait for the connection must not be sent afterwards, when the last check of quorum is old. */
 const rebooting: ReadonlySet<string> = new Set<keyof Talosctl>(["reboot", "upgrade"]);
 
@@ -160,7 +168,7 @@ export function guardTalosctl(monitor: ConnectionMonitor, talosctl: Talosctl): T
   return wrapMethods(talosctl, local, (name, call) => async (...args) => {
     const options = args.at(-1) as CommandOptions;
     const isRepeatable = repeatable.has(name);
-    for (let retries = 0; ; ) {
+    for (let retries = 0; ;) {
       const outages = monitor.outages();
       const own = monitor.abortedBy(rebooting.has(name) ? "outage" : "loss");
       const signal = options.signal ? AbortSignal.any([options.signal, own]) : own;

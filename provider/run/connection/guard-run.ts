@@ -5,7 +5,13 @@ import { createStatusReporter } from "../../verify/wait-status";
 import { perRun, type RunState } from "../run-state";
 import { abortError } from "../stopping";
 import { controlRequest, type Silence } from "./control-request";
-import { guardEndpoint, guardObservations, guardPort, guardTalosctl, repeatAfterOutage } from "./guard-calls";
+import {
+  guardEndpoint,
+  guardObservations,
+  guardPort,
+  guardTalosctl,
+  repeatAfterOutage,
+} from "./guard-calls";
 import { ConnectionMonitor, type Outage } from "./monitor";
 import { awaitedNodes, describeControlPlane } from "./known-nodes";
 
@@ -85,7 +91,8 @@ export function guardRun(direct: RunState, decorate: (run: RunState) => RunState
 const silences: Readonly<Record<Silence, string>> = {
   both: "neither a Talos endpoint nor the Kubernetes API responds",
   talos: "no Talos endpoint responds, although the Kubernetes API does",
-  kubernetes: "the Kubernetes API does not respond, although Talos reports control-plane nodes as ready",
+  kubernetes:
+    "the Kubernetes API does not respond, although Talos reports control-plane nodes as ready",
 };
 
 const wait: WaitSubject = { what: "the connection to the cluster" };

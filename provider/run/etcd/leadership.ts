@@ -48,7 +48,7 @@ export async function handOffLeadership(ports: HandOffPorts, handOff: HandOff): 
     const result = await waitFor(ports, {
       node: name,
       what: "every member to follow a new leader",
-    awaitsResponse: true,
+      awaitsResponse: true,
       deadlineMs: transferTimeoutMs,
       intervalMs,
       poll: async () => checkNewLeader(await readEtcd(ports.talos, handOff.controlPlane), name),

@@ -136,7 +136,9 @@ async function rebootOnce(turn: NodeTurn): Promise<Reboot> {
   const controller = new AbortController();
   // A node that has rebooted for another reason needs no second reboot.
   const command =
-    bootId === turn.bootId ? startCommand(requestReboot(turn, { wait, endpoints }, controller.signal)) : noCommand;
+    bootId === turn.bootId
+      ? startCommand(requestReboot(turn, { wait, endpoints }, controller.signal))
+      : noCommand;
   let shutdownMs = 0;
   try {
     const reboot = await waitForReboot(run.ports, {

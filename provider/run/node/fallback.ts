@@ -177,7 +177,7 @@ export async function annotate(
     const result = await waitFor(ports, {
       node,
       what: "its annotations to be updated",
-    awaitsResponse: true,
+      awaitsResponse: true,
       deadlineMs: annotateTimeoutMs,
       intervalMs,
       poll: async () => {

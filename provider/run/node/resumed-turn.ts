@@ -67,7 +67,8 @@ export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | und
 function whyNotReversible(run: RunState, changed: ChangedNode, live: Node): string | undefined {
   const { staged, reversibleWith, verified } = changed;
   const isRestorable = previousConfigurations(run).has(changed.node) && live.staged === undefined;
-  if (staged !== undefined && !isRestorable) return "an earlier run activated its machine configuration";
+  if (staged !== undefined && !isRestorable)
+    return "an earlier run activated its machine configuration";
   if (reversibleWith === undefined)
     return "the run that changed it had planned no rollback, or it has rebooted since";
   if (reversibleWith !== runningKubernetes(run.snapshot))

@@ -6,7 +6,13 @@ import { type UpgradeNode, takesLegacyPath } from "../../model/plan";
 import { PortError, type Ports } from "../../ports";
 import { type PollResult, firstLineOf, waitFor } from "../../verify/wait-for";
 import { throwIfDeleted } from "../drain/cordon";
-import { describeOutcome, isBusy, isDisconnected, type StartedCommand, hasLostConnection } from "../talosctl-command";
+import {
+  describeOutcome,
+  isBusy,
+  isDisconnected,
+  type StartedCommand,
+  hasLostConnection,
+} from "../talosctl-command";
 import {
   type ExpectedSystem,
   followMachine,
@@ -285,7 +291,10 @@ function renamed({ node, to }: UpgradeNode, name: string): UpgradeError {
   return new UpgradeError("NODE_RENAMED", { values: { node, name, to } });
 }
 
-export function notBack({ change, bootId }: Pick<AwaitedReboot, "change" | "bootId">, lastAnswer: string): UpgradeError {
+export function notBack(
+  { change, bootId }: Pick<AwaitedReboot, "change" | "bootId">,
+  lastAnswer: string,
+): UpgradeError {
   const { node, image, to } = change;
   const values = { node, image, to };
   if (certificateError.test(lastAnswer)) {

@@ -80,7 +80,9 @@ export async function probeAcrossNodes(
     );
   const probes = await send(otherServers(run, []));
   // This machine may have no route to the control-plane nodes.
-  return probes.every(showsNothing) ? [...probes.filter(isUnanswered), ...(await send([""]))] : probes;
+  return probes.every(showsNothing)
+    ? [...probes.filter(isUnanswered), ...(await send([""]))]
+    : probes;
 }
 
 /** Probes the paths of a baseline again, with the pods that are at their ends now. Throws PortError. */

@@ -10,7 +10,12 @@ import {
 } from "../../model/unresolved";
 import { unlessPortError, isPortError } from "../../ports";
 import { compareInventory, describeLoss, type Loss } from "../../verify/compare-inventory";
-import { type Direction, type Probe, summarizeProbes, requireAnswer } from "../../verify/pod-network";
+import {
+  type Direction,
+  type Probe,
+  summarizeProbes,
+  requireAnswer,
+} from "../../verify/pod-network";
 import { perRun, type RunState } from "../run-state";
 import { isProxyForbidden, measureNetwork, probeNetwork } from "./network-paths";
 import type { Regression } from "../../model/regression";

@@ -14,13 +14,13 @@ import { countReverts } from "../reference-clusters/untidy/run-untidy";
 
 /** Random draws rarely hit the one read or deadline that decides. One of these is applied whenever a new kind of line appears in the log, so a single upgrade meets it at every step and in every wait. */
 export const aims = {
-  "each kind of read is dropped": (connection) => disturbEachRead(connection, { loses: "response" }),
+  "each kind of read is dropped": (connection) =>
+    disturbEachRead(connection, { loses: "response" }),
   "each kind of read times out": (connection) => disturbEachRead(connection, { delayMs: 11_000 }),
   "offline across each deadline": (connection) => connection.cut(25 * minuteMs),
   "offline until the run gives up": (connection) => connection.cut(40 * minuteMs),
   "asleep across each deadline": (connection) => connection.sleep(2 * hourMs, minuteMs),
-  "only Talos is cut off": (connection) =>
-    connection.cut(20 * minuteMs, ["talos", "talosctl"]),
+  "only Talos is cut off": (connection) => connection.cut(20 * minuteMs, ["talos", "talosctl"]),
   "only Kubernetes is cut off": (connection) => connection.cut(20 * minuteMs, ["kubernetes"]),
 } satisfies Record<string, (connection: Connection) => void>;
 
@@ -45,7 +45,8 @@ function kindOfRead({ api, name }: Call): string | undefined {
 
 /** Lines that differ only in their nodes, pods and numbers are of one kind. */
 function kindOfLine(line: string): string | undefined {
-  if (/^\d+s (?:\S+: )?still |connection|responds again|timed out|^\n?===/.test(line)) return undefined;
+  if (/^\d+s (?:\S+: )?still |connection|responds again|timed out|^\n?===/.test(line))
+    return undefined;
   const [subject = ""] = line.replace(/^\d+s (?:demo-\S+: )?/, "").split(":");
   return subject.replace(/\S*[\d/]\S*/g, "*");
 }
@@ -97,7 +98,8 @@ export async function runAimed(name: string, aim: Aim | undefined, log?: Log): P
     if (line.startsWith("\n=== Job")) [isRunning, connection.disturb] = [false, undefined];
     isRunning ||= line.endsWith("Check the health of the cluster.");
     const kind = kindOfLine(line);
-    if (!isRunning || aim === undefined || kind === undefined || moments.has(kind) || isCut()) return;
+    if (!isRunning || aim === undefined || kind === undefined || moments.has(kind) || isCut())
+      return;
     moments.add(kind);
     stack.clock.after(1, () => aims[aim](connection));
   });
@@ -117,7 +119,11 @@ export async function runAimed(name: string, aim: Aim | undefined, log?: Log): P
   const talosVersion = (isHealthy ? fixedVersions(row) : versions).talosVersion;
   const request = { ...stack.request, ...versions, talosVersion };
   let job = await open.runJob(request);
-  while (!job.hasSucceeded && (stops.test(job.code ?? "") || isCut()) && open.jobs.length < maxJobs) {
+  while (
+    !job.hasSucceeded &&
+    (stops.test(job.code ?? "") || isCut()) &&
+    open.jobs.length < maxJobs
+  ) {
     await stack.wait(hourMs);
     job = await open.runJob(request);
   }

@@ -27,8 +27,7 @@ const arrangements = {
   "clock behind": ({ connection }) => void (connection.clockAheadMs = -5 * minuteMs),
   offline: (scene) =>
     onceUnderWay(scene, () => scene.connection.cut((1 + scene.random.integer(28)) * minuteMs)),
-  asleep: (scene) =>
-    onceUnderWay(scene, () => scene.connection.sleep(120 * minuteMs, minuteMs)),
+  asleep: (scene) => onceUnderWay(scene, () => scene.connection.sleep(120 * minuteMs, minuteMs)),
 } satisfies Record<string, (scene: Scene) => void>;
 
 /** The state of the runner and of its connection to the cluster. */

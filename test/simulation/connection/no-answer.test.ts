@@ -178,7 +178,10 @@ describe("a read without an answer", () => {
 describe("what was silent before the change", () => {
   const rows: readonly (readonly [string, (call: Call) => boolean])[] = [
     ["a firewalled health port of kube-proxy", ({ name }) => name.includes(":10256/proxy")],
-    ["the nodes' API servers, for a runner that reaches only the load balancer", ({ api, node }) => api === "kubernetes" && node !== undefined],
+    [
+      "the nodes' API servers, for a runner that reaches only the load balancer",
+      ({ api, node }) => api === "kubernetes" && node !== undefined,
+    ],
   ];
   for (const [title, isSilent] of rows)
     it(`does not apply: ${title}`, async () => {
@@ -193,7 +196,13 @@ describe("a runner whose clock is wrong", () => {
   for (const condition of ["clock ahead", "clock behind"] as const)
     it(`rolls back a CNI that crashes every 30 s: ${condition}`, async () => {
       const symptom = "crashes later";
-      const row = writeRow({ culprit: "CNI", symptom, seconds: 30, settings: "template", condition });
+      const row = writeRow({
+        culprit: "CNI",
+        symptom,
+        seconds: 30,
+        settings: "template",
+        condition,
+      });
       const open = await openRow(row);
       const job = await open.runJob({ ...open.stack.request, ...requestedVersions(row) });
       assert.equal(job.code, "ROLLED_BACK");

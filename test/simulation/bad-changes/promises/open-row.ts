@@ -72,7 +72,11 @@ export async function openRow(row: Row, log?: Log): Promise<OpenRow> {
   const isShowing = symptoms[row.symptom](scene);
   failsCheck = () => isShowing() && (row.symptom === "fails a health check" || stack.ready() === 0);
   await stack.wait(30 * minuteMs);
-  imposeCondition(stack.sim, row.condition, createHash("sha256").update(JSON.stringify(row)).digest().readUInt16BE());
+  imposeCondition(
+    stack.sim,
+    row.condition,
+    createHash("sha256").update(JSON.stringify(row)).digest().readUInt16BE(),
+  );
   const jobs: Job[] = [];
   const runJob = async (request: Properties): Promise<Job> => {
     log?.(`\n=== Job ${jobs.length + 1}: ${JSON.stringify(request)}`);

@@ -47,7 +47,10 @@ describe("the calls of openCluster", () => {
   it("are six per worker, eight per control-plane node, one per endpoint and six cluster-wide, one of them for alarms", async () => {
     // A frozen clock keeps the prefetched responses fresh on a slow machine.
     const now = lenientClock.now();
-    await withCluster((cluster) => Promise.all([cluster.observe(), cluster.talosEndpoints?.()]), { ...lenientClock, now: () => now });
+    await withCluster((cluster) => Promise.all([cluster.observe(), cluster.talosEndpoints?.()]), {
+      ...lenientClock,
+      now: () => now,
+    });
     const { total, methods } = simulator.calls();
     const byName = callsByName(simulator);
     const workers = Object.keys(byName).filter((name) => name.includes("worker"));

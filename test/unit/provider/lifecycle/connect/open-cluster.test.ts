@@ -112,7 +112,10 @@ describe("openCluster", () => {
   it("names the Kubernetes API, its address and its setting if only that one is silent", async () => {
     let timeOut = (): void => undefined;
     const timeout = new Promise<void>((resolve) => (timeOut = resolve));
-    const clock = { ...lenientClock, sleep: (ms: number) => (ms < 9_000 ? lenientClock.sleep(ms) : timeout) };
+    const clock = {
+      ...lenientClock,
+      sleep: (ms: number) => (ms < 9_000 ? lenientClock.sleep(ms) : timeout),
+    };
     mock.method(kubernetes, "exchange", () => new Promise(() => timeOut()));
     const request = buildRequest({ talosconfig: { kind: "path", path: own.talosconfigPath } });
     const [, host = ""] = /server: https:\/\/(\S+)/.exec(own.kubeconfig) ?? [];

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { type KubernetesApi, PortError, type TalosApi } from "../../../../../provider/ports";
-import { controlRequest, mayHaveLostApi } from "../../../../../provider/run/connection/control-request";
+import {
+  controlRequest,
+  mayHaveLostApi,
+} from "../../../../../provider/run/connection/control-request";
 
 describe("controlRequest", () => {
   type State = "responds" | "forbids" | "silent";
@@ -16,7 +19,11 @@ describe("controlRequest", () => {
     ["talos", { talos: "silent", kubernetes: "responds" }, "talos"],
     ["talos", { talos: "silent", kubernetes: "responds", isAwaited: true }, "talos"],
     ["talos", { talos: "silent", kubernetes: "responds", isDown: true }, "talos"],
-    ["talos", { talos: "silent", kubernetes: "responds", isAwaited: true, isDown: true }, undefined],
+    [
+      "talos",
+      { talos: "silent", kubernetes: "responds", isAwaited: true, isDown: true },
+      undefined,
+    ],
     ["kubernetes", { talos: "silent", kubernetes: "responds" }, undefined],
     ["kubernetes", { talos: "silent", kubernetes: "forbids" }, undefined],
     ["kubernetes", { talos: "silent", kubernetes: "silent" }, "both"],

@@ -50,7 +50,8 @@ describe("keepsQuorum", () => {
     "a short wait": [({ settle, start }) => settle(start().ports.clock.sleep(20_000)), false],
     "a long wait": [({ settle, start }) => settle(start().ports.clock.sleep(40_000)), true],
     "an election": [({ sim }) => (sim.etcd.term += 1), true],
-    "a member's restart": [({ sim, clock }) => clock.after(100, stop(sim, 2).start), true],
+    // It outlasts the retries of a dropped read.
+    "a member's restart": [({ sim, clock }) => clock.after(1_300, stop(sim, 2).start), true],
   };
   for (const [title, [happen, isRepeated]] of Object.entries(between))
     it(`${isRepeated ? "polls twice again" : "counts its earlier pass"} after ${title}`, async () => {
