@@ -73,10 +73,14 @@ export function failuresOfBlockers(findings: readonly Finding[]): CheckProblem[]
   }));
 }
 
-/** The rows that the problems take beyond what a screen grants each of their codes. Pulumi's prefix takes one. */
+/** Pulumi's prefix takes a row of each. */
+function rowsOf(problems: readonly CheckProblem[]): number {
+  return problems.reduce((sum, problem) => sum + 1 + countRows(describeProblem(problem)), 0);
+}
+
+/** The rows that the problems take beyond what a screen grants each of their codes. */
 export function excessRows(problems: readonly CheckProblem[]): number {
-  const rows = problems.reduce((sum, problem) => sum + 1 + countRows(describeProblem(problem)), 0);
-  return rows - rowsPerBlocker * new Set(problems.map(({ code }) => code)).size;
+  return rowsOf(problems) - rowsPerBlocker * new Set(problems.map(({ code }) => code)).size;
 }
 
 /** People open the newest failed job, so its error starts with the failure that has led to it. */
@@ -87,8 +91,22 @@ export function withLastFailure(
   const [first, ...others] = problems;
   const failure = findings.find(({ code }) => code === lastRunFailed);
   if (first === undefined || failure === undefined) return problems;
-  return [{ ...first, text: msg`${describeLastFailure(failure)}\n${first.text}` }, ...others];
+  const withFailure = (message: string): readonly CheckProblem[] => [
+    { ...first, text: msg`${describeLastFailure({ ...failure, message })}\n${first.text}` },
+    ...others,
+  ];
+  // The failed job and `status` have all the evidence. Records without a headline have nothing else.
+  const { headline = failure.message, message } = failure;
+  let shown = message;
+  while (rowsOf(withFailure(shown)) > nextJobRows && shown.length > headline.length + minEvidence)
+    shown = `${shown.slice(0, shown.lastIndexOf(" ", shown.length - 4))} …`;
+  return withFailure(shown);
 }
+
+const nextJobRows = 12;
+
+/** In characters: nearly two rows. */
+const minEvidence = 180;
 
 /** The way back is printed once: in the error of a refusal or of the retry, and otherwise in a warning. */
 export function withoutRepeatedAdvice(

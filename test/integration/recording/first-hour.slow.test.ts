@@ -114,7 +114,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     run("pulumi up");
     await show("The question", /Do you want to perform this update/);
     terminal.press("Up", "Enter");
-    await show("On the way", /2\/6 done/);
+    await show("On the way", /10\/14 done/);
     terminal.press("C-c");
     // The table above it may already show the final status.
     await show("Ctrl-C", /System Messages\n.*\n.*\n/, /System Messages(?:\n.+)+/);

@@ -8,7 +8,9 @@ import {
   failuresOfRefusals,
   isUnreachable,
   renderFailures,
+  withLastFailure,
 } from "../../../../../provider/lifecycle/engine/failures";
+import { countRows } from "../../../../../provider/findings/rows";
 import { PortError } from "../../../../../provider/ports";
 import type { Finding, Severity } from "../../../../../provider/model/plan";
 import { unreachable } from "../support/fake-dependencies";
@@ -64,5 +66,17 @@ describe("describeFinding", () => {
 
   it("has no prefix for a cluster-wide finding", () => {
     assert.match(render(describeFinding(finding("note"))), /^The budget/);
+  });
+});
+
+describe("withLastFailure", () => {
+  it("cuts long evidence, but neither the headline nor the advice", () => {
+    const headline = "Talos 1.13.14 broke workloads on w-1.";
+    const message = `${headline} ${"A pod is not ready. ".repeat(50)}`.trim();
+    const failure = { ...finding("warning"), code: "last-run-failed", headline, message };
+    const [problem] = withLastFailure([{ text: "It is held.\n".repeat(4).trim() }], [failure]);
+    const text = render(problem?.text ?? "");
+    assert.ok(countRows(text) <= 12, text);
+    assert.match(text, /^Talos.* w-1\.\nA pod .*…\nAdd a replica\.\nIt is held/);
   });
 });
