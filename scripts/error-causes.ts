@@ -220,7 +220,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   ],
   LAST_REPLICA_NOT_BACK: ["The workload's replacement pod did not become ready after the drain."],
   LEASE_FORBIDDEN: [
-    "Your kubeconfig lacks the [permissions](rules.md#kubernetes-permissions) for the Lease.",
+    "Your kubeconfig lacks the [permissions](cluster-access.md#kubernetes-permissions) for the Lease.",
   ],
   LEASE_HELD: [
     [
@@ -294,7 +294,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     "Another node or etcd member is unhealthy, the drain is blocked, the node did not come back, or the run was stopped.",
   ],
   ROLLED_BACK: [
-    "`rollbackOnFailure` has undone a change, and [the evidence](operations.md#something-fails-after-a-change) holds it.",
+    "`rollbackOnFailure` has undone a change, and [the evidence](regressions.md#what-is-rolled-back) holds it.",
     ["A workload or a health check has recovered after the first rollback.", { released: "yes" }],
   ],
   RUN_BROKE: ["The run threw an unexpected exception."],
