@@ -234,6 +234,9 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   LEASE_TAKEOVER_UNSAFE: [
     "The previous run did not release the Lease, and a node is still upgrading, booting or down.",
   ],
+  CONNECTION_LOST: [
+    "This machine has lost its network or its VPN, or the only node through which it reaches the cluster has not come back.",
+  ],
   LEASE_UNPROVEN: ["The Kubernetes API was unreachable for so long that the Lease expired."],
   NODE_FELL_BACK: [
     "The new installation did not boot.",

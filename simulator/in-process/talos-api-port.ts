@@ -61,7 +61,7 @@ export function talosApiPort(sim: SimulatedCluster, lifetime: ProcessLifetime): 
         ...inventoryOf(sim, found),
         extensions: extensionsOf(found).map(({ name }) => name),
       }));
-      return (await unlessPortError(read)) ?? {};
+      return (await unlessPortError(read)) ?? { isIncomplete: true };
     },
     members: (node = anyEndpoint(sim)) =>
       query(node, (found) => discoveredNodes(sim, found).map(discovered)),

@@ -46,8 +46,9 @@ describe("the inventory of a simulated node", () => {
     const read = async (address = worker): Promise<Inventory> => {
       const stored: unknown = JSON.parse(JSON.stringify(await client.inventory(address)));
       const inProcess = await cluster.settle(cluster.ports.talos.inventory(address));
-      for (const each of [inProcess, inventorySchema.parse(stored)])
-        assert.deepEqual(JSON.parse(JSON.stringify(each)), stored);
+      assert.deepEqual(JSON.parse(JSON.stringify(inProcess)), stored);
+      if (!inProcess.isIncomplete)
+        assert.deepEqual(JSON.parse(JSON.stringify(inventorySchema.parse(stored))), stored);
       return inProcess;
     };
     return { ...cluster, read };
@@ -92,6 +93,6 @@ describe("the inventory of a simulated node", () => {
   });
 
   it("is empty for a node that does not respond", async () => {
-    assert.deepEqual(await (await open()).read("10.5.0.99"), {});
+    assert.deepEqual(await (await open()).read("10.5.0.99"), { isIncomplete: true });
   });
 });
