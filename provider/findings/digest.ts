@@ -4,7 +4,7 @@ import type { Finding } from "../model/plan";
 import { groupBy } from "../model/text";
 import { describeFinding } from "./describe";
 import { effectTable, isEffect } from "./effects";
-import { importanceOf, type Importance, importances } from "./importance";
+import { importanceOf, type Importance, importances, isNoteLevel } from "./importance";
 import { mergeFindings, mergeMessages, objectsOf } from "./merge";
 import { countRows, screenColumns } from "./rows";
 
@@ -29,6 +29,8 @@ export const rowsPerBlocker = 5;
 type Form =
   /** One paragraph for each different remedy. */
   | "full"
+  /** Each different message, without its remedy. */
+  | "statements"
   /** One paragraph, with the first remedy. */
   | "merged"
   /** The first sentence of the message, and the remedy. */
@@ -45,6 +47,7 @@ type Form =
 const steps: readonly (readonly [Importance, Form])[] = [
   ["routine", "message"],
   ["note", "message"],
+  ["change", "statements"],
   ["routine", "code"],
   ["note", "sentence"],
   ["warning", "merged"],
@@ -54,6 +57,8 @@ const steps: readonly (readonly [Importance, Form])[] = [
   ["warning", "message"],
   ["warning", "sentence"],
   ["warning", "row"],
+  ["change", "sentence"],
+  ["change", "code"],
   ["vital", "brief"],
   ["blocker", "brief"],
   ["vital", "sentence"],
@@ -89,8 +94,7 @@ export function digestFindings(findings: readonly Finding[], maxRows: number): D
       if (kind.findings[0].code !== lastRunFailed) kinds[index] = inForm(kind.findings, form);
     }
   }
-  const isNote = ({ importance }: Kind): boolean =>
-    importance === "note" || importance === "routine";
+  const isNote = ({ importance }: Kind): boolean => isNoteLevel(importance);
   return {
     decisions: kinds.filter((kind) => !isNote(kind)).flatMap(({ shown }) => shown),
     effects,
@@ -143,6 +147,8 @@ function shorten(findings: Kind["findings"], form: Form): readonly Finding[] {
   switch (form) {
     case "full":
       return variants;
+    case "statements":
+      return variants.map((variant) => ({ ...variant, remedy: "" }));
     case "merged":
       return [merged];
     case "brief":

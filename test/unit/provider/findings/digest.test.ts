@@ -67,6 +67,18 @@ describe("digestFindings", () => {
     assert.deepEqual(commands, ["blocker-0-0", "blocker-1-0", "blocker-2-0", "blocker-3-0"]);
   });
 
+  it("names each add-on that will change before it explains a warning", () => {
+    const images = ["coredns:v1.14.2", "flannel:v0.28.1"];
+    const changes = images.map((image) => ({
+      code: "manifest-changes-workload",
+      severity: "note" as const,
+      message: `upgrade-k8s installs ${image}.`,
+      remedy: sentence,
+    }));
+    const text = textOf(digestFindings([...kinds(4, "warning"), ...kinds(9, "note"), ...changes], 14));
+    for (const image of images) assert.ok(text.includes(image), text);
+  });
+
   it("changes nothing that fits", () => {
     const findings = many(2, "any", "warning");
     const { decisions, isShortened } = digestFindings(findings, 14);
