@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../provider/lifecycle/engine/properties";
 import { baselineAnnotation } from "../../provider/model/fallback";
 import {
   installObjects,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../provider/lifecycle/engine/properties";
 import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import { runScenario } from "./runner/run-scenario";
 import { scenarioOf, type Trigger, type PlannedFault, type Scenario } from "./scenario/scenario";

@@ -7,7 +7,7 @@ import { readView } from "../../cli/plan/read-view";
 import { verdictOf as planVerdict } from "../../cli/plan/view";
 import { readStatus, verdictOf as statusVerdict } from "../../cli/status";
 import { parseRequest } from "../../provider/inputs/parse-request";
-import { requestedOf } from "../../provider/lifecycle/engine/outputs";
+import { requestedOf } from "../../provider/lifecycle/engine/properties";
 import { runInVirtualTime } from "../../simulator/in-process";
 import { startProcess } from "./runner/engine-process";
 

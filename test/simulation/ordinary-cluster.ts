@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../provider/lifecycle/engine/properties";
 import { pdbObject, workloadObject } from "../../simulator/cluster/add-ons/stateful-operators";
 import { injectObjects } from "../../simulator/cluster/defects/workload-defects";
 import { internalsOf } from "../../simulator/cluster/internals";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import type { Properties } from "../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../provider/lifecycle/engine/properties";
 import { attemptAnnotation, fallbackAnnotation } from "../../provider/model/fallback";
 import { parseRecord, recordText } from "../../provider/state/run-record";
 import { recordAnnotation } from "../../provider/ports/leases";

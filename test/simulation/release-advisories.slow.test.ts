@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parse, parseDocument, stringify } from "yaml";
 import { isFields } from "../../provider/model/fields";
-import type { Properties } from "../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../provider/lifecycle/engine/properties";
 import { watchInvariants } from "../../simulator/invariants";
 import { addExtensionService } from "../../simulator/cluster/add-ons/boards";
 import type { CreateClusterOptions } from "../../simulator/cluster/create-cluster";

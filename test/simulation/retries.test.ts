@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../provider/lifecycle/engine/properties";
 import { type Gate, openOutage, type Pause, type VersionHistory } from "../../provider/model/gate";
 import { injectDefect } from "../../simulator/cluster/defects/inject-defect";
 import { injectPlugin } from "../../simulator/cluster/defects/workload-defects";

@@ -1,5 +1,5 @@
 import type { Lifecycle } from "../../provider/lifecycle/engine/create-lifecycle";
-import type { Properties } from "../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../provider/lifecycle/engine/properties";
 import { virtualClock, type VirtualClock } from "../../simulator/cluster/clocks";
 import { createCluster, type CreateClusterOptions } from "../../simulator/cluster/create-cluster";
 import type { SimulatedCluster } from "../../simulator/cluster/types";

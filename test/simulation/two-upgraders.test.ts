@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../provider/lifecycle/engine/properties";
 import { attachChecker, type InvariantChecker } from "../../simulator/invariants";
 import { leaseHolders } from "./interrupts/check-cell";
 import { drive, codesOf, pass, type Running, startUp } from "./runner/runs";

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ChangedInputs } from "../../adapters/system/detailed-diff";
-import type { Properties } from "./outputs";
+import type { Properties } from "./properties";
 
 /**
  * What a preview shows of an update. The stored `plan` input is the plan of the last upgrade, which is finished, so

@@ -58,17 +58,10 @@ import {
   previewUpgrade,
   scopedRequest,
 } from "./preview";
-import {
-  type ComputedInputs,
-  differsFromState,
-  inputsOf,
-  isOutdated,
-  outputsFor,
-  type Properties,
-  readStoredState,
-  type StoredState,
-  withoutComputed,
-} from "./outputs";
+import { outputsFor } from "./outputs";
+import { type ComputedInputs, inputsOf, type Properties, withoutComputed } from "./properties";
+import { differsFromState, isOutdated } from "./state-differences";
+import { readStoredState, type StoredState } from "./stored-state";
 import {
   logBackup,
   logFromState,

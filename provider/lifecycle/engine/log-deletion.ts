@@ -6,7 +6,8 @@ import { readLeftovers } from "../../run/advice/leftovers";
 import type { Dependencies } from "../dependencies";
 import { requireRequest } from "./failures";
 import { logFindings } from "./log-findings";
-import { type Properties, inputsOf, readStoredState } from "./outputs";
+import { type Properties, inputsOf } from "./properties";
+import { readStoredState } from "./stored-state";
 
 /** Says what stays in the cluster. Changes nothing, and also works without a cluster. */
 export async function logDeletion(outputs: Properties, dependencies: Dependencies): Promise<void> {

@@ -20,7 +20,8 @@ import type { Dependencies, Progress } from "../dependencies";
 import { isLeaseHeldByOther } from "../../model/concurrent-run";
 import { describeProblem, failureOfError } from "./failures";
 import type { Preview } from "./preview";
-import type { Properties, StoredState } from "./outputs";
+import type { Properties } from "./properties";
+import type { StoredState } from "./stored-state";
 import {
   describeRevert,
   sameProgramWarning,

@@ -19,7 +19,7 @@ import { distinctWebhooks, type Webhook } from "../../run/notify/webhooks";
 import { readTalosconfig } from "../connect/read-access";
 import type { Dependencies, OpenCluster } from "../dependencies";
 import { type CheckProblem, describeProblem } from "./failures";
-import type { Properties } from "./outputs";
+import type { Properties } from "./properties";
 
 /** Why a `pulumi up` failed without starting a run. */
 interface Refusal {

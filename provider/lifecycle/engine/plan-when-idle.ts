@@ -15,7 +15,7 @@ import {
 import type { Dependencies, OpenCluster } from "../dependencies";
 import { type PatchChoice, runPatches } from "./choose-patches";
 import { isRefusedForConcurrentRun, mayBeActive } from "./explain-concurrent-run";
-import type { StoredState } from "./outputs";
+import type { StoredState } from "./stored-state";
 import { planUpgrade } from "./plan-upgrade";
 import type { Request } from "../../model/request";
 import type { Stopping } from "../../ports/external";

@@ -1,7 +1,7 @@
 import type { Request } from "../../model/request";
 import { apiServerVersionsOf, type ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, lowestVersion, parseVersion, type Version } from "../../model/version";
-import type { StoredState } from "./outputs";
+import type { StoredState } from "./stored-state";
 
 /** Machine configurations name the Kubernetes images, and Talos accepts older ones (siderolabs/talos#11754). */
 export function storedConfigurationsAdvice(version: Version): string {

@@ -20,13 +20,10 @@ import { nodeIdReader } from "../../observe/node-ids";
 import { withLastBackup } from "./add-last-backup";
 import type { Dependencies, OpenCluster, Progress } from "../dependencies";
 import { readLastFailure } from "./last-failure";
-import {
-  failureAfter,
-  outputsAfterRun,
-  type Properties,
-  type StoredState,
-  withoutComputed,
-} from "./outputs";
+import { outputsAfterRun } from "./outputs";
+import { failureAfter } from "./partial-failure";
+import { type Properties, withoutComputed } from "./properties";
+import type { StoredState } from "./stored-state";
 import { type GateCheck, openGateCheck } from "./gate-check";
 import { pausedGate, windowGate } from "./read-gate";
 import {

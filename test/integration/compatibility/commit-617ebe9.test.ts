@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { parseRequest } from "../../../provider/inputs/parse-request";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { Gate, VersionHistory } from "../../../provider/model/gate";
 import type { StackUpdate } from "../../../provider/ports/stacks";
 import { installInventedOperator } from "../../../simulator/cluster/add-ons/invented-operator";

@@ -18,7 +18,7 @@ import {
   type LeaseObject,
 } from "../../../provider/adapters/kubernetes/kubernetes-leases";
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
-import { readStoredState } from "../../../provider/lifecycle/engine/outputs";
+import { readStoredState } from "../../../provider/lifecycle/engine/stored-state";
 import { cordonAnnotation } from "../../../provider/model/node";
 import { attemptAnnotation, fallbackAnnotation } from "../../../provider/model/fallback";
 import { readAttempt, readFallback } from "../../../provider/state/fallbacks";

@@ -5,7 +5,7 @@ import {
   leaseFacts,
   type LeaseObject,
 } from "../../../provider/adapters/kubernetes/kubernetes-leases";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { Gate } from "../../../provider/model/gate";
 import type { StackUpdate } from "../../../provider/ports/stacks";
 import { projectRoot } from "../../../scripts/project-root";

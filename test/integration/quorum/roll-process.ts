@@ -1,5 +1,5 @@
 import { v1 } from "../../../provider/lifecycle";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { newStack, type Outcome, up } from "../../simulation/runner/pulumi";
 
 /** Result and output of the run. */

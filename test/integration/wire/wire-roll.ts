@@ -7,7 +7,7 @@ import { render } from "../../../provider/errors/render";
 import type { ErrorCode } from "../../../provider/errors/catalogue";
 import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import { createLifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
-import { PartialFailure } from "../../../provider/lifecycle/engine/outputs";
+import { PartialFailure } from "../../../provider/lifecycle/engine/partial-failure";
 import { withTalosctl } from "../../../provider/lifecycle/connect/with-talosctl";
 import { dependencies } from "../../../provider/lifecycle";
 import type { Clock, Reporter } from "../../../provider/ports";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { installClusterAutoscaler } from "../../../simulator/cluster/add-ons/autoscalers";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import {

@@ -1,4 +1,4 @@
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
 import { pdbObject, workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
 import {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import type { SimulatedNode } from "../../../simulator/cluster/types";

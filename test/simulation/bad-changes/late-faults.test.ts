@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { pdbObject } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { crashingPlugin } from "../../../simulator/cluster/defects/passive-defects";
 import {

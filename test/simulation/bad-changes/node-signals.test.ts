@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { setPressure } from "../../../simulator/cluster/defects/node-pressure";
 import { armFault } from "../../../simulator/cluster/faults";

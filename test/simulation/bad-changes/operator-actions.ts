@@ -1,4 +1,4 @@
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { installClusterAutoscaler } from "../../../simulator/cluster/add-ons/autoscalers";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { joinWorker } from "../../../simulator/cluster/node/join-and-leave";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { injectObjects } from "../../../simulator/cluster/defects/workload-defects";
 import { armFault } from "../../../simulator/cluster/faults";
 import { nodeNameOf } from "../../../simulator/cluster/kubernetes/read-objects";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { armFault } from "../../../simulator/cluster/faults";
 import { existingStack, type Stack, versions, worker } from "../cases/existing-stack";
 

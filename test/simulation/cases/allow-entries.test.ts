@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { entryKinds, type EntryName } from "../../../provider/errors/allow-entries";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { deployment, injectObjects } from "../../../simulator/cluster/defects/workload-defects";
 import { pastedSettings } from "../../support/paste";

@@ -1,5 +1,5 @@
 import type { EntryName } from "../../../provider/errors/allow-entries";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { vanillaSchematic } from "../../../provider/model/images";
 import { pdbObject } from "../../../simulator/cluster/add-ons/stateful-operators";
 import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";

@@ -1,4 +1,4 @@
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { Failure } from "../../../provider/lifecycle/engine/failures";
 import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";

@@ -3,7 +3,7 @@ import { planAsMarkdown } from "../../../cli/plan/plan-markdown";
 import { readView } from "../../../cli/plan/read-view";
 import { describeStatus, readStatus } from "../../../cli/status";
 import { parseRequest } from "../../../provider/inputs/parse-request";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { paceOf } from "../../../provider/plan/lines/estimate";
 import { startProcess } from "../runner/engine-process";
 import { destroy } from "../runner/pulumi";

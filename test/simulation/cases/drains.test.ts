@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { installAdmissionWebhook } from "../../../simulator/cluster/add-ons/admission-webhook";
 import { installCiRunners } from "../../../simulator/cluster/add-ons/ci-runners";
 import { installCloudNativePg } from "../../../simulator/cluster/add-ons/cloudnative-pg";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import semver from "semver";
 import { readCopy } from "../../../cli/rehearse/cluster-copy";
 import { differenceInPlan } from "../../../cli/rehearse/run-scenario";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { previewUpgrade } from "../../../provider/lifecycle/engine/preview";
 import { vanillaSchematic } from "../../../provider/model/images";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import { stageConfiguration } from "../../../simulator/cluster/machine-configuration/stage";
 import { talosconfig } from "../runner/fixture";

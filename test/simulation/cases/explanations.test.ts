@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readStoredState } from "../../../provider/lifecycle/engine/outputs";
+import { readStoredState } from "../../../provider/lifecycle/engine/stored-state";
 import { blamedVersions } from "../../../provider/model/gate";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { crashingPlugin } from "../../../simulator/cluster/defects/passive-defects";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { installObjects, pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
 import { installLoadBalancer } from "../../../simulator/cluster/add-ons/load-balancer";
 import { workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";

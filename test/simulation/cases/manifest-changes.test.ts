@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { removeWithPods } from "../../../simulator/cluster/defects/workload-defects";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { overrideCommandsIn, withConfigCommands } from "../runner/config-commands";
 import { simulatedStack } from "../simulated-stack";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 
 const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { ExternalRequest } from "../../../provider/ports/external";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
@@ -64,6 +64,16 @@ async function notifyingStack() {
   };
 }
 
+type NotifyingStack = Awaited<ReturnType<typeof notifyingStack>>;
+
+/** A stack whose upgrade has been refused, and reported, once. */
+async function refusedStack(): Promise<NotifyingStack> {
+  const stack = await notifyingStack();
+  stack.block();
+  assert.equal(await stack.nextJob(upgrade), 1);
+  return stack;
+}
+
 describe("a refused pulumi up", () => {
   it("sends the stack and the whole error, unlike a preview, and runs no command", async () => {
     const { up, block, messages, receiver, settle, start, state } = await notifyingStack();
@@ -77,15 +87,32 @@ describe("a refused pulumi up", () => {
     assert.equal(receiver.commands, 0);
   });
 
-  it("is repeated only after a day, a success or a change, and by another stack", async () => {
-    const { nextJob, block, wait } = await notifyingStack();
-    block();
-    assert.deepEqual([await nextJob(upgrade), await nextJob(upgrade)], [1, 0]);
-    assert.equal(await nextJob({ ...upgrade, __urn: urn("other") }), 1);
-    assert.deepEqual([await nextJob({ talosVersion: "1.13.3" }), await nextJob(upgrade)], [1, 0]);
-    await wait(24 * hour);
-    assert.deepEqual([await nextJob(upgrade), await nextJob(), await nextJob(upgrade)], [1, 0, 1]);
+  it("is not reported again by the next job", async () => {
+    const { nextJob } = await refusedStack();
+    assert.equal(await nextJob(upgrade), 0);
   });
+
+  const reasonsToRepeat: Record<string, (stack: NotifyingStack) => Promise<unknown>> = {
+    "a day": ({ wait }) => wait(24 * hour),
+    "a job that succeeded": ({ nextJob }) => nextJob(),
+    "a request for another version": ({ nextJob }) => nextJob({ talosVersion: "1.13.3" }),
+  };
+  for (const [reason, happen] of Object.entries(reasonsToRepeat))
+    it(`is reported again after ${reason}`, async () => {
+      const stack = await refusedStack();
+      await happen(stack);
+      assert.equal(await stack.nextJob(upgrade), 1);
+    });
+
+  const otherRequests = {
+    "another version": { talosVersion: "1.13.3" },
+    "another stack": { ...upgrade, __urn: urn("other") },
+  };
+  for (const [title, request] of Object.entries(otherRequests))
+    it(`is reported separately for ${title}`, async () => {
+      const { nextJob } = await refusedStack();
+      assert.equal(await nextJob(request), 1);
+    });
 
   it("warns of a failed delivery, and tries again with the next job", async () => {
     const { nextJob, block, receiver, warnings } = await notifyingStack();
@@ -94,17 +121,19 @@ describe("a refused pulumi up", () => {
     await nextJob(upgrade);
     assert.match(warnings.join(), /chat\.example returned status 500/);
     receiver.status = 200;
-    assert.deepEqual([await nextJob(upgrade), await nextJob(upgrade)], [1, 0]);
+    assert.equal(await nextJob(upgrade), 1, "the job after the failed delivery");
+    assert.equal(await nextJob(upgrade), 0, "the job after the delivery");
   });
 
   it("reports each outage of the cluster once", async () => {
     const { sim, nextJob } = await notifyingStack();
     const job = () => nextJob({ onUnreachable: "fail" });
-    for (let outages = 0; outages < 2; outages += 1) {
+    for (const outage of ["the first outage", "the second outage"]) {
       const clear = armFault(sim, { kind: "kubernetes-api-away" });
-      assert.deepEqual([await job(), await job()], [1, 0]);
+      assert.equal(await job(), 1, `the first job in ${outage}`);
+      assert.equal(await job(), 0, `the second job in ${outage}`);
       clear();
-      assert.equal(await job(), 0);
+      assert.equal(await job(), 0, `the job after ${outage}`);
     }
   });
 
@@ -128,29 +157,43 @@ describe("a refused pulumi up", () => {
 
 describe("an overdue node", () => {
   for (const kind of ["node-stays-down", "kubelet-not-ready"] as const)
-    it(`is reported early, ends the silences, and is not reported every hour: ${kind}`, async () => {
-      const { sim, clock, up, messages, moments, downAt, isSilenced, nextJob } =
-        await notifyingStack();
+    describe(kind, () => {
       const request = { ...upgrade, silences };
-      const arm = (): void => {
-        if (Number.isNaN(downAt(worker))) return;
-        sim.listeners.delete(arm);
-        armFault(sim, { kind, node: worker });
-      };
-      if (kind === "node-stays-down") armFault(sim, { kind, node: worker });
-      else sim.listeners.add(arm);
-      const { text } = await up(request);
-      assert.deepEqual(moments(), ["overdue", "afterRun"]);
-      const [overdue = assert.fail(), failure] = messages;
-      assert.equal(overdue.body["node"], worker);
-      assert.ok(overdue.at - downAt(worker) < 7 * minute);
-      assert.equal(failure?.body["error"], text);
-      assert.match(text, /read-backup --stack prod \S+\.evidence\.txt/);
-      await nextJob(request);
-      assert.deepEqual([await nextJob(request), await nextJob(request)], [0, 0]);
-      assert.equal(isSilenced(overdue.at - minute), true);
-      for (let at = overdue.at + 10_000; at < clock.now(); at += minute)
-        assert.equal(isSilenced(at), false);
+      let stack: NotifyingStack;
+      let error: string;
+
+      beforeEach(async () => {
+        stack = await notifyingStack();
+        const { sim, downAt } = stack;
+        const armAfterShutdown = (): void => {
+          if (Number.isNaN(downAt(worker))) return;
+          sim.listeners.delete(armAfterShutdown);
+          armFault(sim, { kind, node: worker });
+        };
+        if (kind === "node-stays-down") armFault(sim, { kind, node: worker });
+        else sim.listeners.add(armAfterShutdown);
+        error = (await stack.up(request)).text;
+      });
+
+      it("is reported long before the run fails, and then with the error and its evidence", () => {
+        assert.deepEqual(stack.moments(), ["overdue", "afterRun"]);
+        const [overdue = assert.fail(), failure] = stack.messages;
+        assert.equal(overdue.body["node"], worker);
+        assert.ok(overdue.at - stack.downAt(worker) < 7 * minute);
+        assert.equal(failure?.body["error"], error);
+        assert.match(error, /read-backup --stack prod \S+\.evidence\.txt/);
+      });
+
+      it("is not silenced once it has been reported, nor reported every hour", async () => {
+        const { nextJob, isSilenced, messages, clock } = stack;
+        const reportedAt = messages[0]?.at ?? assert.fail();
+        await nextJob(request);
+        for (const job of ["third", "fourth"])
+          assert.equal(await nextJob(request), 0, `the ${job} job`);
+        assert.equal(isSilenced(reportedAt - minute), true);
+        for (let at = reportedAt + 10_000; at < clock.now(); at += minute)
+          assert.equal(isSilenced(at), false);
+      });
     });
 
   it("that was only slow leaves the next node silenced", async () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import semver from "semver";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { builtInMatrix } from "../../../provider/releases/matrix";
 import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process";
 import { memoryFiles } from "../../../simulator/in-process/memory-files";

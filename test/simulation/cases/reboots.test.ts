@@ -4,7 +4,7 @@ import { anonymized } from "../../../cli/rehearse/copy/anonymize";
 import { differenceInPlan, runScenario } from "../../../cli/rehearse/run-scenario";
 import { distinctScenarios } from "../../../cli/rehearse/scenarios";
 import { parseRequest } from "../../../provider/inputs/parse-request";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { previewUpgrade } from "../../../provider/lifecycle/engine/preview";
 import { armFault } from "../../../simulator/cluster/faults";
 import { internalsOf } from "../../../simulator/cluster/internals";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { surgeObstacles } from "../../../provider/model/surge";
 import { installObjects, pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
 import { pdbObject } from "../../../simulator/cluster/add-ons/stateful-operators";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { attemptAnnotation } from "../../../provider/model/fallback";
 import { pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";

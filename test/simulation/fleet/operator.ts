@@ -1,4 +1,4 @@
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { simulationEpoch } from "../../../simulator/cluster/clocks";
 import { rollback } from "../../../simulator/cluster/operations/power";
 import { actAs } from "../../../simulator/cluster/record";

@@ -1,5 +1,5 @@
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { fieldsOf } from "../../../provider/model/fields";
 import type { VirtualClock } from "../../../simulator/cluster/clocks";
 import { injectPlugin } from "../../../simulator/cluster/defects/workload-defects";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
 import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import type { DefectOf } from "../../../simulator/cluster/defects/defect";

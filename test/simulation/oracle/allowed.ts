@@ -1,4 +1,4 @@
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 
 /** The entries of `allow`, without a version that the request names. Parsed independently of the code under test. */
 export function allowedEntries(request: Properties): readonly string[] {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { cordonedNodes } from "../node-objects";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { taintedNodes } from "../../../simulator/invariants/conduct";
 import { cordonAnnotation } from "../../../provider/model/node";
 import {

@@ -1,4 +1,4 @@
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
 import { lockAnnotation } from "../../../provider/model/node";
 import { internalsOf } from "../../../simulator/cluster/internals";

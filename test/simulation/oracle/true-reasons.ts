@@ -1,5 +1,5 @@
 import semver from "semver";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { ErrorCode } from "../../../provider/errors/catalogue";
 import { replicasOf, volumesOf } from "../../../simulator/cluster/add-ons/longhorn-volumes";
 import {

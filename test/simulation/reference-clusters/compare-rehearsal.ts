@@ -5,7 +5,7 @@ import { parseSavedCluster } from "../../../cli/rehearse/copy/schema";
 import { summarize } from "../../../cli/rehearse/summary";
 import { differenceInPlan, runScenario } from "../../../cli/rehearse/run-scenario";
 import { parseRequest } from "../../../provider/inputs/parse-request";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { UpgradeReport } from "../../../provider/model/state";
 import { observe } from "../../../provider/observe/observe";
 import { makePlan } from "../../../provider/plan/make-plan";

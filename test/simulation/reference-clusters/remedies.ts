@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { communityInstaller } from "../../../simulator/cluster/add-ons/boards";
 import { setConfigurationValue } from "../../../simulator/cluster/machine-configuration/set-value";
 import { setCiliumManifest } from "../../../simulator/cluster/add-ons/cilium";

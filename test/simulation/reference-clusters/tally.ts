@@ -1,5 +1,5 @@
 import { drawScenario, StoppedHalfWay, upgradeUnattended } from "./upgrade-cluster";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 
 /** How fault-free upgrades of reference clusters ended. */
 export interface Tally {

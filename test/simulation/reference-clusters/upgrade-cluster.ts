@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { watchInvariants } from "../../../simulator/invariants";
 import { harmOf } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { internalsOf } from "../../../simulator/cluster/internals";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { withConfigCommands, withPrintedEntry } from "../runner/config-commands";
 import { bad, before, fixed, type RepairStack, repairStack } from "./repair-stack";
 import { byHand } from "../bad-changes/operator";

@@ -1,4 +1,4 @@
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 
 /** The request after the user has pasted every `pulumi config set` command of the text, except those that dispute a check. */
 export function withConfigCommands(request: Properties, text: string): Properties {

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { StopReason, ExternalRequest } from "../../../provider/ports/external";
 import { memoryFiles, type MemoryFiles } from "../../../simulator/in-process/memory-files";
 import { createCluster } from "../../../simulator/cluster/create-cluster";

@@ -1,4 +1,4 @@
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { Reason } from "./pulumi";
 
 /** Applies the advice in the errors, as an operator would. Changes only the settings that their text names. */

@@ -2,7 +2,8 @@ import type { ErrorValues } from "../../../provider/errors/error-entry";
 import type { ErrorCode } from "../../../provider/errors/catalogue";
 import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
-import { PartialFailure, type Properties } from "../../../provider/lifecycle/engine/outputs";
+import { PartialFailure } from "../../../provider/lifecycle/engine/partial-failure";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { fieldsOf } from "../../../provider/model/fields";
 
 /** What Pulumi stores about our resource between runs. */

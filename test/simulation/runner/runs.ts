@@ -1,5 +1,5 @@
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { ShutdownHandler } from "../../../provider/lifecycle/dependencies";
 import type { StopReason } from "../../../provider/ports/external";
 import { shutdownTimeoutMs } from "../../../provider/adapters/system/shutdown-handler";

@@ -6,7 +6,7 @@ import {
   defaultClusterOptions,
 } from "../../../simulator/cluster/create-cluster";
 import type { WorkloadOptions, SimulatedCluster } from "../../../simulator/cluster/types";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { choose, happens, oneOf } from "./choose";
 
 interface Pair {

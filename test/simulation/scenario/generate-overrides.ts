@@ -1,5 +1,5 @@
 import semver from "semver";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { isSupportedPair } from "../../../simulator/invariants/versions";

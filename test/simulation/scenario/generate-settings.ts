@@ -1,4 +1,4 @@
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import description from "../../support/invented-add-on.json";
 import { happens } from "./choose";

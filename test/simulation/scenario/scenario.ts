@@ -1,4 +1,4 @@
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
 import type { Fault } from "../../../simulator/cluster/fault";
 import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";

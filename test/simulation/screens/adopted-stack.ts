@@ -6,7 +6,7 @@ import { openScreen } from "../../../provider/errors/screen";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { createLifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
 import { requireRequest } from "../../../provider/lifecycle/engine/failures";
-import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import { plainPaint } from "../../unit/cli/command-line/paint";
 import { startProcess } from "../runner/engine-process";

@@ -1,5 +1,5 @@
 import { minuteMs } from "../applications";
-import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../../provider/lifecycle/engine/properties";
 import type { Row } from "./row";
 import type { OpenRow, Job } from "./open-row";
 import { pauseAnnotation } from "../../../../provider/state/pause";

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../../provider/lifecycle/engine/properties";
 import { pauseImage } from "../../../../simulator/cluster/add-ons/install-objects";
 import { isActive, isPodReady } from "../../../../simulator/cluster/kubernetes/read-objects";
 import { taintedNodes } from "../../../../simulator/invariants/conduct";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import semver from "semver";
-import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../../provider/lifecycle/engine/properties";
 import { ownedBy } from "../../../../simulator/cluster/kubernetes/owners";
 import { templateOf } from "../../../../simulator/cluster/kubernetes/pods";
 import { findNode } from "../../../../simulator/cluster/nodes";

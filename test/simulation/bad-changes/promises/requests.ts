@@ -1,4 +1,4 @@
-import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../../provider/lifecycle/engine/properties";
 import { versions } from "../../cases/existing-stack";
 import type { Row } from "./row";
 

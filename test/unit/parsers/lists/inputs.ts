@@ -4,7 +4,7 @@ import { readAllowance } from "../../../../provider/inputs/run-arguments";
 import { parseSchematic } from "../../../../provider/inputs/schematic/canonical-schematic";
 import { readParallelism } from "../../../../provider/inputs/fields";
 import { parseMatrixAdditions } from "../../../../provider/inputs/support-matrix-file";
-import { inputsOf, withoutComputed } from "../../../../provider/lifecycle/engine/outputs";
+import { inputsOf, withoutComputed } from "../../../../provider/lifecycle/engine/properties";
 import { readPair, readSize } from "../../../../cli/path/path-summary";
 import { readHazards } from "../../../../cli/command-line/describe-refusals";
 import { parseCommandLine } from "../../../../cli/command-line/parse-command-line";

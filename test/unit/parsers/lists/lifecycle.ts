@@ -1,11 +1,9 @@
 import { memoryFiles } from "../../../../simulator/in-process/memory-files";
 import { memoryLeases } from "../../provider/lifecycle/support/memory-leases";
 import { readDurations } from "../../../../provider/lifecycle/connect/durations-file";
-import {
-  differsFromState,
-  outputsFor,
-  readStoredState,
-} from "../../../../provider/lifecycle/engine/outputs";
+import { outputsFor } from "../../../../provider/lifecycle/engine/outputs";
+import { differsFromState } from "../../../../provider/lifecycle/engine/state-differences";
+import { readStoredState } from "../../../../provider/lifecycle/engine/stored-state";
 import { readMirrors, readPace } from "../../../../provider/adapters/system/environment";
 import { unusedRetryWarnings } from "../../../../provider/plan/fallbacks";
 import { unresolvedFallbacks } from "../../../../provider/state/fallbacks";

@@ -75,7 +75,9 @@ describe("digestFindings", () => {
       message: `upgrade-k8s installs ${image}.`,
       remedy: sentence,
     }));
-    const text = textOf(digestFindings([...kinds(4, "warning"), ...kinds(9, "note"), ...changes], 14));
+    const text = textOf(
+      digestFindings([...kinds(4, "warning"), ...kinds(9, "note"), ...changes], 14),
+    );
     for (const image of images) assert.ok(text.includes(image), text);
   });
 

@@ -7,7 +7,7 @@ import {
   createLifecycle,
   type Lifecycle,
 } from "../../../../provider/lifecycle/engine/create-lifecycle";
-import { PartialFailure } from "../../../../provider/lifecycle/engine/outputs";
+import { PartialFailure } from "../../../../provider/lifecycle/engine/partial-failure";
 import { buildSnapshot, clusterUid, withNode } from "../../../support/snapshot-builder";
 import {
   fakeEnvironment,

@@ -5,7 +5,7 @@ import {
   createLifecycle,
   type Lifecycle,
 } from "../../../../provider/lifecycle/engine/create-lifecycle";
-import { readStoredState } from "../../../../provider/lifecycle/engine/outputs";
+import { readStoredState } from "../../../../provider/lifecycle/engine/stored-state";
 import { projectRoot } from "../../../../scripts/project-root";
 import { fakeEnvironment, type FakeEnvironment } from "./support/fake-dependencies";
 

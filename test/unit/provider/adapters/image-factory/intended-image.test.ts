@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { checkReleases } from "../../../../../provider/adapters/image-factory/check-releases";
 import { renderScreen } from "../../../../../provider/errors/screen";
 import { parseRequest } from "../../../../../provider/inputs/parse-request";
-import type { Properties } from "../../../../../provider/lifecycle/engine/outputs";
+import type { Properties } from "../../../../../provider/lifecycle/engine/properties";
 import { vanillaSchematic } from "../../../../../provider/model/images";
 import type { Node } from "../../../../../provider/model/node";
 import { readExtensions } from "../../../../../provider/observe/build-node";

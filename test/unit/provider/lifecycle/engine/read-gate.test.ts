@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { createLifecycle } from "../../../../../provider/lifecycle/engine/create-lifecycle";
-import { PartialFailure, type Properties } from "../../../../../provider/lifecycle/engine/outputs";
+import { PartialFailure } from "../../../../../provider/lifecycle/engine/partial-failure";
+import type { Properties } from "../../../../../provider/lifecycle/engine/properties";
 import type { Gate, VersionHistory } from "../../../../../provider/model/gate";
 import type { StackExport } from "../../../../../provider/ports/stacks";
 import { buildSnapshot, clusterUid, withNode } from "../../../../support/snapshot-builder";
