@@ -249,7 +249,8 @@ describe("hooks in a run", () => {
       );
       // The reason is also passed to commands as an environment variable.
       assert.equal(facts["reason"]?.length, 2_000);
-      assert.match(text, /^demo: upgrade stopped .*Talos 1\.12\.0, .* to [^]*rebalancing/);
+      assert.ok(text.startsWith(`demo: ${result.error.message.split("\n", 1).join("")}`));
+      for (const part of ["rebalancing", "Talos 1.12.0"]) assert.ok(text.includes(part), part);
       assert.ok(result.error.message.includes(next));
       assert.equal(facts["error"], renderScreen(result.error.text, undefined));
       assert.ok(bodies.slice(0, -1).every((body) => !/[A-Z]+_[A-Z]+/.test(body["text"] ?? "")));

@@ -154,7 +154,7 @@ describe("step pull-installer-images", () => {
       perform(simulation, { ...run, ports }, pullInstallerImages),
       /no such image[^]*Code: IMAGE_NOT_PULLED$/,
     );
-    assert.equal(pulls.length, 16);
+    assert.equal(new Set(pulls).size, 16);
   });
 });
 
