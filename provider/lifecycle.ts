@@ -84,7 +84,6 @@ const paced = pacedClock(clock, pace);
 /** @internal */
 export const dependencies: Dependencies = {
   clock: paced,
-  pace,
   leaseClock: countingSuspension(paced),
   files,
   inputContext: readInputContext,

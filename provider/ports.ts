@@ -437,6 +437,13 @@ export interface Clock {
    */
   timeOfDay?(): number;
   sleep(ms: number): Promise<void>;
+  /** The factor by which `sleep` is shortened for the simulator. Default: 1. */
+  readonly pace?: number | undefined;
+}
+
+/** Scales a fixed period for which something must keep working, as `sleep` would. Never use it for a deadline. */
+export function pacedMs({ pace = 1 }: Pick<Clock, "pace">, ms: number): number {
+  return ms * pace;
 }
 
 export function timeOfDay(clock: Pick<Clock, "now" | "timeOfDay">): number {

@@ -119,8 +119,6 @@ export interface OpenStopping extends Stopping {
 
 /** Everything external that the lifecycle uses. */
 export interface Dependencies {
-  /** The factor by which `clock` shortens its sleeps. Default: 1. */
-  readonly pace?: number;
   readonly clock: Clock;
   /** The clock for the Lease, which keeps expiring while this machine is suspended. Default: `clock`. */
   readonly leaseClock?: Clock;

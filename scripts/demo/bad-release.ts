@@ -5,7 +5,9 @@ import type { SimulatedCluster } from "../../simulator/cluster/types";
 import type { Scenario } from "./scenario";
 
 /** The settings under which the demo requests its bad release. The timeout only keeps it short. */
-export const rollbackSettings = { rollbackOnFailure: true, timeouts: { recoverySeconds: 40 } };
+export function rollbackSettings(recoverySeconds: number): Readonly<Record<string, unknown>> {
+  return { rollbackOnFailure: true, timeouts: { recoverySeconds } };
+}
 
 /** A newer patch of the scenario's target. Undefined without one, and for a control plane that a reboot takes down. */
 export function badReleaseOf({ to, controlPlanes }: Scenario): string | undefined {

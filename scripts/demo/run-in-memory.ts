@@ -13,6 +13,9 @@ import { inMemoryRun } from "../../cli/rehearse/in-memory-run";
 
 const backupDirectory = "/memory/backups";
 
+/** In virtual time. */
+const recoverySeconds = 40;
+
 /** Runs the scenario on the in-process simulator in virtual time, without binaries. Returns the exit code. */
 export async function runInMemory(
   scenario: Scenario,
@@ -47,7 +50,7 @@ export async function runInMemory(
   const requestBadRelease = async (): Promise<string | undefined> => {
     // The DaemonSet's pods must be ready before the upgrade.
     await settle(ports.clock.sleep(60_000));
-    const bad = requestOf(scenario, { ...rollbackSettings, talosVersion });
+    const bad = requestOf(scenario, { ...rollbackSettings(recoverySeconds), talosVersion });
     const outcome = await settle(runUpgrade(inMemoryRun(ports, bad)));
     if (outcome.kind !== "failed") return undefined;
     highlight(`${outcome.error.message}\n`);

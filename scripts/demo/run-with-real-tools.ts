@@ -78,8 +78,8 @@ export function openStack(
     hazards: hazardsOf(scenario),
     variables: {
       PULUMI_TALOS_UPGRADE_MIRRORS: mirrors,
-      // The simulator is faster than a real cluster, so poll more often.
-      PULUMI_TALOS_UPGRADE_PACE: "0.1",
+      // The simulator is faster than a real cluster, so poll more often and observe pods for less time.
+      PULUMI_TALOS_UPGRADE_PACE: "0.05",
       // The checkout may be in a temporary directory, where backups are otherwise refused.
       PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(directory, "tmp"),
       NO_PROXY: "127.0.0.1",
@@ -119,6 +119,9 @@ async function upgrade(
   await stack.show("preview", "--expect-no-changes");
 }
 
+/** The pace shortens no timeout. This is several minutes of simulated time. */
+const recoverySeconds = 5;
+
 /** False unless the release was stopped and rolled back, or the scenario has none. */
 async function tryBadRelease(
   scenario: Scenario,
@@ -128,7 +131,7 @@ async function tryBadRelease(
   const talosVersion = badReleaseOf(scenario);
   if (talosVersion === undefined) return true;
   const request = async (): Promise<string | undefined> => {
-    for (const [name, value] of Object.entries(rollbackSettings))
+    for (const [name, value] of Object.entries(rollbackSettings(recoverySeconds)))
       await stack.set({ [name]: JSON.stringify(value) });
     await stack.set({ talosVersion });
     print("$ pulumi up --yes --skip-preview");

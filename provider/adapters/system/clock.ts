@@ -23,9 +23,9 @@ export function countingSuspension(clock: Clock, uptimeSeconds: () => number = u
   };
 }
 
-/** Scales sleeps by `pace`, to poll the simulator faster than a real cluster. Time and deadlines are unaffected. */
+/** Scales sleeps and observation periods by `pace`, since the simulator is faster than a real cluster. Time and deadlines are unaffected. */
 export function pacedClock(clock: Clock, pace: number): Clock {
-  return { ...clock, sleep: (ms) => clock.sleep(ms * pace) };
+  return { ...clock, pace, sleep: (ms) => clock.sleep(ms * pace) };
 }
 
 /** Calls `callback` at an interval until the returned function is called. Does not keep the process alive. */

@@ -82,7 +82,7 @@ async function runAndReport(
   if (release.stopping.reason() === undefined)
     await dependencies.publishSchematic({ plan, request, snapshot });
   const display = await openDisplay(upgrade, dependencies);
-  const { pace = 1 } = dependencies;
+  const { pace = 1 } = dependencies.clock;
   if (pace < 1)
     display.recorder.reporter.warn(
       `PULUMI_TALOS_UPGRADE_PACE shortens this run's waits to ${Math.round(pace * 100)} %. Unset it unless this is the sandbox.`,

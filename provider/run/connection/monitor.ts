@@ -50,6 +50,7 @@ export class ConnectionMonitor implements Connection {
       now: () => this.time.now(),
       timeOfDay: () => timeOfDay(clock),
       sleep: (ms) => this.unlessLost(() => clock.sleep(ms)),
+      pace: clock.pace,
     };
     this.lost = new Promise((_resolve, reject) => {
       this.loss.signal.addEventListener("abort", () => reject(this.loss.signal.reason as Error));

@@ -1,5 +1,6 @@
 import { installerContents } from "../../model/images";
 import { controlPlaneNames, type KubernetesImages, type Node } from "../../model/node";
+import { pacedMs } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { type ComponentAt, readContainers } from "./component-containers";
@@ -54,7 +55,7 @@ export async function awaitComponents(
       ids.push(id ?? "unknown");
     }
     if (ids.join() !== running.ids) running = { ids: ids.join(), since: clock.now() };
-    if (clock.now() - running.since < steadyMs)
+    if (clock.now() - running.since < pacedMs(clock, steadyMs))
       return { kind: "waiting", reason: "its containers must keep running" };
     const server = await checkApiServer(run, node);
     return server.kind === "passed" ? checkPods(run, node.name, wanted) : server;

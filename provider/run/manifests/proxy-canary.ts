@@ -184,7 +184,8 @@ async function replacePod(
     if (replaced === undefined) return { kind: "waiting", reason: "its pod is being replaced" };
     // Only an observation that begins after the pod has settled tests its health port.
     const isSettled =
-      pod !== undefined && hasSettled(pod, { workingMs: (each) => workingMs(run, each) });
+      pod !== undefined &&
+      hasSettled(pod, { workingMs: (each) => workingMs(run, each), pace: run.ports.clock.pace });
     problems = await observeRollouts(run, recordedRollouts(run).filter(isKubeProxy));
     if (pod === undefined || pod.uid === replaced.uid)
       return { kind: "waiting", reason: "its pod is being replaced" };

@@ -1,3 +1,4 @@
+import { pacedMs } from "../../ports";
 import type { PodResponse } from "../../ports/pod-proxy";
 import type { RunState } from "../run-state";
 import { type PodFacts, restartCount } from "../../workloads/pod";
@@ -43,7 +44,8 @@ export async function hasLostHealthPort(
   pods: readonly PodFacts[],
 ): Promise<boolean> {
   if (!expectsHealthPort(run)) return false;
-  const started = pods.filter((pod) => restartCount(pod) > 0 || workingMs(run, pod) >= minSteadyMs);
+  const startMs = pacedMs(run.ports.clock, minSteadyMs);
+  const started = pods.filter((pod) => restartCount(pod) > 0 || workingMs(run, pod) >= startMs);
   const states = await Promise.all(sampleProxies(started).map((pod) => probeHealthPort(run, pod)));
   return states.includes("closed") && !states.includes("open");
 }

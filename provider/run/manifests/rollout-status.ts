@@ -1,6 +1,7 @@
 import { type Fields, fieldsOf } from "../../model/fields";
 import { replicaCounts } from "../../model/kubernetes-objects";
 import type { WorkloadRollout } from "../../model/unresolved";
+import { type Clock, pacedMs } from "../../ports";
 import {
   crashLoopRestarts,
   describeUnreadyPod,
@@ -12,7 +13,8 @@ import { templateKey } from "../../workloads/workload";
 import { minSteadyMs } from "../observation/pod-symptoms";
 import { resumed } from "./paused-rollout";
 
-export interface RolloutFacts extends Pick<WorkloadRollout, "kind" | "unavailable"> {
+export interface RolloutFacts
+  extends Pick<WorkloadRollout, "kind" | "unavailable">, Pick<Clock, "pace"> {
   readonly object: Fields;
   /** Its active pods. */
   readonly pods: readonly PodFacts[];
@@ -93,13 +95,20 @@ function describeFailing(pod: PodFacts): string {
 const maxShortRunMs = 300_000;
 
 /** A pod without a readiness probe is ready between its crashes, so it must outlive its previous run. */
-export function hasSettled(pod: PodFacts, { workingMs }: Pick<RolloutFacts, "workingMs">): boolean {
+export function hasSettled(
+  pod: PodFacts,
+  facts: Pick<RolloutFacts, "workingMs" | "pace">,
+): boolean {
   const lastRunMs = lastRunMsOf(pod);
-  return workingMs(pod) >= minSteadyMs + (lastRunMs > maxShortRunMs ? 0 : lastRunMs);
+  return (
+    facts.workingMs(pod) >=
+    pacedMs(facts, minSteadyMs) + (lastRunMs > maxShortRunMs ? 0 : lastRunMs)
+  );
 }
 
 function isSteady(pods: readonly PodFacts[], facts: RolloutFacts): boolean {
   const unsettled = pods.filter((pod) => restartCount(pod) > 0 && !hasSettled(pod, facts));
   if (unsettled.length > facts.unavailable) return false;
-  return pods.length === 0 || pods.some((pod) => facts.workingMs(pod) >= facts.steadyMs);
+  const steadyMs = pacedMs(facts, facts.steadyMs);
+  return pods.length === 0 || pods.some((pod) => facts.workingMs(pod) >= steadyMs);
 }

@@ -78,6 +78,7 @@ async function observeRollout(
     pods,
     workingMs: (pod) => workingMs(run, pod),
     steadyMs: isNew && !isKubeProxy(rollout) ? addOnSteadyMs : minSteadyMs,
+    pace: run.ports.clock.pace,
   });
   if (!isKubeProxy(rollout) || problem?.kind === "failing") return problem;
   const reason = await findSyncFailure(run, pods);

@@ -1,6 +1,7 @@
 import { getOrCreate } from "../../model/memoize";
 import { startWait } from "../../model/progress-event";
 import { describeDuration } from "../../model/text";
+import { pacedMs } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
@@ -57,7 +58,8 @@ export function watchDuration(
  */
 export async function watchKubelet(run: RunState, node: string, runningMs = 0): Promise<void> {
   const until = await openWatch(run, node, runningMs);
-  const limit = mayOverlap(run, node) ? run.ports.clock.now() + aloneMs : Infinity;
+  const { clock } = run.ports;
+  const limit = mayOverlap(run, node) ? clock.now() + pacedMs(clock, aloneMs) : Infinity;
   await observeUntil(run, Math.min(until, limit), node);
 }
 
@@ -91,7 +93,8 @@ function mayOverlap(run: RunState, node: string): boolean {
 async function openWatch(run: RunState, node: string, runningMs = 0): Promise<number> {
   const pods = await readPods(run, node);
   const proven = provenTemplates(run).get(run.progress.recordedHop?.to ?? "");
-  const until = run.ports.clock.now() + watchDuration(pods, proven, runningMs);
+  const { clock } = run.ports;
+  const until = clock.now() + pacedMs(clock, watchDuration(pods, proven, runningMs));
   openWatches(run).set(node, { pods, until });
   return until;
 }

@@ -1,7 +1,7 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { getOrCreate } from "../../model/memoize";
 import { groupBy, listed, nameOf } from "../../model/text";
-import { unlessPortError } from "../../ports";
+import { pacedMs, unlessPortError } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { templateKey, workloadKey, workloadOf } from "../../workloads/workload";
@@ -205,7 +205,9 @@ function awaitedPods(run: RunState, { pods, faults, hosts }: PodObservation): re
   const ready = pods.filter(
     (pod) => pod.ready && hosts.has(pod.node) && wasHealthy(run, pod) && !isExempt(run, pod),
   );
-  const steady = ready.filter((pod) => unchangedMs(run, pod) >= minSteadyMs);
+  const steady = ready.filter(
+    (pod) => unchangedMs(run, pod) >= pacedMs(run.ports.clock, minSteadyMs),
+  );
   const verified = new Set(steady.map(templateKey));
   const fresh = ready.map((pod): PodFault => ({ pod, symptom: "unsteady" }));
   const starting = [...faults.filter(isOnItsWay), ...fresh];

@@ -23,6 +23,7 @@ interface Row {
   readonly pods: readonly PodFacts[];
   readonly unavailable?: number;
   readonly workingMs?: number;
+  readonly pace?: number;
   readonly generation?: number;
   readonly spec?: object;
 }
@@ -33,6 +34,14 @@ const rows: Record<string, [Row, string | undefined]> = {
   "a stale status": [{ pods: [working], generation: 2 }, "progressing"],
   "an old pod": [{ pods: [old, working] }, "progressing"],
   "pods that have just started": [{ pods: [working], workingMs: 5_000 }, "progressing"],
+  "pods that have worked for a paced period": [
+    { pods: [working], workingMs: 5_000, pace: 0.1 },
+    undefined,
+  ],
+  "a pod that has yet to outlive its crash, at any pace": [
+    { pods: [pod({ restartCount: 1, lastRunMs: 55_000 })], workingMs: 50_000, pace: 0.1 },
+    "progressing",
+  ],
   "a first pod that crashes": [{ pods: [old, crashing] }, "failing"],
   "an old pod that crashes": [
     { pods: [pod({ reason: "CrashLoopBackOff", revision: 1 }), working] },
@@ -75,6 +84,7 @@ describe("findRolloutProblem", () => {
         unavailable,
         workingMs: ({ ready }) => (ready ? workingMs : 0),
         steadyMs: 45_000,
+        pace: row.pace,
       });
       assert.equal(problem?.kind, expected);
     });
