@@ -1,34 +1,19 @@
 import semver from "semver";
 import { memoize } from "../../provider/model/memoize";
+import { type MinorRanges, talosMinors } from "./talos-minors";
 import type { AddedReleases, ClusterOptions } from "./types";
 
-/**
- * The Talos minors that a release can be installed from, and the Kubernetes minors that it supports, as half-open
- * ranges (v1.14.0-rc.1 pkg/machinery/compatibility/talos1*). Deliberately not shared with the provider, so that a bug
- * in its table is detected.
- */
-const table: Readonly<Record<string, { host: [number, number]; kubernetes: [number, number] }>> = {
-  "1.7": { host: [4, 9], kubernetes: [25, 31] },
-  "1.8": { host: [5, 10], kubernetes: [26, 32] },
-  "1.9": { host: [8, 11], kubernetes: [27, 33] },
-  "1.10": { host: [8, 12], kubernetes: [28, 34] },
-  "1.11": { host: [9, 13], kubernetes: [29, 35] },
-  "1.12": { host: [10, 14], kubernetes: [30, 36] },
-  "1.13": { host: [11, 15], kubernetes: [31, 37] },
-  "1.14": { host: [12, 16], kubernetes: [32, 38] },
-  // main at ad88231
-  "1.15": { host: [13, 17], kubernetes: [33, 39] },
-};
-
-function rangesOf(version: string, added: AddedReleases): (typeof table)[string] | undefined {
+function rangesOf(version: string, added: AddedReleases): MinorRanges | undefined {
   const entry = addedMinor(version, added);
-  if (entry === undefined) return table[minor(version)];
+  if (entry === undefined) return talosMinors[minor(version)];
   const { hosts, kubernetes } = entry;
   return { host: [hosts.from, hosts.to + 1], kubernetes: [kubernetes.from, kubernetes.to + 1] };
 }
 
-function addedMinor(version: string, { talosMinors }: AddedReleases) {
-  return talosMinors?.find((each) => each.minor === minor(version) && !(each.minor in table));
+function addedMinor(version: string, added: AddedReleases) {
+  return added.talosMinors?.find(
+    (each) => each.minor === minor(version) && !(each.minor in talosMinors),
+  );
 }
 
 /** Why the installer of `target` refuses to run on `host`, or undefined. */

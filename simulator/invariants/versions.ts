@@ -5,6 +5,7 @@ import { findImage } from "../cluster/factory/registry";
 import { currentExtensionName } from "../cluster/factory/schematics";
 import { armedOn } from "../cluster/faults/armed";
 import { configurationOf } from "../cluster/machine-configuration/read";
+import { talosMinors } from "../cluster/talos-minors";
 import type { LogEntry, SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { entryOf, type Invariant, ourEntryOf, upgradeActions } from "./invariant";
 
@@ -153,23 +154,11 @@ function versionsOf(sim: SimulatedCluster, name: string): [string, string][] {
   ];
 }
 
-/** The Kubernetes minors that each Talos minor supports. The checker's own copy of the Talos support matrix. */
-const kubernetesByTalos: Readonly<Record<string, readonly [number, number]>> = {
-  "1.8": [26, 31],
-  "1.9": [27, 32],
-  "1.10": [28, 33],
-  "1.11": [29, 34],
-  "1.12": [30, 35],
-  "1.13": [31, 36],
-  "1.14": [32, 37],
-  "1.15": [33, 38],
-};
-
 /** Whether a Talos version supports a Kubernetes version. Versions have no leading `v`. */
 export function isSupportedPair(talos: string, kubernetes: string): boolean {
-  const range = kubernetesByTalos[`1.${String(minorNumber(talos))}`];
+  const range = talosMinors[`1.${String(minorNumber(talos))}`]?.kubernetes;
   const minor = minorNumber(kubernetes);
-  return range !== undefined && minor >= range[0] && minor <= range[1];
+  return range !== undefined && minor >= range[0] && minor < range[1];
 }
 
 /** Returns 13 for `1.13.4`. */

@@ -1,5 +1,6 @@
 import semver from "semver";
 import { memoize } from "../../../provider/model/memoize";
+import { talosMinors } from "../talos-minors";
 import type { SimulatedCluster } from "../types";
 
 /** How the image factory differs from one that offers every release. */
@@ -21,8 +22,9 @@ export function changeFactory(sim: SimulatedCluster, change: FactoryState): void
   factoryStates.set(sim, { ...factoryStates.get(sim), ...change });
 }
 
-/** The newest patch of each minor of siderolabs/talos in December 2026. */
-const builtInTalos = "1.7.7 1.8.4 1.9.6 1.10.9 1.11.6 1.12.12 1.13.14 1.14.8 1.15.0-beta.1";
+const builtInTalos = Object.values(talosMinors)
+  .map(({ latest }) => latest)
+  .join(" ");
 
 /** Versions separated by spaces, each with the patches before it, ascending. Every image pull needs this list. */
 const withEarlierPatches = memoize(100, (versions): readonly string[] => {
@@ -56,8 +58,14 @@ export function brokenVersions(sim: SimulatedCluster): readonly string[] {
   return ignoresBrokenQuery ? factoryVersions(sim) : broken;
 }
 
-/** Kubernetes release lines that Talos 1.7 to 1.14 accept, and a patch that none of them will reach. */
-const builtInKubernetes = { oldest: 25, newest: 37, patches: 25 };
+const stableTalos = Object.values(talosMinors).filter(({ latest }) => !latest.includes("-"));
+
+/** Kubernetes release lines that a stable Talos accepts, and a patch that none of them will reach. */
+const builtInKubernetes = {
+  oldest: Math.min(...stableTalos.map(({ kubernetes: [from] }) => from)),
+  newest: Math.max(...stableTalos.map(({ kubernetes: [, before] }) => before - 1)),
+  patches: 25,
+};
 
 export function isKubernetesRelease(sim: SimulatedCluster, version: string): boolean {
   const { oldest, newest, patches } = builtInKubernetes;

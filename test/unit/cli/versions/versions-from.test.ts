@@ -2,12 +2,22 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { changeFactory } from "../../../../simulator/cluster/factory/releases";
+import type { Minor } from "../../../../provider/model/releases";
 import { builtInMatrix } from "../../../../provider/releases/matrix";
 import { fixedMatrix } from "../../../support/releases";
 import { rowsOf } from "../../../support/rows-of";
 import { tempDirectory } from "../../../support/temp-directory";
 import { serveCluster } from "../../simulator/image-factory/serve-cluster";
 import { advisory, runVersions, versionsJson } from "./run-command";
+
+/** A file cannot remove bundled minors, so those after the fixed ones become pre-releases, which are never offered. */
+function withLaterMinors<Entry extends Minor>(
+  fixed: readonly Entry[],
+  bundled: readonly Entry[],
+): Entry[] {
+  const later = bundled.slice(fixed.length);
+  return [...fixed, ...later.map((entry) => ({ ...entry, latest: `${entry.minor}.0-alpha.0` }))];
+}
 
 describe("versions --from", () => {
   let directory: string;
@@ -20,17 +30,21 @@ describe("versions --from", () => {
     });
     const fixed = {
       updated: "2099-01-01",
-      talos: fixedMatrix.talos.map(({ coveredUpTo: _, ...entry }) => ({
-        ...entry,
-        reviewedUpTo: entry.minor === "1.14" ? "1.14.1" : entry.latest,
-        hosts: range(entry.hosts),
-        kubernetes: range(entry.kubernetes),
-      })),
-      kubernetes: fixedMatrix.kubernetes.map(({ minor, latest, kubeletSkew }) => ({
-        minor,
-        kubeletSkew,
-        latest: minor === "1.38" ? "1.38.0" : latest,
-      })),
+      talos: withLaterMinors(fixedMatrix.talos, builtInMatrix.talos).map(
+        ({ coveredUpTo: _, ...entry }) => ({
+          ...entry,
+          reviewedUpTo: entry.minor === "1.14" ? "1.14.1" : entry.latest,
+          hosts: range(entry.hosts),
+          kubernetes: range(entry.kubernetes),
+        }),
+      ),
+      kubernetes: withLaterMinors(fixedMatrix.kubernetes, builtInMatrix.kubernetes).map(
+        ({ minor, latest, kubeletSkew }) => ({
+          minor,
+          kubeletSkew,
+          latest: minor === "1.38" ? "1.38.0" : latest,
+        }),
+      ),
       advisories: [
         // Switches the bundled advisories off.
         ...builtInMatrix.advisories.map(({ code }) => advisory(code, { to: "0.0.0" })),
@@ -77,7 +91,7 @@ Release data of 2099-01-01. Run plan for all checks and remedies.
     1.14.4/1.37.2                    | 0 | not checked
     1.14.9/1.37.2                    | 0 | 1.14.9 is newer than 1.14.4
     1.14.4/1.36.4                    | 2 | already running.*same as Next minor
-    1.16.0/1.37.2                    | 1 | covers Talos 1.8 to 1.15, not 1.16
+    1.99.0/1.37.2                    | 1 | covers Talos 1.8 to 1.[0-9]+, not 1.99
     1.15.0-beta.1/1.37.2             | 1 | is a pre-release
     1.13.4/1.30.4                    | 1 | starts with a downgrade.*outside the support matrix
     1.9.5/1.30.4 --nodes 1+2         | 2 | needs control-plane-downtime.*--allow control-plane-downtime

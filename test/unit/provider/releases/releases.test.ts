@@ -9,6 +9,7 @@ import {
   minorNumber,
 } from "../../../../provider/releases/matrix";
 import { projectRoot } from "../../../../scripts/project-root";
+import { talosMinors } from "../../../../simulator/cluster/talos-minors";
 
 const { talos, kubernetes, badReleases, advisories } = builtInMatrix;
 
@@ -43,6 +44,19 @@ describe("the bundled release data", () => {
     }));
     assert.deepEqual(ours, expected);
   });
+
+  // Talos' tables end at the release in the oracle's go.mod, which the newest minors may be ahead of.
+  for (const { minor, hosts, kubernetes: accepted } of talos)
+    it(`agrees with the simulator on Talos ${minor}`, () => {
+      const file = "simulator/cluster/talos-minors.ts";
+      const simulated = talosMinors[minor];
+      assert.ok(simulated, `Add Talos ${minor} to ${file}. See contributing/release-data.md.`);
+      assert.deepEqual(
+        { host: [hosts.from, hosts.to + 1], kubernetes: [accepted.from, accepted.to + 1] },
+        { host: simulated.host, kubernetes: simulated.kubernetes },
+        `provider/releases/releases.json and ${file} disagree on Talos ${minor}. Check both against Talos' pkg/machinery/compatibility.`,
+      );
+    });
 
   it("changes the etcd minor with Talos 1.11 and 1.14", () => {
     const etcd = talos.slice(0, 7).map((entry) => entry.etcd);
