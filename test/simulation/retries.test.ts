@@ -489,7 +489,7 @@ describe("repairs", () => {
 
     it("can be chosen from status, which names the code and the check", async () => {
       const status = await stack.status(request);
-      assert.match(status, /HEALTH_CHECK_CLOSED.*no critical alert/);
+      assert.match(status, /no critical alert.*HEALTH_CHECK_CLOSED/);
       assert.doesNotMatch(status, /Ceph/);
     });
 

@@ -45,7 +45,7 @@ export async function whileRebooting<T>(
 }
 
 export interface GuardedRun {
-  /** Its reads never mistake a lost connection for a response. See `ConnectionMonitor`. */
+  /** Its reads never take a lost connection for a response. See `ConnectionMonitor`. */
   readonly run: RunState;
   /** Rejects if the run gives up: with CONNECTION_LOST, RUN_STOPPED, or NODE_NOT_BACK for the only control-plane node. */
   readonly lost: Promise<never>;

@@ -95,7 +95,6 @@ describe("a refused pulumi up", () => {
   const reasonsToRepeat: Record<string, (stack: NotifyingStack) => Promise<unknown>> = {
     "a day": ({ wait }) => wait(24 * hour),
     "a job that succeeded": ({ nextJob }) => nextJob(),
-    "a request for another version": ({ nextJob }) => nextJob({ talosVersion: "1.13.3" }),
   };
   for (const [reason, happen] of Object.entries(reasonsToRepeat))
     it(`is reported again after ${reason}`, async () => {
@@ -112,6 +111,7 @@ describe("a refused pulumi up", () => {
     it(`is reported separately for ${title}`, async () => {
       const { nextJob } = await refusedStack();
       assert.equal(await nextJob(request), 1);
+      assert.equal(await nextJob(upgrade), 0, "the first request, again");
     });
 
   it("warns of a failed delivery, and tries again with the next job", async () => {
