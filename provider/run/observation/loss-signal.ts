@@ -231,9 +231,9 @@ async function awaitAnswer(run: RunState, subject: Subject): Promise<Comparison>
     if (comparison.loss !== undefined || comparison.noAnswer === undefined) return comparison;
     throw new PortError({ kind: "unreachable", message: comparison.noAnswer });
   };
-  const interruption = () => abortError(run, `while ${subject.node} did not respond`);
   const wait = { node: subject.node, what: "it to be compared with its earlier state" };
-  return withRetry(run.ports, { ...wait, request, interruption });
+  // A cancelled run still verifies its node, so a request to stop does not end this wait.
+  return withRetry(run.ports, { ...wait, request });
 }
 
 /** A service that has restarted may stay up, and a cable without a switch has no carrier while its other end reboots. */

@@ -40,6 +40,15 @@ function restartPods(stack: ApplicationStack): void {
     byHand(stack, () => stack.sim.kubernetes.delete("Pod", "default", metadata.name));
 }
 
+describe("a job that is cancelled after a reboot", () => {
+  it("verifies that node, and returns it to service", async () => {
+    const stack = await stackWithApplications("3+0", templateSettings);
+    stack.at("ready", 1, () => stack.clock.after(1_000, stack.interrupt));
+    assert.equal((await stack.nextJob()).code, "RUN_STOPPED");
+    assert.deepEqual([stack.changed().length, cordonedNodes(stack)], [1, []]);
+  });
+});
+
 describe("a pod that fails on the new Talos, ten hours after a job was cancelled", () => {
   /** The job is cancelled once this many nodes have the new Talos. The application is scaled to zero until later. */
   async function afterLateFailure(shape: Shape, nodes: number, { isPinned = false } = {}) {
