@@ -53,7 +53,8 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
     reportRegression(run, regression);
     if (regression.evidence.withChange === "works") continue;
     const after = await readNodesWithRetry(run, { source: "live" });
-    const evidence = { ...regression.evidence, ...compareNodes(run, changed, { before, after }) };
+    const comparison = compareNodes(run, changed, { node: observed.node, before, after });
+    const evidence = { ...regression.evidence, ...comparison };
     const values = {
       node: observed.node,
       change: describeChange(run, observed),
@@ -139,14 +140,27 @@ async function awaitStableBoot(
   return result.kind === "passed" ? result.value : seen("fails");
 }
 
+/** The nodes at the start and at the end of the wait for `node`. */
+interface Wait {
+  readonly node: string;
+  readonly before: Nodes;
+  readonly after: Nodes;
+}
+
 /** What the other nodes did during the wait. If unchanged ones reboot too, the upgrade must not go on either. */
 function compareNodes(
   run: RunState,
   changed: readonly ObservedNode[],
-  { before, after }: { readonly before: Nodes; readonly after: Nodes },
+  { node: failing, before, after }: Wait,
 ): Omit<Evidence, "withChange"> {
   const stable = changed.filter((each) => !hasRebooted(each, after) && after.get(each.node)?.ready);
-  const worksElsewhere = stable.length >= changed.length - stable.length;
+  const failures = changed.length - stable.length;
+  // Once a second node has failed, only one that has outlasted the failed boot speaks for the change.
+  const bootedAt = before.get(failing)?.times?.readyChanged ?? Infinity;
+  const proven = stable.filter(
+    ({ node }) => failures < 2 || (after.get(node)?.times?.readyChanged ?? 0) <= bootedAt,
+  );
+  const worksElsewhere = proven.length >= failures;
   const controls = unchangedNodes(run);
   if (controls.length === 0) return { worksElsewhere, withoutChange: "needs-rollback" };
   const haveStayedUp = controls.every(
