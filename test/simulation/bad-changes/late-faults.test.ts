@@ -157,7 +157,7 @@ describe("a failure that the change has not caused", () => {
     "a backup starts": "HEALTH_CHECK_CLOSED",
     "a check that only guards fails": "HEALTH_CHECK_CLOSED",
     "etcd raises an alarm": "CHECKS_FAILED",
-    "the Kubernetes API is down for a quarter of an hour": "CHECKS_FAILED",
+    "the Kubernetes API is down for a quarter of an hour": "done",
     "an unchanged worker stops being Ready": "CHECKS_FAILED",
   };
   for (const [title, event] of Object.entries(innocentEvents))

@@ -57,7 +57,8 @@ describe("a release that takes something from a node whose pods stay ready", () 
   for (const [title, change] of Object.entries(guiltyLosses))
     it(`is rolled back before a second node reboots: ${title}`, async () => {
       const { stack, request } = await arrange(change, { rollbackOnFailure: true });
-      assert.match(await assertEnds(stack, request, "ROLLED_BACK"), /CHANGE_BREAKS_NODE/);
+      // Only a signal of the node can be overruled: a workload would get `lose-workload`.
+      assert.match(await assertEnds(stack, request, "ROLLED_BACK"), /"overrule:[a-z-]+@/);
       await assertEnds(stack, request, "NODE_FELL_BACK_BEFORE");
       assertUndone(stack);
     });

@@ -66,7 +66,7 @@ describe("the Kubernetes endpoint", () => {
     const stack = await losingEndpoint();
     assert.match(
       await assertEnds(stack, { rollbackOnFailure: true }, "ROLLED_BACK"),
-      /CHANGE_BREAKS_NODE/,
+      /"overrule:endpoint@/,
     );
     await assertEnds(stack, { rollbackOnFailure: true }, "NODE_FELL_BACK_BEFORE");
     assert.equal(changedNodes(stack).length, 2);
