@@ -3,7 +3,7 @@ import type { Screen } from "../../provider/errors/screen";
 import { describeFinding } from "../../provider/findings/describe";
 import { digestFindings } from "../../provider/findings/digest";
 import { groupEffects, isEffect, labelOf } from "../../provider/findings/effects";
-import { importanceOf, isNoteLevel } from "../../provider/findings/importance";
+import { importanceOf } from "../../provider/findings/importance";
 import { mergeFindings } from "../../provider/findings/merge";
 import { detailsPointer } from "../../provider/lifecycle/engine/log-findings";
 import type { Finding, FindingObject, Severity } from "../../provider/model/plan";
@@ -42,7 +42,7 @@ export function summarySections(
 export function detailSections(findings: readonly Finding[], output: Output): readonly Section[] {
   const predicted = findings.filter(isEffect);
   const merged = mergeFindings(findings.filter((finding) => !isEffect(finding)));
-  const isNote = (finding: Finding): boolean => isNoteLevel(importanceOf(finding));
+  const isNote = (finding: Finding): boolean => /^(?:note|routine)$/.test(importanceOf(finding));
   const describe = (finding: Finding): readonly string[] => [
     describeOne(finding, output),
     ...objectRows(finding.objects ?? []),

@@ -4,7 +4,7 @@ import type { Finding } from "../model/plan";
 import { groupBy } from "../model/text";
 import { describeFinding } from "./describe";
 import { effectTable, isEffect } from "./effects";
-import { importanceOf, type Importance, importances, isNoteLevel } from "./importance";
+import { importanceOf, type Importance, importances } from "./importance";
 import { mergeFindings, mergeMessages, objectsOf } from "./merge";
 import { countRows, screenColumns } from "./rows";
 
@@ -47,7 +47,6 @@ type Form =
 const steps: readonly (readonly [Importance, Form])[] = [
   ["routine", "message"],
   ["note", "message"],
-  ["change", "statements"],
   ["routine", "code"],
   ["note", "sentence"],
   ["warning", "merged"],
@@ -57,8 +56,6 @@ const steps: readonly (readonly [Importance, Form])[] = [
   ["warning", "message"],
   ["warning", "sentence"],
   ["warning", "row"],
-  ["change", "sentence"],
-  ["change", "code"],
   ["vital", "brief"],
   ["blocker", "brief"],
   ["vital", "sentence"],
@@ -90,11 +87,11 @@ export function digestFindings(findings: readonly Finding[], maxRows: number): D
     if (importance === "vital" && form === "brief" && !fits()) effects = tableIn(1);
     for (const [index, kind] of [...kinds.entries()].toReversed()) {
       if (kind.importance !== importance || fits()) continue;
-      // The explanation of a failure is short already, and its commands are the way out.
-      if (kind.findings[0].code !== lastRunFailed) kinds[index] = inForm(kind.findings, form);
+      kinds[index] = inForm(kind.findings, shortestForm(kind) ?? form);
     }
   }
-  const isNote = ({ importance }: Kind): boolean => isNoteLevel(importance);
+  const isNote = ({ importance }: Kind): boolean =>
+    importance === "note" || importance === "routine";
   return {
     decisions: kinds.filter((kind) => !isNote(kind)).flatMap(({ shown }) => shown),
     effects,
@@ -105,6 +102,19 @@ export function digestFindings(findings: readonly Finding[], maxRows: number): D
       (kind) => !isNote(kind) && kind.rows < inForm(kind.findings, "full").rows,
     ),
   };
+}
+
+/** No step of the plan names the add-ons that will change. */
+const addOnChanges: readonly string[] = ["manifest-changes-unknown", "manifest-changes-workload"];
+const maxListedAddOns = 6;
+
+/** Undefined if the findings may be shortened in every step. */
+function shortestForm({ findings }: Kind): Form | undefined {
+  const [{ code, severity }] = findings;
+  // The explanation of a failure is short already, and its commands are the way out.
+  if (code === lastRunFailed) return "full";
+  const isListed = addOnChanges.includes(code) && findings.length <= maxListedAddOns;
+  return isListed && severity !== "blocker" ? "statements" : undefined;
 }
 
 function byImportance(left: Kind, right: Kind): number {

@@ -1,11 +1,8 @@
 import { gateClosed, paused } from "../model/gate";
 import type { Finding } from "../model/plan";
 
-/**
- * From the most important. `vital` is a loss, or something that the user must do or know for the upgrade to go on.
- * `change` is a note about something that the run replaces, and that no step of the plan names.
- */
-export const importances = ["blocker", "vital", "warning", "change", "note", "routine"] as const;
+/** From the most important. `vital` is a loss, or something that the user must do or know for the upgrade to go on. */
+export const importances = ["blocker", "vital", "warning", "note", "routine"] as const;
 
 export type Importance = (typeof importances)[number];
 
@@ -41,8 +38,6 @@ const requiredActions: readonly string[] = [...explainsUpdate, "application-need
 /** As notes, these still announce an accepted loss, that of the way back, or a node that may not start. */
 const risks: readonly string[] = ["allow-in-force", "no-rollback", "time-sync-uses-nts"];
 
-const changes: readonly string[] = ["manifest-changes-unknown", "manifest-changes-workload"];
-
 /** Most previews have some of these notes, whatever the release changes. */
 const routineNotes: readonly string[] = [
   "drain-duration",
@@ -59,11 +54,5 @@ export function importanceOf({ code, severity }: Finding): Importance {
   if (requiredActions.includes(code)) return "vital";
   if (severity === "warning") return losses.includes(code) ? "vital" : "warning";
   if (risks.includes(code)) return "warning";
-  if (changes.includes(code)) return "change";
   return routineNotes.includes(code) ? "routine" : "note";
-}
-
-/** Whether a screen lists it under its notes, after the decisions and the effects. */
-export function isNoteLevel(importance: Importance): boolean {
-  return importances.indexOf(importance) > importances.indexOf("warning");
 }

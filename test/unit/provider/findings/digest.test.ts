@@ -67,7 +67,7 @@ describe("digestFindings", () => {
     assert.deepEqual(commands, ["blocker-0-0", "blocker-1-0", "blocker-2-0", "blocker-3-0"]);
   });
 
-  it("names each add-on that will change before it explains a warning", () => {
+  it("names each add-on that will change, however little room there is", () => {
     const images = ["coredns:v1.14.2", "flannel:v0.28.1"];
     const changes = images.map((image) => ({
       code: "manifest-changes-workload",
@@ -76,7 +76,7 @@ describe("digestFindings", () => {
       remedy: sentence,
     }));
     const text = textOf(
-      digestFindings([...kinds(4, "warning"), ...kinds(9, "note"), ...changes], 14),
+      digestFindings([...kinds(4, "warning"), ...kinds(9, "note"), ...changes], 0),
     );
     for (const image of images) assert.ok(text.includes(image), text);
   });
