@@ -32,7 +32,11 @@ const allowed = [
   ["stacks", ["provider/index", "components"]],
   // A rule that the provider shared with the simulator could be wrong in both without a test failing.
   ["simulator/(cluster|invariants)", ["simulator/cluster", "provider/model"]],
-  ["simulator", [core, "provider/adapters/kubernetes", "provider/backup/ports"]],
+  // The simulated clients retry as the real ones do.
+  [
+    "simulator",
+    [core, "provider/adapters/(kubernetes|talos/retry-reads)", "provider/backup/ports"],
+  ],
   ["cli", ["simulator", "provider"]],
   ["scripts", ["cli", "simulator", "provider"]],
   // Only talosctl and kubectl evaluate a live cluster there.
