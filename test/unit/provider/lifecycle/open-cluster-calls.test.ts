@@ -59,7 +59,7 @@ describe("the calls of openCluster", () => {
       workers.map(() => 6),
     );
     const controlPlane = [1, 2, 3].map((number) => byName[`demo-control-plane-${String(number)}`]);
-    assert.deepEqual(controlPlane, [9, 9, 9]);
+    assert.deepEqual(controlPlane, [8, 8, 8]);
     assert.equal(methods["/machine.MachineService/EtcdAlarmList"], 1);
     assert.equal(total, 20 * 6 + 3 * 8 + 3 + 6, JSON.stringify(methods));
   });
