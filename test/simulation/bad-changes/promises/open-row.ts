@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import type { Properties } from "../../../../provider/lifecycle/engine/properties";
 import { pauseImage } from "../../../../simulator/cluster/add-ons/install-objects";
 import { isActive, isPodReady } from "../../../../simulator/cluster/kubernetes/read-objects";
+import { connectionOf } from "../../../../simulator/in-process/connection";
 import { taintedNodes } from "../../../../simulator/invariants/conduct";
 import type { JobResult } from "../../simulated-stack";
 import {
@@ -79,6 +80,9 @@ export async function openRow(row: Row, log?: Log): Promise<OpenRow> {
   );
   const jobs: Job[] = [];
   const runJob = async (request: Properties): Promise<Job> => {
+    // A machine that sleeps starts no job.
+    const asleepMs = connectionOf(stack.sim).asleepMs();
+    if (asleepMs > 0) await stack.wait(asleepMs + 10 * minuteMs);
     log?.(`\n=== Job ${jobs.length + 1}: ${JSON.stringify(request)}`);
     const observed = await observeJob(scene, isShowing, request);
     const job = { ...observed, failedCommands: failedCommands.splice(0) };
