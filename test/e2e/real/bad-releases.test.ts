@@ -19,9 +19,9 @@ import { onlyActivePods } from "./live-state";
 const maxOutageMs = 180_000;
 
 const cases = [
-  { fault: podNetwork, rollsBack: true, code: "CHANGE_BREAKS_NODE" },
-  { fault: movedPods, rollsBack: true, code: "CHANGE_BREAKS_PODS" },
-  { fault: containerRuntime, rollsBack: true, code: "CHECKS_FAILED" },
+  { fault: podNetwork, rollsBack: true, code: "ROLLED_BACK" },
+  { fault: movedPods, rollsBack: true, code: "ROLLED_BACK" },
+  { fault: containerRuntime, rollsBack: true, code: "ROLLED_BACK" },
   { fault: podNetwork, rollsBack: false, code: "CHANGE_BREAKS_NODE" },
   { fault: movedPods, rollsBack: false, code: "CHANGE_BREAKS_PODS" },
   { fault: containerRuntime, rollsBack: false, code: "CHECKS_FAILED" },
@@ -62,8 +62,7 @@ describe("a bad release on real Talos nodes, with default timeouts and no health
         console.error(`${failures.length} of ${sent} requests failed;`, seen);
 
         const output = fail(await ended);
-        assert.ok(output.includes(code));
-        assert.equal(output.includes("ROLLED_BACK"), rollsBack);
+        assert.match(output, new RegExp(`Code: ${code}$`, "m"));
         assert.deepEqual(seen.bootedAfterFault, []);
         if (fault !== movedPods) assert.equal(seen.changed.length, 1);
         assert.deepEqual(

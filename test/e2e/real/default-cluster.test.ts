@@ -75,7 +75,7 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
     repairs.push(await breakNextProxy(real()));
     const untouched = await readNodeState();
     const run = await up(raised);
-    assert.match(fail(run), /kube-proxy.*ROLLOUT_FAILED[^]*Code: ROLLED_BACK/);
+    assert.match(fail(run), /Why:.*kube-proxy[^]*Code: ROLLED_BACK/);
     await assertVersions(kubectl, running);
 
     const restored = await readPodUids(kubectl, "kube-system");
@@ -90,7 +90,7 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
     repairs.push(await shipCoreDns(real(), crashingCoreDns));
     const untouched = await readNodeState();
     const run = await up(raised);
-    assert.match(fail(run), /coredns.*ROLLOUT_FAILED[^]*Code: ROLLED_BACK/);
+    assert.match(fail(run), /Why:.*coredns[^]*Code: ROLLED_BACK/);
     assert.equal(await readCoreDnsImage(), image);
     await kubectl("rollout status deployment/coredns --timeout 10s");
     assert.deepEqual(await readNodeState(), untouched);

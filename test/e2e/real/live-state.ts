@@ -30,13 +30,25 @@ export async function readPodUids(kubectl: Kubectl, namespace: string): Promise<
   return uids.split(" ");
 }
 
-/** For each node, from its console. */
-export async function countKubeletStarts({ directory }: RealCluster): Promise<readonly number[]> {
-  const count = async (node: string): Promise<number> => {
-    const log = await readFile(join(directory, "log", node), "latin1");
-    return (
-      log.match(/Started task kubelet/g)?.length ?? assert.fail(`${node} has started no kubelet`)
-    );
-  };
-  return Promise.all((await readdir(join(directory, "nodes"))).map(count));
+/** For each node. */
+export function countKubeletStarts(nodes: RealCluster): Promise<readonly number[]> {
+  return mapConsoles(
+    nodes,
+    (log, node) =>
+      log.match(/Started task kubelet/g)?.length ?? assert.fail(`${node} has started no kubelet`),
+  );
+}
+
+/** For each node. */
+export function countReboots(nodes: RealCluster): Promise<readonly number[]> {
+  return mapConsoles(nodes, (log) => log.split("the node has ended").length - 1);
+}
+
+async function mapConsoles(
+  { directory }: RealCluster,
+  count: (log: string, node: string) => number,
+): Promise<readonly number[]> {
+  const read = async (node: string): Promise<number> =>
+    count(await readFile(join(directory, "log", node), "latin1"), node);
+  return Promise.all((await readdir(join(directory, "nodes"))).map(read));
 }

@@ -53,3 +53,22 @@ export const staleSettings: object = deployment(
     envFrom: [{ configMapRef: { name: "settings", optional: true } }],
   }),
 );
+
+const sensorLabels = { app: "sensors" };
+const sensorPod = server(`[ "$NODE" != controlplane-3 ] || exit 1; ${serve}; sleep 86400`, {
+  env: [{ name: "NODE", valueFrom: { fieldRef: { fieldPath: "spec.nodeName" } } }],
+});
+
+/** Its pod on controlplane-3 never starts. The others work. */
+export const sensors: object = {
+  apiVersion: "apps/v1",
+  kind: "DaemonSet",
+  metadata: { name: "sensors" },
+  spec: {
+    selector: { matchLabels: sensorLabels },
+    template: {
+      metadata: { labels: sensorLabels },
+      spec: { terminationGracePeriodSeconds: 2, ...sensorPod },
+    },
+  },
+};

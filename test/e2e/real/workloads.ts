@@ -26,6 +26,32 @@ export function singleReplica(name: string): object {
   );
 }
 
+/** One replica that takes 10 s to start. It prefers the node, and can run on any other. */
+export function replicaOn(node: string, name: string, spec: object = {}): object {
+  const preference = {
+    matchExpressions: [{ key: "kubernetes.io/hostname", operator: "In", values: [node] }],
+  };
+  const nodeAffinity = {
+    preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }],
+  };
+  const readinessProbe = {
+    httpGet: { port: 8_080, path: "/ready" },
+    periodSeconds: 2,
+    timeoutSeconds: 5,
+  };
+  const containers = [{ name: "web", image: "registry.k8s.io/web:1", readinessProbe }];
+  return deployment(name, spec, { affinity: { nodeAffinity }, containers });
+}
+
+/** One replica that must not run twice, and a PDB that never allows its eviction. */
+export function unevictableReplica(node: string, name: string): readonly object[] {
+  const spec = { minAvailable: 1, selector: { matchLabels: { app: name } } };
+  return [
+    replicaOn(node, name, { strategy: { type: "Recreate" } }),
+    { apiVersion: "policy/v1", kind: "PodDisruptionBudget", metadata: { name }, spec },
+  ];
+}
+
 /** A Deployment and its PDB. Changing `release` starts a rollout that takes hours, since new pods are never available. */
 export function shop(release: number): readonly object[] {
   const env = [{ name: "RELEASE", value: String(release) }];
