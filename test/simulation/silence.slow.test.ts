@@ -13,8 +13,8 @@ import { openFixture, type Fixture } from "./runner/fixture";
 import { type Scenario, scenarioOf } from "./scenario/scenario";
 
 const minute = 60_000;
-/** The longest run: a Kubernetes upgrade whose talosctl hangs. */
-const longestMs = 240 * minute;
+/** The longest run finishes, although one read always hangs and is tried three times. */
+const longestMs = 270 * minute;
 
 /** These methods return no promise, so they cannot hang. */
 const synchronous: readonly string[] = [
@@ -29,6 +29,8 @@ const reportedByEffect: Readonly<Record<string, RegExp>> = {
   "talos.etcdStatus": /does not respond/,
   "talos.etcdMembers": /does not respond/,
   "talos.etcdAlarms": /does not respond/,
+  "kubernetes.clusterUid": /the Kubernetes API does not respond/,
+  "kubernetes.probePod": /API server of \S+ does not respond/,
   "talosctl.upgrade": /it has not rebooted yet/,
   "talosctl.reboot": /it has not rebooted yet/,
   "talosctl.version": /TALOSCTL_UNREADABLE/,
@@ -37,8 +39,9 @@ const reportedByEffect: Readonly<Record<string, RegExp>> = {
 /** Without these calls the Lease cannot be released. */
 const neededToRelease: readonly string[] = ["leases.replace"];
 
-/** Without these calls no cordon can be removed. A write needs a valid lease. */
+/** Without these calls no cordon can be removed. A write needs a valid lease, and the first is the control request. */
 const neededToUncordon: readonly string[] = [
+  "kubernetes.clusterUid",
   "kubernetes.nodes",
   "kubernetes.patchNode",
   "leases.replace",
