@@ -441,7 +441,7 @@ export interface Clock {
   readonly pace?: number | undefined;
 }
 
-/** Scales a fixed period for which something must keep working, as `sleep` would. Never use it for a deadline. */
+/** Scales a fixed period of observation, as `sleep` would. Never use it for a deadline at which something fails. */
 export function pacedMs({ pace = 1 }: Pick<Clock, "pace">, ms: number): number {
   return ms * pace;
 }

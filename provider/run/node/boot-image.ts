@@ -3,7 +3,7 @@ import { schematicIn } from "../../model/images";
 import type { UpgradeNode } from "../../model/plan";
 import type { RebootMode, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import { type CommandResult, unlessPortError, type UpgradeCommand } from "../../ports";
+import { type CommandResult, pacedMs, unlessPortError, type UpgradeCommand } from "../../ports";
 import { awaitNodeConditions } from "../conditions/node-conditions";
 import { requireNoCoveredPod } from "../drain/drain-guards";
 import { isSafeNow, obstacleReader, quorumAtRisk } from "../etcd/quorum";
@@ -114,7 +114,8 @@ function notBootedError({ node: { name }, change }: NodeTurn, reboot: NotBooted)
   return new UpgradeError("NODE_BUSY", { values: { node: name, outcome, tries: maxAttempts } });
 }
 
-// talosctl follows the boot and exits about half a minute after the machine is reachable again.
+// talosctl follows the boot and exits about half a minute after the machine is reachable again. After a boot as
+// short as the simulator's, it sometimes keeps waiting.
 const lingerMs = 120_000;
 
 /**
@@ -156,7 +157,7 @@ async function rebootOnce(turn: NodeTurn): Promise<Reboot> {
       onShutdown: (elapsedMs) => (shutdownMs = elapsedMs),
     });
     reportSlowShutdown(run, node, shutdownMs);
-    await waitForExit(run.ports.clock, command, lingerMs);
+    await waitForExit(run.ports.clock, command, pacedMs(run.ports.clock, lingerMs));
     return reboot;
   } finally {
     controller.abort();

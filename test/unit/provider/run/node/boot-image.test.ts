@@ -27,7 +27,7 @@ async function bootWith(
     readonly node: string;
     readonly tries: number;
   }) => Talosctl["upgrade"],
-  options: SimulationOptions = {},
+  { pace, ...options }: SimulationOptions & { readonly pace?: number } = {},
 ): Promise<{ commands: readonly UpgradeCommand[]; run: RunState; simulation: Simulation }> {
   const simulation = simulate({ sim: onlyTalos, ...options });
   const begun = await simulation.start().begin();
@@ -41,7 +41,8 @@ async function bootWith(
     const scenario = { simulation, talosctl, node: node.name, tries: commands.length };
     return misbehave(scenario)(...given);
   };
-  const run = { ...begun, ports: { ...begun.ports, talosctl: { ...talosctl, upgrade } } };
+  const clock = { ...begun.ports.clock, pace };
+  const run = { ...begun, ports: { ...begun.ports, clock, talosctl: { ...talosctl, upgrade } } };
   const { request, ports } = begun;
   // The state after a drain.
   await simulation.settle(
@@ -300,6 +301,20 @@ describe("bootImage", () => {
     );
     assert.equal(signal?.aborted, true);
     assert.ok(simulation.clock.now() < 600_000);
+  });
+
+  it("waits half as long for a lingering talosctl at a pace of 0.5", async () => {
+    const endAt = async (pace: number) => {
+      const { simulation } = await bootWith(
+        "upgrade-worker",
+        ({ talosctl }) =>
+          (...given) =>
+            talosctl.upgrade(...given).then(() => new Promise(() => undefined)),
+        { pace },
+      );
+      return simulation.clock.now();
+    };
+    assert.equal((await endAt(1)) - (await endAt(0.5)), 60_000);
   });
 });
 
