@@ -1,8 +1,11 @@
+import { isSameMachine } from "../../model/node";
 import { type ChangedNode, lossSignals, type NodeBaseline } from "../../model/unresolved";
 import { requestLimiter } from "../../ports/requests";
 import { type PollResult, waitFor, withRetry, type NoAnswer } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
-import { perRun, type RunState } from "../run-state";
+import { findNode } from "../drain/cordon";
+import { followNode } from "../follow-node";
+import { isReverting, isRolledBack, perRun, type RunState } from "../run-state";
 import { abortError } from "../stopping";
 import {
   changingNodes,
@@ -267,11 +270,32 @@ function graceMs(
   return Math.max(lateLossMs, bootedAt + convergenceMs - since);
 }
 
-function compare(run: RunState, { node, address, before }: Subject): Promise<Comparison> {
+function compare(run: RunState, subject: Subject): Promise<Comparison> {
+  const { node, before } = subject;
   const { comparedAt, limit } = memory(run);
   getOrCreate(memory(run).firstComparedAt, before.bootId, () => run.ports.clock.now());
   comparedAt.set(node, run.ports.clock.now());
-  return limit(() => compareNode(run, { name: node, address }, before));
+  return limit(() => compareSameMachine(run, subject));
+}
+
+/** Since the last snapshot, the node may have got another address, or another machine may have taken its name. */
+async function compareSameMachine(run: RunState, subject: Subject): Promise<Comparison> {
+  const { node: name, address, before } = subject;
+  const comparison = await compareNode(run, { name, address }, before);
+  if (comparison.loss === undefined && comparison.noAnswer === undefined) return comparison;
+  if (await isOtherMachine(run, subject))
+    return { loss: undefined, isNetworkIntact: false, isInventoryIntact: false };
+  if (comparison.noAnswer === undefined) return comparison;
+  const found = await followNode(run.ports, subject);
+  if (found.address === address) return comparison;
+  return compareNode(run, { name, address: found.address }, before);
+}
+
+/** A board's UUID can change with its Talos, so it identifies the machine only while that runs the verified system. */
+async function isOtherMachine(run: RunState, { node, verified }: Subject): Promise<boolean> {
+  if (verified === undefined || isReverting(run) || isRolledBack(run, node)) return false;
+  const live = await unlessPortError(findNode(run.ports.kubernetes, node));
+  return live !== undefined && !isSameMachine(live, verified);
 }
 
 /**
