@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { fallbackAnnotation } from "../../../provider/model/fallback";
 import { armFault } from "../../../simulator/cluster/faults";
 import { nodeAnnotations } from "../../simulation/node-objects";
+import { pastedSettings } from "../../support/paste";
 import { mutationsOf, openFixture, runningOn, type Fixture } from "./support/fixture";
 
 const node = "demo-control-plane-2";
+const printedEntries = ["control-plane-downtime", `retry-fallback:${node}@1.13.0`];
 
 describe("engine: a node that fell back", function () {
   let fixture: Fixture;
@@ -40,10 +42,7 @@ describe("engine: a node that fell back", function () {
     const before = mutationsOf(fixture).length;
     const output = await fixture.fails("up");
     assert.match(output, /NODE_FELL_BACK_BEFORE/);
-    assert.match(
-      output,
-      /allow: \["control-plane-downtime", "retry-fallback:demo-control-plane-2"\]/,
-    );
+    assert.equal(pastedSettings(output).get("allow"), JSON.stringify(printedEntries));
     assert.deepEqual(mutationsOf(fixture).slice(before), []);
   });
 
@@ -68,8 +67,7 @@ describe("engine: a node that fell back", function () {
   });
 
   it("is upgraded when allow lists it, and its fallback record is cleared", async () => {
-    const allow = ["control-plane-downtime", `retry-fallback:${node}`];
-    fixture.configure({ ...request, allow });
+    fixture.configure({ ...request, allow: printedEntries });
     await fixture.succeeds("up");
     assert.ok(runningOn(fixture).every((line) => line.includes(" 1.13.0 ")));
     assert.equal(annotation(), undefined);

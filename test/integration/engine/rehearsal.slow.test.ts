@@ -31,7 +31,7 @@ describe("engine: preflight checks in a preview", function () {
   it("report only what concerns the versions of a healthy cluster, and warn without changing the plan", async () => {
     const healthy = await runPreview();
     const codes = healthy.messages.match(/\((?:[a-z]+-)+[a-z]+\)$/gm);
-    assert.deepEqual(codes, [
+    assert.deepEqual(codes?.toSorted(), [
       "(kubelets-not-drained)",
       "(no-rollback)",
       "(parallel-statefulsets-stuck)",

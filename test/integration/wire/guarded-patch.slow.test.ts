@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { withDocuments } from "../../../simulator/cluster/defects/configuration-defects";
 import { setConfigurationValue } from "../../../simulator/cluster/machine-configuration/set-value";
+import { waitUntil } from "./wait-until";
 import { openWireRoll, type WireRoll } from "./wire-roll";
 
 const firewall = "apiVersion: v1alpha1\nkind: NetworkDefaultActionConfig\ningress: accept\n";
@@ -37,6 +38,12 @@ describe("a real talosctl whose patch also deletes a document", () => {
     assert.doesNotMatch(failed.message, /sysctls|adminKubeconfig/);
     assert.equal(node.machineConfig, original);
 
+    // The patch and its restoration both restart the only API server.
+    await waitUntil("the control plane runs the restored configuration", () =>
+      [...node.staticPods].every(
+        ([name, pod]) => pod.isReady && pod.configVersion === node.componentVersions[name],
+      ),
+    );
     assert.deepEqual(await roll.up(), { kind: "done" });
     assert.match(node.machineConfig, /48h0m0s[^]*NetworkDefaultActionConfig/);
   });
