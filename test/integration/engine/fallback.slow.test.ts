@@ -73,6 +73,6 @@ describe("engine: a node that fell back", function () {
     assert.equal(annotation(), undefined);
     assert.doesNotMatch(fixture.engine.state("dev"), /"fallbacks":\s*\[\s*\{/);
     const again = await fixture.succeeds("preview --expect-no-changes");
-    assert.match(again.output, /that node did not fall back\. Remove it/);
+    assert.equal(pastedSettings(again.output).get("allow"), '["control-plane-downtime"]');
   });
 });
