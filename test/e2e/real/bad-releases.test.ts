@@ -19,8 +19,8 @@ import { onlyActivePods } from "./live-state";
 const maxOutageMs = 180_000;
 
 const cases = [
-  { fault: podNetwork, rollsBack: true, code: "ROLLED_BACK" },
-  { fault: movedPods, rollsBack: true, code: "ROLLED_BACK" },
+  { fault: podNetwork, rollsBack: true, code: "ROLLED_BACK", cause: /cut the pod network/ },
+  { fault: movedPods, rollsBack: true, code: "ROLLED_BACK", cause: /broke .*\/files/ },
   { fault: containerRuntime, rollsBack: true, code: "ROLLED_BACK" },
   { fault: podNetwork, rollsBack: false, code: "CHANGE_BREAKS_NODE" },
   { fault: movedPods, rollsBack: false, code: "CHANGE_BREAKS_PODS" },
@@ -41,7 +41,7 @@ describe("a bad release on real Talos nodes, with default timeouts and no health
   before(() => installServices(real()));
   afterEach(() => forgetUpgrade(real()));
 
-  for (const { fault, rollsBack, code } of cases)
+  for (const { fault, rollsBack, code, cause } of cases)
     it(`${fault.name}: ${rollsBack ? "is rolled back" : "stops"} with every service responding`, async () => {
       const { nodes } = real();
       // A new stack, because the state holds a rejected version back.
@@ -63,6 +63,7 @@ describe("a bad release on real Talos nodes, with default timeouts and no health
 
         const output = fail(await ended);
         assert.match(output, new RegExp(`Code: ${code}$`, "m"));
+        if (cause !== undefined) assert.match(output, cause);
         assert.deepEqual(seen.bootedAfterFault, []);
         if (fault !== movedPods) assert.equal(seen.changed.length, 1);
         assert.deepEqual(
