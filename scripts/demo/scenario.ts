@@ -160,5 +160,5 @@ export function describeVersions({ talosVersion, kubernetesVersion }: Versions):
   return `Talos ${talosVersion}, Kubernetes ${kubernetesVersion}`;
 }
 
-/** Real time per unit of simulated time: a one-minute boot takes 1.2 s. At half of that, talosctl does not exit after a worker's boot. */
+/** Real time per unit of simulated time: a one-minute boot takes 1.2 s. */
 export const factor = 0.02;

@@ -114,8 +114,7 @@ function notBootedError({ node: { name }, change }: NodeTurn, reboot: NotBooted)
   return new UpgradeError("NODE_BUSY", { values: { node: name, outcome, tries: maxAttempts } });
 }
 
-// talosctl follows the boot and exits about half a minute after the machine is reachable again. After a boot as
-// short as the simulator's, it sometimes keeps waiting.
+// talosctl follows the boot and exits about half a minute after the machine is reachable again.
 const lingerMs = 120_000;
 
 /**
