@@ -1,5 +1,5 @@
 import type { UpgradeNode } from "../model/plan";
-import { PortError, type Ports, type TalosApi, unlessPortError } from "../ports";
+import { isPortError, PortError, type Ports, type TalosApi, unlessPortError } from "../ports";
 import { isSameUuid } from "../observe/identity";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { FallbackKind } from "../model/fallback";
@@ -14,22 +14,26 @@ import { type PollResult, withRetry } from "../verify/wait-for";
  * which Kubernetes lists once the kubelet is back. If the node is not found, the change is returned as is.
  */
 export async function followNode<Change extends NodeAddress>(
-  { kubernetes, talos }: Pick<Ports, "kubernetes" | "talos">,
+  ports: Pick<Ports, "kubernetes" | "talos">,
   change: Change,
 ): Promise<Change> {
-  if (await respondsAt(talos, change.address, change.node)) return change;
-  for (const address of await addressesOf(kubernetes, change.node)) {
-    if (await respondsAt(talos, address, change.node)) return { ...change, address };
-  }
-  return change;
+  if (await respondsAt(ports.talos, change.address, change.node)) return change;
+  const address = await findListedAddress(ports, change);
+  return address === undefined ? change : { ...change, address };
 }
 
-async function addressesOf(
-  kubernetes: Pick<Ports["kubernetes"], "nodes">,
-  node: string,
-): Promise<readonly string[]> {
-  const nodes = await unlessPortError(kubernetes.nodes(node));
-  return nodes?.find(({ name }) => name === node)?.addresses ?? [];
+/** Call after `target.address` has failed. It is not tried again if Kubernetes lists no other address. */
+async function findListedAddress(
+  { kubernetes, talos }: Pick<Ports, "kubernetes" | "talos">,
+  target: NodeAddress,
+): Promise<string | undefined> {
+  const nodes = await unlessPortError(kubernetes.nodes(target.node));
+  const listed = nodes?.find(({ name }) => name === target.node)?.addresses ?? [];
+  if (listed.every((address) => address === target.address)) return undefined;
+  for (const address of listed) {
+    if (await respondsAt(talos, address, target.node)) return address;
+  }
+  return undefined;
 }
 
 async function respondsAt(
@@ -86,15 +90,36 @@ export async function otherNodeAt(
 }
 
 /** The node's boot id. Throws PortError if it is unreachable or a different node responds. */
-export async function ownBootId(
+export function ownBootId(
   talos: Pick<TalosApi, "nodename" | "bootId">,
   target: NodeAddress,
 ): Promise<string> {
-  const [bootId, otherNode] = await Promise.all([
-    talos.bootId(target.address),
-    otherNodeAt(talos, target),
-  ]);
-  if (otherNode === undefined) return bootId;
+  return readOwn(talos, target, (address) => talos.bootId(address));
+}
+
+/** Reads from the node, at its new address if it has moved. Throws PortError if it is not found there either. */
+export async function readFromNode<Result>(
+  ports: Pick<Ports, "kubernetes" | "talos">,
+  target: NodeAddress,
+  read: (address: string) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await readOwn(ports.talos, target, read);
+  } catch (error) {
+    if (!isPortError(error)) throw error;
+    const address = await findListedAddress(ports, target);
+    if (address === undefined) throw error;
+    return read(address);
+  }
+}
+
+async function readOwn<Result>(
+  talos: Pick<TalosApi, "nodename">,
+  target: NodeAddress,
+  read: (address: string) => Promise<Result>,
+): Promise<Result> {
+  const [result, otherNode] = await Promise.all([read(target.address), otherNodeAt(talos, target)]);
+  if (otherNode === undefined) return result;
   const message = `${otherNode} responds at ${target.address}, the address of ${target.node}`;
   throw new PortError({ kind: "other", message });
 }

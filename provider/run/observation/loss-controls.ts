@@ -43,7 +43,7 @@ async function readOtherService(run: RunState, id: string): Promise<LossControl>
   const [name] = unchangedNodes(run).slice(-1);
   const other = run.snapshot.nodes.find((node) => node.name === name);
   if (other === undefined) return untested;
-  const { services = [] } = (await unlessPortError(readInventory(run, other.address))) ?? {};
+  const { services = [] } = (await unlessPortError(readInventory(run, other))) ?? {};
   if (!services.some((service) => service.id === id && service.state === "running"))
     return untested;
   return { withoutChange: "works", detail: `it keeps running on the unchanged ${other.name}` };

@@ -4,7 +4,6 @@ import { requestLimiter } from "../../ports/requests";
 import { type PollResult, waitFor, withRetry, type NoAnswer } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
-import { followNode } from "../follow-node";
 import { isReverting, isRolledBack, perRun, type RunState } from "../run-state";
 import { abortError } from "../stopping";
 import {
@@ -278,17 +277,14 @@ function compare(run: RunState, subject: Subject): Promise<Comparison> {
   return limit(() => compareSameMachine(run, subject));
 }
 
-/** Since the last snapshot, the node may have got another address, or another machine may have taken its name. */
+/** Since the last snapshot, another machine may have taken the node's name. */
 async function compareSameMachine(run: RunState, subject: Subject): Promise<Comparison> {
   const { node: name, address, before } = subject;
   const comparison = await compareNode(run, { name, address }, before);
   if (comparison.loss === undefined && comparison.noAnswer === undefined) return comparison;
   if (await isOtherMachine(run, subject))
     return { loss: undefined, isNetworkIntact: false, isInventoryIntact: false };
-  if (comparison.noAnswer === undefined) return comparison;
-  const found = await followNode(run.ports, subject);
-  if (found.address === address) return comparison;
-  return compareNode(run, { name, address: found.address }, before);
+  return comparison;
 }
 
 /** A board's UUID can change with its Talos, so it identifies the machine only while that runs the verified system. */

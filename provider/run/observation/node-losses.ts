@@ -79,7 +79,7 @@ export async function recordNodeBaseline(run: RunState, node: Node): Promise<voi
     inventory: await withRetry(ports, {
       node: node.name,
       what: "its inventory to be read",
-      request: () => readInventory(run, node.address),
+      request: () => readInventory(run, node),
     }),
   };
   progress.nodeBaselines.set(node.name, { ...before, bootId: node.bootId });
@@ -122,7 +122,7 @@ export async function compareNode(
   };
   const [network = "unknown", inventory = {}] = await Promise.all([
     compareNetwork(run, name, before).catch(noteFailure),
-    readInventory(run, address).catch(noteFailure),
+    readInventory(run, { name, address }).catch(noteFailure),
   ]);
   const { failures, warnings, unchecked } = compareInventory(before.inventory ?? {}, inventory);
   const losses = failures

@@ -1,5 +1,7 @@
 import type { Inventory } from "../../model/inventory";
+import type { Node } from "../../model/node";
 import { clusterNow } from "../cluster-time";
+import { readFromNode } from "../follow-node";
 import type { RunState } from "../run-state";
 
 const maxAttempts = 3;
@@ -9,7 +11,15 @@ const maxAttempts = 3;
  *
  * @throws PortError if the node does not respond.
  */
-export async function readInventory(run: RunState, address: string): Promise<Inventory> {
+export function readInventory(
+  run: RunState,
+  node: Pick<Node, "name" | "address">,
+): Promise<Inventory> {
+  const target = { node: node.name, address: node.address };
+  return readFromNode(run.ports, target, (address) => readAt(run, address));
+}
+
+async function readAt(run: RunState, address: string): Promise<Inventory> {
   const { talos } = run.ports;
   for (let attempt = 1; ; attempt += 1) {
     const { isIncomplete, ...inventory } = await talos.inventory(address, clusterNow(run));

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { changeUuidOnUpgrade } from "../../../simulator/cluster/add-ons/boards";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { joinWorker, leaveCluster } from "../../../simulator/cluster/node/join-and-leave";
@@ -20,8 +21,22 @@ function move(sim: SimulatedCluster, node: SimulatedNode, address: string): void
   internalsOf(sim).reconcile();
 }
 
+function moveAway(sim: SimulatedCluster, node: SimulatedNode): void {
+  move(sim, node, "10.5.0.99");
+}
+
 function unplug(sim: SimulatedCluster, { name }: SimulatedNode): void {
   injectDefect(sim, { kind: "inventory-lost", item: "carrier", node: name, talosVersion });
+}
+
+/** A new worker joins at the node's old address. Returns that worker. */
+function displace(sim: SimulatedCluster, node: SimulatedNode): SimulatedNode {
+  const { address } = node;
+  moveAway(sim, node);
+  joinWorker(sim, "demo-worker-9", node);
+  const other = sim.nodes.get("demo-worker-9") ?? assert.fail();
+  move(sim, other, address);
+  return other;
 }
 
 const rows: readonly (readonly [string, (sim: SimulatedCluster, node: SimulatedNode) => void])[] = [
@@ -34,7 +49,11 @@ const rows: readonly (readonly [string, (sim: SimulatedCluster, node: SimulatedN
       unplug(sim, node);
     },
   ],
-  ["gets another address", (sim, node) => move(sim, node, "10.5.0.99")],
+  ["gets another address", moveAway],
+  [
+    "leaves its address to a worker with one cable less",
+    (sim, node) => unplug(sim, displace(sim, node)),
+  ],
 ];
 
 /** Acts on the first worker, which has been upgraded, when the second one is cordoned. */
@@ -54,7 +73,7 @@ async function upgradeWhile(act: (sim: SimulatedCluster, node: SimulatedNode) =>
   const reverts = countReverts(stack.sim);
   const job = await stack.nextJob();
   assert.ok(hasActed);
-  return { job, reverts };
+  return { job, reverts, sim: stack.sim };
 }
 
 describe("an upgraded worker, while the next one is drained", () => {
@@ -65,11 +84,27 @@ describe("an upgraded worker, while the next one is drained", () => {
       assert.equal(reverts.talos, 0);
     });
 
-  it("is still compared with its earlier state at a new address", async () => {
-    const { job } = await upgradeWhile((sim, node) => {
-      move(sim, node, "10.5.0.99");
-      unplug(sim, node);
+  for (const [title, act] of [
+    ["is unused", moveAway],
+    ["belongs to a healthy worker", displace],
+  ] as const)
+    it(`is still compared with its earlier state if its old address ${title}`, async () => {
+      const { job, sim } = await upgradeWhile((sim, node) => {
+        act(sim, node);
+        unplug(sim, node);
+      });
+      assert.equal(job.code, "CHANGED_NODE_DEGRADED", job.text);
+      assert.notEqual(sim.nodes.get("demo-worker-3")?.running.talosVersion, talosVersion);
     });
-    assert.equal(job.code, "CHANGED_NODE_DEGRADED", job.text);
+});
+
+describe("a board whose UUID changes with its Talos", () => {
+  it("is not mistaken for a replacement when it loses a link", async () => {
+    const stack = await stackWithApplications("3+3", { ...templateSettings, talosVersion }, 1);
+    const node = stack.sim.nodes.get("demo-worker-1") ?? assert.fail();
+    changeUuidOnUpgrade(stack.sim, node);
+    unplug(stack.sim, node);
+    const job = await stack.nextJob();
+    assert.equal(job.code, "ROLLED_BACK", job.text);
   });
 });

@@ -6,6 +6,7 @@ import {
   checkBoot,
   ownBootId,
   otherNodeAt,
+  readFromNode,
 } from "../../../../provider/run/follow-node";
 import { pendingNodes } from "../../../../provider/run/progress";
 import { armFault } from "../../../../simulator/cluster/faults";
@@ -197,4 +198,39 @@ describe("ownBootId", () => {
       /^PortError: w-2 responds at 10\.0\.0\.1, the address of w-1$/,
     );
   });
+});
+
+describe("readFromNode", () => {
+  /** Reads the address itself, from a node that Kubernetes lists elsewhere. Without a name, an address is silent. */
+  async function readWith(atOld: string | undefined, atNew: string | undefined): Promise<string> {
+    const { simulation, change } = await begin();
+    const { ports } = simulation.start();
+    const nodename = (address: string): Promise<string> => {
+      const name = address === elsewhere ? atNew : atOld;
+      if (name !== undefined) return Promise.resolve(name === "own" ? change.node : name);
+      return Promise.reject(new PortError({ kind: "unreachable", message: "no route" }));
+    };
+    armFault(simulation.sim, { kind: "endpoint-moves", node: change.node, address: elsewhere });
+    const talos = { ...ports.talos, nodename };
+    const read = (address: string) => nodename(address).then(() => address);
+    return simulation.settle(readFromNode({ ...ports, talos }, change, read));
+  }
+
+  for (const [title, atOld, follows] of [
+    ["stays at an address where the node responds", "own", false],
+    ["leaves a silent address", undefined, true],
+    ["leaves the address of another node", "other", true],
+  ] as const)
+    it(title, async () => {
+      assert.equal((await readWith(atOld, "own")) === elsewhere, follows);
+    });
+
+  for (const [atOld, atNew, kind] of [
+    [undefined, undefined, "unreachable"],
+    [undefined, "other", "unreachable"],
+    ["other", undefined, "other"],
+  ] as const)
+    it(`throws if the old address is ${atOld ? "taken" : "silent"}, and the new one ${atNew ? "taken" : "silent"}`, async () => {
+      await assert.rejects(readWith(atOld, atNew), { name: "PortError", kind });
+    });
 });
