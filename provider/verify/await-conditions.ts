@@ -1,7 +1,7 @@
 import type { Message } from "../errors/message";
 import type { UpgradeError } from "../errors/upgrade-error";
 import { describeDuration } from "../model/text";
-import type { Ports } from "../ports";
+import { pacedMs, type Ports } from "../ports";
 import { type Failed, type Waiting, asWaiting, callFailedError, retryTimeoutMs } from "./wait-for";
 import { startWait } from "../model/progress-event";
 import { adaptivePause } from "./wait-pacing";
@@ -198,7 +198,8 @@ async function probe<Reads>(
     const continues = passes && passes.key === key && now - passes.until <= maxPassAgeMs;
     const since = continues ? passes.since : now;
     tracked.passes = { key, since, until: now };
-    tracked.status = isConfirmed || now - since >= confirmMs ? "passed" : "unconfirmed";
+    const hasHeld = now - since >= pacedMs(clock, confirmMs);
+    tracked.status = isConfirmed || hasHeld ? "passed" : "unconfirmed";
     [tracked.reason, tracked.remedy] = ["passed once; confirming", ""];
     return;
   }

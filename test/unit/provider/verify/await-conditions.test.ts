@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { pacedClock } from "../../../../provider/adapters/system/clock";
 import type { Message } from "../../../../provider/errors/message";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { PortError, type Ports } from "../../../../provider/ports";
@@ -28,7 +29,7 @@ const always: readonly Span[] = [[0, Infinity]];
 const stop = sampleError("RUN_STOPPED");
 
 /** Waits for conditions `a`, `b` and so on, which are probed every second. */
-async function run(scripts: readonly Script[], stopAt = Infinity) {
+async function run(scripts: readonly Script[], stopAt = Infinity, pace = 1) {
   let ms = 0;
   let rounds = 0;
   const lines: string[] = [];
@@ -45,7 +46,7 @@ async function run(scripts: readonly Script[], stopAt = Infinity) {
     shown.push(`${event.wait.node}: ${event.wait.what}`);
   };
   const ports = {
-    clock: { now: () => ms, sleep },
+    clock: pacedClock({ now: () => ms, sleep }, pace),
     reporter: { emit, info: log },
   };
   const isIn = (spans: readonly Span[] = []): boolean =>
@@ -206,6 +207,13 @@ describe("awaitConditions", () => {
   it("reads each condition once if all pass, after the first pass of those that need two", async () => {
     assert.equal((await run([{}, {}])).probes, "a1 b1");
     assert.equal((await run([{}, { confirm: 2 }])).probes, "b1 b2 a2");
+  });
+
+  it("shortens a confirmation by the sandbox's pace, but no deadline", async () => {
+    const confirmed = await run([{ confirm: 2 }], Infinity, 0.1);
+    assert.deepEqual([confirmed.probes, confirmed.seconds], ["a1 a2", 0.2]);
+    const failed = await run([{ fails: always, deadline: 30 }], Infinity, 0.1);
+    assert.deepEqual([failed.outcome, Math.floor(failed.seconds)], ["a", 30]);
   });
 
   it("reads only the first failing condition, and the others once a minute", async () => {
