@@ -59,9 +59,8 @@ export function pulumiStack(options: PulumiStackOptions): PulumiStack {
       await engine(projectRoot(), secret, talosconfig);
     },
     set: async (settings) => {
-      for (const [key, value] of Object.entries(settings)) {
-        await engine(projectRoot(), ["config", "set", key, value, ...onStack], "");
-      }
+      const flags = Object.entries(settings).map(([key, value]) => `--plaintext=${key}=${value}`);
+      await engine(projectRoot(), ["config", "set-all", ...flags, ...onStack], "");
     },
     show: async (...command) => {
       const launch = { program, cwd: projectRoot(), environment };

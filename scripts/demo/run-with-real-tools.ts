@@ -83,6 +83,8 @@ export function openStack(
       // The checkout may be in a temporary directory, where backups are otherwise refused.
       PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(directory, "tmp"),
       NO_PROXY: "127.0.0.1",
+      // Node.js 20 parses this file at every start, and the simulator has its own certificate authorities.
+      NODE_EXTRA_CA_CERTS: "",
     },
     ...(onOutput && { onOutput }),
     ...(settings && { settings }),
@@ -131,9 +133,10 @@ async function tryBadRelease(
   const talosVersion = badReleaseOf(scenario);
   if (talosVersion === undefined) return true;
   const request = async (): Promise<string | undefined> => {
-    for (const [name, value] of Object.entries(rollbackSettings(recoverySeconds)))
-      await stack.set({ [name]: JSON.stringify(value) });
-    await stack.set({ talosVersion });
+    const settings = Object.entries(rollbackSettings(recoverySeconds)).map(
+      ([name, value]) => [name, JSON.stringify(value)] as const,
+    );
+    await stack.set({ ...Object.fromEntries(settings), talosVersion });
     print("$ pulumi up --yes --skip-preview");
     // The update must fail, and its code says how.
     await stack.show("up", "--yes", "--skip-preview").catch(() => undefined);
@@ -146,14 +149,14 @@ async function tryBadRelease(
 // Removes the old state and the durations measured in the simulator. Backups of earlier demos are never deleted.
 async function clear(directory: string): Promise<void> {
   const stored = await readdir(backupsIn(directory)).catch(() => []);
-  const durations = stored.filter((name) => /^durations.*\.json$/.test(name));
+  const measured = stored.filter((name) => /^durations.*\.json$/.test(name));
   const old = [
     "state",
     "home",
     "stack",
     "sandbox",
     "output.log",
-    ...durations.map((name) => join("backups", name)),
+    ...measured.map((name) => join("backups", name)),
   ];
   for (const name of old) {
     await rm(join(directory, name), { recursive: true, force: true });
@@ -161,12 +164,18 @@ async function clear(directory: string): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
 }
 
+/**
+ * In simulated milliseconds, shorter than the defaults. The boot keeps its length, because talosctl does not always exit
+ * after a shorter one.
+ */
+const durations = { pullImage: 5_000, install: 10_000, staticPodsReady: 10_000 };
+
 /** Resets the directory, except for the backups of earlier demos. */
 export async function openSimulator(scenario: Scenario, directory: string): Promise<Simulator> {
   await clear(directory);
   const { controlPlanes, workers, from } = scenario;
   return startSimulator({
-    sim: { ...from, controlPlanes, workers, workloads: workloadsOf(scenario) },
+    sim: { ...from, controlPlanes, workers, workloads: workloadsOf(scenario), durations },
     factor,
     checker: {},
     directory: join(directory, "sandbox"),
@@ -204,7 +213,7 @@ async function keepRunning(
     KUBECONFIG: kubeconfigPath,
   };
   const lines = Object.entries(exported)
-    .filter(([name]) => name !== "PATH")
+    .filter(([name]) => name !== "PATH" && name !== "NODE_EXTRA_CA_CERTS")
     .map(([name, value]) => `  export ${name}='${value}'`);
   const address = [...sim.nodes.values()][0]?.address ?? "";
   print(
