@@ -22,6 +22,7 @@ import {
   timestampAt,
   withCondition,
 } from "./read-objects";
+import { keepLayers } from "../node/image-layers";
 import { asFailing, startFailure } from "./start-failures";
 import { simulationEpoch } from "../clocks";
 import { isUnreadyByKubelet, withFailingProbe } from "./kubelet-effects";
@@ -222,6 +223,7 @@ function reconcilePod(sim: SimulatedCluster, node: SimulatedNode, pod: Kubernete
     internals.store.write(asFailing(withPodReadiness(sim, pod, false), failure));
     return;
   }
+  keepLayers(node, pod);
   restartAfterReboot(sim, node, pod);
   const { runSeconds = Infinity, isNeverReady = false } = behaviorOf(pod);
   const readyAt = internals.podReadyAt.get(uid) ?? 0;

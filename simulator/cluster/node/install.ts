@@ -12,6 +12,7 @@ import { configurationOf } from "../machine-configuration/read";
 import { runRequest, requireUp, type Procedure } from "../procedure";
 import { notifyListeners, recordEvent, recordMutation } from "../record";
 import type { InstalledSystem, SimulatedCluster, SimulatedNode } from "../types";
+import { hasLayers } from "./image-layers";
 import { versionTagOf } from "./version-tag";
 import { ClusterError } from "../cluster-error";
 
@@ -224,13 +225,30 @@ function* download(
     );
   }
   yield* awaitRegistry(sim, node, image);
+  if (hasLayers(node, image)) return;
   for (const { layer, total } of layers)
     for (const part of [1, 2, 3, 4]) {
       yield* stall(sim, node, image);
-      yield duration / (layers.length * 4);
+      yield* sharingBandwidth(node, duration / (layers.length * 4));
       onProgress({ layer, offset: (total * part) / 4, total, isComplete: part === 4 });
     }
   if (!node.isUp) requireUp(node);
+}
+
+/** An assumption: a pull spends this part of its time on the network, and the rest on resolving and unpacking. */
+const transferShare = 0.5;
+
+const activePulls = new WeakMap<SimulatedNode, number>();
+
+/** A part of a pull that takes `aloneMs` on an idle node. The pulls of a node divide its bandwidth equally. */
+function* sharingBandwidth(node: SimulatedNode, aloneMs: number): Procedure {
+  const others = activePulls.get(node) ?? 0;
+  activePulls.set(node, others + 1);
+  try {
+    yield aloneMs * (1 + transferShare * others);
+  } finally {
+    activePulls.set(node, (activePulls.get(node) ?? 1) - 1);
+  }
 }
 
 /**

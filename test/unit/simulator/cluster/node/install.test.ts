@@ -129,6 +129,21 @@ describe("pullImage", () => {
     assert.equal(storedImage(worker(1), { ...request, namespace: "cri" }), undefined);
   });
 
+  for (const { title, nodes, least, most } of [
+    { title: "shares a node's bandwidth between its pulls", nodes: [1, 1, 1], least: 1.9, most: 2 },
+    { title: "shares no bandwidth between nodes", nodes: [1, 2], least: 1, most: 1 },
+  ])
+    it(title, async () => {
+      const { sim, clock, play, worker } = smallCluster({ workers: 2 });
+      const pulls = nodes.map((node, index) => {
+        const request = { namespace: "cri", image: `docker.io/example/app:${index}` } as const;
+        return pullImage(sim, worker(node), request, ignore);
+      });
+      await play(Promise.all(pulls));
+      const ratio = clock.now() / sim.options.durations.pullImage;
+      assert.ok(ratio >= least && ratio <= most, String(ratio));
+    });
+
   it("completes immediately if the image is present", async () => {
     const { sim, clock, play, worker } = smallCluster();
     const request = { namespace: "cri", image: "registry.k8s.io/kube-apiserver:v1.35.1" } as const;
