@@ -1,5 +1,5 @@
 import { redactValues } from "../preflight/read-rejected";
-import type { Clock, CommandOptions, CommandResult } from "../ports";
+import type { Clock, CommandResult } from "../ports";
 import { lastErrorLines } from "../ports/file-error";
 import { describeDuration } from "../model/text";
 
@@ -46,42 +46,6 @@ export async function waitForExit(
   while (!command.hasEnded() && clock.now() < until) {
     await Promise.race([clock.sleep(Math.min(pauseMs, until - clock.now())), command.ended]);
   }
-}
-
-// talosctl normally exits as soon as it is interrupted. After this time it is abandoned.
-const exitWaitMs = 30_000;
-
-export type Unstalled =
-  | { readonly kind: "ended"; readonly result: CommandResult }
-  /** It was interrupted. */
-  | { readonly kind: "stalled" };
-
-/**
- * Runs a command and interrupts it if its output stalls. Until the first line only the deadline applies, because
- * without a terminal `talosctl image pull` prints nothing until it has finished (v1.13.0
- * cmd/talosctl/cmd/talos/image.go). Throws if the command cannot be started.
- */
-export async function endWhenStalled(
-  clock: Clock,
-  { deadlineMs, stalledMs }: { readonly deadlineMs: number; readonly stalledMs: number },
-  start: (options: CommandOptions) => Promise<CommandResult>,
-): Promise<Unstalled> {
-  let lastLineAt: number | undefined;
-  const controller = new AbortController();
-  const onLine = (): void => {
-    lastLineAt = clock.now();
-  };
-  const result = start({ deadlineMs, signal: controller.signal, onLine });
-  const command = startCommand(result);
-  while (!command.hasEnded()) {
-    await Promise.race([clock.sleep(pauseMs), command.ended]);
-    if (lastLineAt === undefined || clock.now() - lastLineAt < stalledMs || command.hasEnded())
-      continue;
-    controller.abort();
-    await Promise.race([clock.sleep(exitWaitMs), command.ended]);
-    return { kind: "stalled" };
-  }
-  return { kind: "ended", result: await result };
 }
 
 const maxLines = 4;

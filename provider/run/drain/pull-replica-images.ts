@@ -1,6 +1,6 @@
 import { isSelected } from "../../model/kubernetes-objects";
-import { groupBy, listed } from "../../model/text";
-import { PortError, unlessPortError } from "../../ports";
+import { listed } from "../../model/text";
+import { type CommandResult, PortError, unlessPortError } from "../../ports";
 import type { SchedulingFacts } from "../../ports/scheduling";
 import { pendingTurns } from "../progress";
 import { perRun, type RunState } from "../run-state";
@@ -10,7 +10,7 @@ import type { PlacedPodFacts } from "../../ports/inspection";
 import { missingImageCause, type StartObstacle } from "../../disruption/startup/start-obstacles";
 import { refuseObstacles } from "../workloads/pods-can-restart";
 import { isImageNotFound } from "../../workloads/failing-pods";
-import type { PodFacts } from "../../workloads/pod";
+import { isServing, type PodFacts } from "../../workloads/pod";
 import {
   describeWorkload,
   workloadName,
@@ -20,21 +20,24 @@ import {
 import { findOwnObstacle, isServingReplica } from "../../disruption/surge/plan-surge";
 import { readDeployments } from "../../disruption/surge/read-deployments";
 import { providedBy } from "../../disruption/shared-services";
-import { isPermanentPullFailure, pause, pullRetryDelaysMs } from "../retry-pull";
+import {
+  isPermanentPullFailure,
+  pause,
+  pullRetryDelaysMs,
+  unconditionalRetries,
+} from "../retry-pull";
+import { NodePulls, type Pull, type PullFailure } from "../images/node-pulls";
+import { maxPullsPerNode, pullLimit } from "../images/pull-limit";
 import { findLastReplicas } from "./last-replicas";
 import type { UpgradeNode } from "../../model/plan";
 
 /** The scheduler prefers a node that has the image, but may still choose another. Each further node costs a download. */
 const maxNodesPerPod = 3;
 
-/** Talos keeps retrying a registry that refuses it. */
-const pullOptions = { namespace: "cri", deadlineMs: 120_000 } as const;
+/** For a pull that has the node's bandwidth to itself. Talos keeps retrying a registry that refuses it. */
+const pullDeadlineMs = 120_000;
 
-interface Pull {
-  readonly node: string;
-  readonly address: string;
-  readonly image: string;
-}
+const nodePulls = perRun(() => new NodePulls());
 
 /** One image of a last replica, and its pulls. */
 interface NeededImage {
@@ -68,10 +71,7 @@ export async function pullReplicaImages(
   }
   const deadline = clock.now() + run.request.drain.timeoutMs;
   const needed = await inOrderOfNeed(run, choosePulls(run, { node, workloads, facts }));
-  const mayStart = (): boolean => clock.now() < deadline && !run.stopping.signal.aborted;
-  await onEachNode(needed, async (pull) => {
-    if (mayStart()) await pullOnce(run, pull);
-  });
+  await pullAndPrefetch(run, { node, pulls: untriedPulls(run, needed), deadline });
   await retryFailedPulls(run, needed, deadline);
   reportSkipped(run, node, needed);
   const obstacles: StartObstacle[] = [];
@@ -86,13 +86,36 @@ export async function pullReplicaImages(
   refuseObstacles(run, node, obstacles);
 }
 
+/** A node that has made its pulls, or has none, pulls for the next node until the others have finished. */
+async function pullAndPrefetch(
+  run: RunState,
+  { node, pulls, deadline }: { node: string; pulls: readonly Pull[]; deadline: number },
+): Promise<void> {
+  const { ports, stopping } = run;
+  // A single round of pulls ends too soon for that to be worth its requests.
+  const isShort = new Set(pulls.map(({ image }) => image)).size <= maxPullsPerNode;
+  const later = isShort ? [] : ((await unlessPortError(pullsForNextNodes(run, node))) ?? []);
+  const cancellation = new AbortController();
+  const signal = AbortSignal.any([cancellation.signal, stopping.signal]);
+  const required = new Set(pulls);
+  await nodePulls(run).onEachNode([...pulls, ...later], {
+    limit: (name) => pullLimit(run, name),
+    mayStart: () => ports.clock.now() < deadline && !signal.aborted,
+    pull: async (pull, inFlight) => {
+      if (!required.has(pull)) return prefetch(run, pull, { inFlight, signal });
+      await attemptPull(run, pull, inFlight * pullDeadlineMs);
+      if (pulls.every((each) => nodePulls(run).wasTried(each))) cancellation.abort();
+    },
+  });
+}
+
 /** First the images of the pods that will be down, because the time may not suffice for all. A surge hides its pull. */
 async function inOrderOfNeed(
   { ports, request }: RunState,
   needed: readonly NeededImage[],
 ): Promise<readonly NeededImage[]> {
   const images = new Set(needed.map(({ image }) => image));
-  if (images.size * pullOptions.deadlineMs <= request.drain.timeoutMs) return needed;
+  if (images.size * pullDeadlineMs <= request.drain.timeoutMs) return needed;
   const selected = needed
     .map(({ pod }) => pod)
     .filter((pod) => isServingReplica(pod) && isSelected(request.drain.surge, pod.labels));
@@ -118,27 +141,27 @@ async function retryFailedPulls(
   deadline: number,
 ): Promise<void> {
   const { ports, stopping } = run;
+  const hasFailed = (pull: Pull): boolean => failureOf(run, pull) !== undefined;
   const mayPass = (pull: Pull): boolean => failureOf(run, pull) === "transient";
-  // One node that cannot reach the registry is not worth minutes before every drain.
-  const isOnNoNode = ({ pulls }: NeededImage): boolean =>
-    pulls.some(mayPass) && pulls.every((pull) => failureOf(run, pull) !== undefined);
-  for (const [round, delayMs] of pullRetryDelaysMs.entries()) {
-    const isDue = needed.some((each) => (round < 3 ? each.pulls.some(mayPass) : isOnNoNode(each)));
-    if (!isDue || ports.clock.now() + delayMs >= deadline) return;
+  for (const [retries, delayMs] of pullRetryDelaysMs.entries()) {
+    const due = needed.flatMap(({ pulls }) => {
+      if (retries < unconditionalRetries) return pulls.filter(hasFailed);
+      // One node that cannot reach the registry is not worth minutes before every drain.
+      return pulls.every(hasFailed) ? pulls.filter(mayPass) : [];
+    });
+    if (due.length === 0 || ports.clock.now() + delayMs >= deadline) return;
     if ((await pause(ports.clock, delayMs, stopping.signal)) === "aborted") return;
-    const retried = new Set<string>();
-    await onEachNode(needed, async (pull) => {
-      const key = `${pull.node} ${pull.image}`;
-      if (!mayPass(pull) || retried.has(key) || ports.clock.now() >= deadline) return;
-      retried.add(key);
-      await attemptPull(run, pull, pullOptions.deadlineMs);
+    await nodePulls(run).onEachNode(due, {
+      limit: (node) => pullLimit(run, node),
+      mayStart: () => ports.clock.now() < deadline && !stopping.signal.aborted,
+      pull: (pull, inFlight) => attemptPull(run, pull, inFlight * pullDeadlineMs),
     });
   }
 }
 
 function reportSkipped(run: RunState, node: string, needed: readonly NeededImage[]): void {
   const isSkipped = ({ pulls }: NeededImage): boolean =>
-    pulls.length > 0 && pulls.every((pull) => !pulledImages(run).has(`${pull.node} ${pull.image}`));
+    pulls.length > 0 && pulls.every((pull) => !nodePulls(run).wasTried(pull));
   const workloads = new Set(needed.filter(isSkipped).map(({ pod }) => workloadName(pod)));
   if (workloads.size === 0 || run.stopping.signal.aborted) return;
   run.ports.reporter.info(
@@ -147,10 +170,7 @@ function reportSkipped(run: RunState, node: string, needed: readonly NeededImage
   );
 }
 
-/**
- * Pulls for the last replicas of the node that may come next, while `verify` waits for a rebooted node.
- * Only a pull that succeeds counts, so `pullReplicaImages` repeats and evaluates any other.
- */
+/** Pulls for the last replicas of the node that may come next, while `verify` waits for a rebooted node. */
 export async function pullingAhead(
   run: RunState,
   rebooted: string,
@@ -159,8 +179,13 @@ export async function pullingAhead(
   const cancellation = new AbortController();
   const signal = AbortSignal.any([cancellation.signal, run.stopping.signal]);
   let isVerified = false;
-  const mayStart = (): boolean => !isVerified && !signal.aborted;
-  const pulls = Promise.allSettled([pullForNextNodes(run, rebooted, { signal, mayStart })]);
+  const pullAll = async (): Promise<void> =>
+    nodePulls(run).onEachNode(await pullsForNextNodes(run, rebooted), {
+      limit: (node) => pullLimit(run, node, rebooted),
+      mayStart: () => !isVerified && !signal.aborted,
+      pull: (pull, inFlight) => prefetch(run, pull, { inFlight, signal }),
+    });
+  const pulls = Promise.allSettled([pullAll()]);
   try {
     await verify();
   } catch (error) {
@@ -174,23 +199,29 @@ export async function pullingAhead(
   }
 }
 
-async function pullForNextNodes(
+/** Only a pull that succeeds counts, so `pullReplicaImages` repeats and evaluates any other. */
+async function prefetch(
   run: RunState,
-  rebooted: string,
-  { signal, mayStart }: { readonly signal: AbortSignal; readonly mayStart: () => boolean },
+  pull: Pull,
+  { inFlight, signal }: { readonly inFlight: number; readonly signal: AbortSignal },
 ): Promise<void> {
-  const { kubernetes, talosctl } = run.ports;
+  const options = { namespace: "cri", deadlineMs: inFlight * pullDeadlineMs, signal } as const;
+  const { exitCode } = await run.ports.talosctl.pullImage(pull.address, pull.image, options);
+  if (exitCode === 0) nodePulls(run).record(pull, undefined);
+}
+
+/** Throws PortError. */
+async function pullsForNextNodes(run: RunState, rebooted: string): Promise<readonly Pull[]> {
+  const needed: NeededImage[] = [];
   for (const node of nextNodes(run, rebooted)) {
     const workloads = await findLastReplicas(run, node, []);
     if (workloads.length === 0) continue;
-    const facts = await kubernetes.scheduling(namespacesOf(workloads));
-    const needed = await inOrderOfNeed(run, choosePulls(run, { node, workloads, facts, rebooted }));
-    await onEachNode(needed, async ({ node: name, address, image }) => {
-      if (!mayStart() || pulledImages(run).has(`${name} ${image}`)) return;
-      const { exitCode } = await talosctl.pullImage(address, image, { ...pullOptions, signal });
-      if (exitCode === 0) pulledImages(run).add(`${name} ${image}`);
-    });
+    const facts = await run.ports.kubernetes.scheduling(namespacesOf(workloads));
+    needed.push(
+      ...(await inOrderOfNeed(run, choosePulls(run, { node, workloads, facts, rebooted }))),
+    );
   }
+  return untriedPulls(run, needed);
 }
 
 /** The order of the control-plane nodes is not known yet. */
@@ -203,22 +234,8 @@ function nextNodes(run: RunState, rebooted: string): readonly string[] {
   return controlPlane.length > 0 ? controlPlane : waiting("upgrade-worker").slice(0, 1);
 }
 
-/** The nodes pull at the same time, each one image after another. */
-async function onEachNode(
-  needed: readonly NeededImage[],
-  pull: (each: Pull) => Promise<void>,
-): Promise<void> {
-  const byNode = groupBy(
-    needed.flatMap(({ pulls }) => pulls),
-    ({ node }) => node,
-  );
-  // A lost Lease must not leave a pull running behind the caller's back.
-  const results = await Promise.allSettled(
-    [...byNode.values()].map(async (pulls) => {
-      for (const each of pulls) await pull(each);
-    }),
-  );
-  for (const result of results) if (result.status === "rejected") throw result.reason;
+function untriedPulls(run: RunState, needed: readonly NeededImage[]): readonly Pull[] {
+  return needed.flatMap(({ pulls }) => pulls).filter((pull) => !nodePulls(run).wasTried(pull));
 }
 
 /** A node that has a copy reports success without asking the registry (Talos v1.13.0 internal/app/images/images.go). */
@@ -248,7 +265,8 @@ async function findsOwnCopy(
   { pod: { node }, image }: NeededImage,
 ): Promise<boolean> {
   const address = run.snapshot.nodes.find(({ name }) => name === node)?.address;
-  if (address !== undefined) await pullOnce(run, { node, address, image });
+  if (address !== undefined && !nodePulls(run).wasTried({ node, image }))
+    await attemptPull(run, { node, address, image }, pullDeadlineMs);
   return failureOf(run, { node, image }) === undefined;
 }
 
@@ -256,7 +274,7 @@ interface LastReplicas {
   readonly node: string;
   readonly workloads: readonly WorkloadRef[];
   readonly facts: SchedulingFacts<PodFacts>;
-  /** A node in flight that will be back in service before this one is drained. */
+  /** A node whose turn comes first, and that will be back in service before this one is drained. */
   readonly rebooted?: string;
 }
 
@@ -294,42 +312,44 @@ function choosePulls(
     });
 }
 
-/** `node image` of each image that a node was asked to pull. */
-const pulledImages = perRun(() => new Set<string>());
+function failureOf(run: RunState, pull: Omit<Pull, "address">): PullFailure | undefined {
+  return nodePulls(run).failureOf(pull);
+}
 
-/** How the last pull of each has failed. */
-const failures = perRun(() => new Map<string, "not-found" | "refused" | "transient">());
-
-function failureOf(run: RunState, { node, image }: Omit<Pull, "address">): string | undefined {
-  return failures(run).get(`${node} ${image}`);
+async function attemptPull(run: RunState, pull: Pull, deadlineMs: number): Promise<void> {
+  const { ports, stopping } = run;
+  const { node, address, image } = pull;
+  ports.reporter.emit({ kind: "status", node, text: `pulling ${image} for a last replica` });
+  const options = { namespace: "cri", deadlineMs, signal: stopping.signal } as const;
+  const result = await ports.talosctl.pullImage(address, image, options);
+  const hasFailed = result.exitCode !== 0 && !stopping.signal.aborted;
+  nodePulls(run).record(pull, hasFailed ? await kubeletFailure(run, pull, result) : undefined);
+  if (hasFailed)
+    ports.reporter.info(`${node}: could not pull ${image}: ${describeOutcome(result)}`, "progress");
 }
 
 /** The kubelet may log in to these through a credential provider, which Talos does not use. */
 const cloudRegistry = /^(?:[^/]*\.)?(?:amazonaws\.com|azurecr\.io|gcr\.io|pkg\.dev)\//;
 
-async function pullOnce(run: RunState, pull: Pull): Promise<void> {
-  if (!pulledImages(run).has(`${pull.node} ${pull.image}`))
-    await attemptPull(run, pull, pullOptions.deadlineMs);
+/**
+ * How the kubelet's pull would fail, given that Talos' has; undefined if it may well succeed. Spegel serves the kubelet
+ * from other nodes, while Talos uses only the mirrors of the machine configuration (v1.14.0-rc.1
+ * internal/pkg/containers/image/resolver.go).
+ */
+async function kubeletFailure(
+  { ports }: RunState,
+  { node, image }: Pull,
+  result: CommandResult,
+): Promise<PullFailure | undefined> {
+  const pods = (await unlessPortError(ports.kubernetes.podsOnNode(node))) ?? [];
+  if (pods.some((pod) => isSpegel(pod) && isServing(pod))) return undefined;
+  if (isImageNotFound(`${result.stderr}\n${result.stdout}`)) return "not-found";
+  if (cloudRegistry.test(image)) return undefined;
+  return isPermanentPullFailure(result) ? "refused" : "transient";
 }
 
-async function attemptPull(
-  run: RunState,
-  { node, address, image }: Pull,
-  deadlineMs: number,
-): Promise<void> {
-  const { ports, stopping } = run;
-  const key = `${node} ${image}`;
-  pulledImages(run).add(key);
-  ports.reporter.emit({ kind: "status", node, text: `pulling ${image} for a last replica` });
-  const result = await ports.talosctl.pullImage(address, image, {
-    ...pullOptions,
-    deadlineMs,
-    signal: stopping.signal,
-  });
-  failures(run).delete(key);
-  if (result.exitCode === 0 || stopping.signal.aborted) return;
-  if (isImageNotFound(`${result.stderr}\n${result.stdout}`)) failures(run).set(key, "not-found");
-  else if (!cloudRegistry.test(image))
-    failures(run).set(key, isPermanentPullFailure(result) ? "refused" : "transient");
-  ports.reporter.info(`${node}: could not pull ${image}: ${describeOutcome(result)}`, "progress");
+function isSpegel({ controller, images }: PodFacts): boolean {
+  return (
+    controller?.kind === "DaemonSet" && images.some((image) => /\/spegel(?:[:@]|$)/.test(image))
+  );
 }

@@ -2,8 +2,8 @@ import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type TalosApi, unlessPortError } from "../../ports";
 import type { RunState } from "../run-state";
-import { describeOutcome, endWhenStalled } from "../talosctl-command";
-import { describeDuration, groupBy } from "../../model/text";
+import { describeOutcome } from "../talosctl-command";
+import { groupBy } from "../../model/text";
 import { throwIfStopped } from "../stopping";
 import { withRetry } from "../../verify/wait-for";
 import { readNode, isDeleted } from "../drain/cordon";
@@ -16,9 +16,6 @@ export interface ImagePull extends Pick<UpgradeNode, "node" | "address" | "image
   /** `cri` for the image of a pod, which the kubelet would otherwise pull again. */
   readonly namespace?: "cri";
 }
-
-/** An installer is a few hundred megabytes and takes minutes. A pull without output for this long has stalled. */
-const stalledMs = 600_000;
 
 /**
  * Pulls the image unless the node has it. Otherwise a node that joined or was unlocked late would fail only after its
@@ -71,24 +68,13 @@ export async function pullImage(
   deadlineMs: number,
 ): Promise<string | undefined> {
   ports.reporter.emit({ kind: "status", node, text: "pulling its image" });
-  const result = await endWhenStalled(ports.clock, { deadlineMs, stalledMs }, (options) => {
-    const signal = AbortSignal.any([stopping.signal, ...(options.signal ? [options.signal] : [])]);
-    return pullWithRetries(
-      ports,
-      { address, image },
-      {
-        ...options,
-        signal,
-        ...(namespace && { namespace }),
-      },
-    );
-  });
-  if (result.kind === "stalled") {
-    return `talosctl made no progress for ${describeDuration(stalledMs)} and was stopped`;
-  }
+  // Only the deadline can end a stalled pull: without a terminal, talosctl prints nothing until it has finished (v1.14.0-rc.1
+  // cmd/talosctl/cmd/talos/image.go).
+  const options = { deadlineMs, signal: stopping.signal, ...(namespace && { namespace }) };
+  const result = await pullWithRetries(ports, { address, image }, options);
   const found = namespace === "cri" ? "unknown" : await imageStatus(image, ports.talos, address);
   if (found === "present") return undefined;
-  if (result.result.exitCode !== 0) return describeOutcome(result.result);
+  if (result.exitCode !== 0) return describeOutcome(result);
   if (found === "unknown") return undefined;
   return "talosctl reported success, but the node does not have the image";
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
-import { isPermanentPullFailure } from "../../../../provider/run/retry-pull";
+import { isPermanentPullFailure, pullWithRetries } from "../../../../provider/run/retry-pull";
 import { armFault } from "../../../../simulator/cluster/faults";
+import { simulate } from "../../../simulation/simulate";
 import { simulatedStack } from "../../../simulation/simulated-stack";
 import { buildCommandResult } from "../../../support/command-result-builder";
 
@@ -22,6 +23,36 @@ describe("isPermanentPullFailure", () => {
 });
 
 describe("pullWithRetries", () => {
+  for (const { stderr, failures, attempts, exitCode } of [
+    {
+      stderr: 'failed to resolve reference "a:1": a:1: not found',
+      failures: 3,
+      attempts: 4,
+      exitCode: 0,
+    },
+    {
+      stderr: 'failed to resolve reference "a:1": a:1: not found',
+      failures: 4,
+      attempts: 4,
+      exitCode: 1,
+    },
+    { stderr: "401 Unauthorized", failures: 4, attempts: 4, exitCode: 1 },
+    { stderr: "502 Bad Gateway", failures: 4, attempts: 5, exitCode: 0 },
+  ])
+    it(`makes ${attempts} attempts if ${failures} would fail with: ${stderr}`, async () => {
+      const { settle, start } = simulate();
+      const { clock, talosctl } = start().ports;
+      let made = 0;
+      const pullImage = () => {
+        made += 1;
+        return Promise.resolve(buildCommandResult(made > failures ? {} : { exitCode: 1, stderr }));
+      };
+      const ports = { clock, talosctl: { ...talosctl, pullImage } };
+      const pull = { address: "192.0.2.1", image: "r.example/a:1" };
+      const result = await settle(pullWithRetries(ports, pull, { deadlineMs: 600_000 }));
+      assert.deepEqual([made, result.exitCode], [attempts, exitCode]);
+    });
+
   const rows = [
     { title: "outlasts a registry's outage of a minute", outageMs: 60_000, code: "done" },
     { title: "gives up if the outage lasts", outageMs: 3_600_000, code: "IMAGE_NOT_PULLED" },

@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
-import type { CommandOptions, CommandResult } from "../../../../provider/ports";
+import type { CommandResult } from "../../../../provider/ports";
 import {
   describeOutcome,
-  endWhenStalled,
   isBusy,
   waitForExit,
   startCommand,
-  type Unstalled,
   describeRedactedOutcome,
 } from "../../../../provider/run/talosctl-command";
 import { buildCommandResult } from "../../../support/command-result-builder";
@@ -53,62 +51,6 @@ describe("waitForExit", () => {
     await settle(waitForExit(ports.clock, command, 60_000));
     assert.equal(command.hasEnded(), false);
     assert.equal(clock.now(), 60_000);
-  });
-});
-
-const done = buildCommandResult();
-
-/** Runs a command that prints a line at each of `times`, and exits at `endsAt` or never. */
-async function follow(
-  times: readonly number[],
-  endsAt: number | undefined,
-): Promise<{ outcome: Unstalled; tookMs: number; isEnded: boolean }> {
-  const { clock, settle, start } = simulate();
-  const { ports } = start();
-  let given: CommandOptions | undefined;
-  const outcome = await settle(
-    endWhenStalled(ports.clock, { deadlineMs: 1_800_000, stalledMs: 60_000 }, (options) => {
-      given = options;
-      for (const time of times) clock.after(time, () => options.onLine?.("progress"));
-      return new Promise((resolve) => {
-        if (endsAt !== undefined)
-          clock.after(endsAt, () => {
-            resolve(done);
-          });
-      });
-    }),
-  );
-  return { outcome, tookMs: clock.now(), isEnded: given?.signal?.aborted === true };
-}
-
-describe("endWhenStalled", () => {
-  it("returns the result of a command that keeps printing", async () => {
-    const { outcome, tookMs } = await follow([10_000, 60_000, 110_000], 150_001);
-    assert.equal(outcome.kind, "ended");
-    assert.ok(tookMs < 150_100);
-  });
-
-  it("interrupts a command whose output stalls", async () => {
-    const { outcome, tookMs, isEnded } = await follow([10_000], undefined);
-    assert.equal(outcome.kind, "stalled");
-    assert.equal(isEnded, true);
-    assert.ok(tookMs >= 70_000 && tookMs <= 110_000, `${tookMs} ms`);
-  });
-
-  it("does not interrupt a command that has printed nothing yet", async () => {
-    const { outcome, isEnded } = await follow([], 600_000);
-    assert.equal(outcome.kind, "ended");
-    assert.equal(isEnded, false);
-  });
-
-  it("throws if the command cannot be started", async () => {
-    const { settle, start } = simulate();
-    const { ports } = start();
-    const limits = { deadlineMs: 1_000, stalledMs: 1_000 };
-    await assert.rejects(
-      settle(endWhenStalled(ports.clock, limits, () => Promise.reject(new Error("no program")))),
-      /no program/,
-    );
   });
 });
 

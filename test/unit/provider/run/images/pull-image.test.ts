@@ -8,6 +8,7 @@ import { armFault } from "../../../../../simulator/cluster/faults";
 import { pullImage, requireImage, notPulled } from "../../../../../provider/run/images/pull-image";
 import { mutations } from "../../../../simulation/assertions";
 import { namesImage } from "../../../../../provider/model/images";
+import { buildCommandResult } from "../../../../support/command-result-builder";
 
 const deadlineMs = 1_800_000;
 
@@ -51,21 +52,31 @@ describe("pullImage", () => {
     assert.equal(given, undefined);
   });
 
-  it("stops a stalled pull", async () => {
+  it("gives a slow retry the whole deadline", async () => {
     const { simulation, run, change } = await beginRoll();
-    const signals: (AbortSignal | undefined)[] = [];
-    const pull: typeof run.ports.talosctl.pullImage = (_node, _image, { signal, onLine }) => {
-      signals.push(signal);
-      onLine?.("1 of 2 layers");
-      return new Promise(() => undefined);
+    const { talosctl, clock } = run.ports;
+    let attempts = 0;
+    const pull: typeof talosctl.pullImage = async (node, image, options) => {
+      attempts += 1;
+      if (attempts === 1) {
+        const stderr = "read: connection reset by peer";
+        options.onLine?.(stderr);
+        return buildCommandResult({ exitCode: 1, stderr });
+      }
+      await clock.sleep(deadlineMs / 2);
+      return talosctl.pullImage(node, image, options);
     };
-    const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, pullImage: pull } };
+    const ports = { ...run.ports, talosctl: { ...talosctl, pullImage: pull } };
     const given = await simulation.settle(pullImage({ ...run, ports }, change, deadlineMs));
-    assert.match(given ?? "", /made no progress/);
-    assert.deepEqual(
-      signals.map((signal) => signal?.aborted),
-      [true],
-    );
+    assert.equal(given, undefined);
+  });
+
+  it("ends a stalled pull at the deadline", async () => {
+    const { simulation, run, change } = await beginRoll();
+    armFault(simulation.sim, { kind: "pull-stalls", node: change.node });
+    const started = simulation.clock.now();
+    assert.notEqual(await simulation.settle(pullImage(run, change, 300_000)), undefined);
+    assert.ok(simulation.clock.now() - started < 330_000);
   });
 });
 
