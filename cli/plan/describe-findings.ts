@@ -3,7 +3,7 @@ import type { Screen } from "../../provider/errors/screen";
 import { describeFinding } from "../../provider/findings/describe";
 import { digestFindings } from "../../provider/findings/digest";
 import { groupEffects, isEffect, labelOf } from "../../provider/findings/effects";
-import { importanceOf } from "../../provider/findings/importance";
+import { isDecision } from "../../provider/findings/importance";
 import { mergeFindings } from "../../provider/findings/merge";
 import { detailsPointer } from "../../provider/lifecycle/engine/log-findings";
 import type { Finding, FindingObject, Severity } from "../../provider/model/plan";
@@ -42,19 +42,18 @@ export function summarySections(
 export function detailSections(findings: readonly Finding[], output: Output): readonly Section[] {
   const predicted = findings.filter(isEffect);
   const merged = mergeFindings(findings.filter((finding) => !isEffect(finding)));
-  const isNote = (finding: Finding): boolean => /^(?:note|routine)$/.test(importanceOf(finding));
   const describe = (finding: Finding): readonly string[] => [
     describeOne(finding, output),
     ...objectRows(finding.objects ?? []),
   ];
   const advice = uniqueMessages(predicted.flatMap(({ tip }) => tip ?? []));
   return [
-    section("Before you upgrade", merged.filter((each) => !isNote(each)).flatMap(describe), output),
+    section("Before you upgrade", merged.filter(isDecision).flatMap(describe), output),
     ...groupEffects(predicted).map(({ label, objects }) =>
       section(`${label} (${codesOf(predicted, objects)})`, objectRows(objects), output),
     ),
     [...effectRemedies(predicted), ...advice].map(output.screen),
-    section("Notes", merged.filter(isNote).flatMap(describe), output),
+    section("Notes", merged.filter((each) => !isDecision(each)).flatMap(describe), output),
   ];
 }
 

@@ -5,6 +5,7 @@ import {
   previewUpgrade,
   scopedRequest,
 } from "../../provider/lifecycle/engine/preview";
+import { backupFindings, configurationFindings } from "../../provider/lifecycle/engine/precautions";
 import { gateError } from "../../provider/lifecycle/engine/read-gate";
 import { gateClosed, type VersionHistory } from "../../provider/model/gate";
 import type { Finding } from "../../provider/model/plan";
@@ -51,7 +52,11 @@ export async function readView(
     withGateBlocker(preview, request),
     findFailedVersions({ ...preview, history: ownHistory }),
   );
-  const findings = [...backup, ...ofPreview, ...failed, ...unused];
+  const precautions = [
+    ...configurationFindings(planned),
+    ...(checksBackup ? backupFindings(request, planned) : []),
+  ];
+  const findings = [...backup, ...ofPreview, ...failed, ...unused, ...precautions];
   return { preview, view: viewOf({ ...preview, planned, findings }, request) };
 }
 

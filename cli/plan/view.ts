@@ -7,8 +7,7 @@ import type { Request } from "../../provider/model/request";
 import { isUpgradeInProgress, isLeaseHeldByOther } from "../../provider/model/concurrent-run";
 import type { Preview } from "../../provider/lifecycle/engine/preview";
 import { type Drift, findDrift } from "../../provider/plan/lines/drift";
-import { rowsPerBlocker } from "../../provider/findings/digest";
-import { countRows } from "../../provider/findings/rows";
+import { countRows, rowsPerBlocker, screenRows } from "../../provider/findings/rows";
 import { fullSummary } from "../../provider/plan/lines/describe";
 import { detailSections, type Section, summarySections } from "./describe-findings";
 import { findHolds, type Hold } from "../../provider/plan/held-nodes";
@@ -63,9 +62,6 @@ export function verdictOf({ plan, refusals, findings }: PlanView): PlanVerdict {
   return plan.lines.length === 0 ? "nothing" : "pending";
 }
 
-/** Besides the rows of nodes, and `rowsPerBlocker`. */
-const maxRows = 40;
-
 /** Human-readable output: the preview's lines, any drift that they omit, and the findings, which fit on one screen. */
 export function describeView(
   view: PlanView,
@@ -82,7 +78,7 @@ export function describeView(
     ...(codes.size === 0 ? [] : ["Refused", "Hint"]),
   ];
   const taken = others.reduce((rows, line) => rows + countRows(line), 0);
-  const rows = maxRows + rowsPerBlocker * codes.size - taken;
+  const rows = screenRows(view.plan) + rowsPerBlocker * codes.size - taken;
   return joinSections(view, paint, summarySections(findings, rows, { paint, screen }));
 }
 
@@ -148,7 +144,7 @@ type HopAsJson = Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards"> & {
 /** `node` is null for a cluster-wide finding. */
 type FindingAsJson = Omit<
   Finding,
-  "node" | "recommendedTalos" | "remedyInRetry" | "tip" | "headline"
+  "node" | "recommendedTalos" | "remedyInRetry" | "tip" | "headline" | "summary" | "shortRemedy"
 > & {
   readonly node: string | null;
 };

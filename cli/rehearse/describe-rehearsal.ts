@@ -83,9 +83,11 @@ function findingLines(
   });
 }
 
+/** The sentences that fit, and at least the first. */
 function shorten(message: string): string {
-  if (message.length <= limits.messageLength) return message;
-  return `${message.slice(0, limits.messageLength).replace(/\s\S*$/, "")} …`;
+  const sentences = message.split(/(?<=\.)(?= [A-Z])/);
+  while (sentences.length > 1 && sentences.join("").length > limits.messageLength) sentences.pop();
+  return sentences.join("");
 }
 
 function moreLines(count: number, width: number): readonly string[] {

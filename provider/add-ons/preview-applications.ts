@@ -3,7 +3,7 @@ import type { Request } from "../model/request";
 import { describeDuration, listed, groupBy } from "../model/text";
 import { type KubernetesApi, PortError } from "../ports";
 import { knownAddOns } from "./catalogue";
-import { applicationName, findAdvice } from "./match";
+import { applicationName, findAddOn, findAdvice } from "./match";
 import {
   type AddOnResource,
   describeResource,
@@ -45,6 +45,8 @@ export async function previewApplications(input: PreviewInput): Promise<readonly
       ...unchecked.map((application) => ({
         code: "application-unchecked",
         message: `${application.title} may lose a replica while another is still resynchronizing: ${application.reason}.`,
+        summary:
+          "An application whose replication cannot be checked may lose a replica while another is still resynchronizing.",
         objects: [{ name: application.title, reason: application.reason }],
         ...uncheckedAdvice(application, request),
       })),
@@ -73,7 +75,10 @@ function resourceFindings(resource: AddOnResource, { drain }: Request): readonly
         : `${waits} for it, then stops before any change. To ignore it: ${exemptCommand(resource)}.`;
     const message = `${title} cannot safely lose a node: ${reason}.`;
     const objects = [{ name: title, reason }];
-    return [{ code: "application-not-safe", severity: "warning", message, remedy, objects }];
+    const summary = "An application cannot safely lose a node now.";
+    return [
+      { code: "application-not-safe", severity: "warning", message, summary, remedy, objects },
+    ];
   }
   if (!isBusy(resource)) return [];
   const message = `${title} is in progress.`;
@@ -97,6 +102,7 @@ function restartNotes(pods: readonly PodFacts[], request: Request): readonly Fin
     code: "application-needs-action",
     severity: "note",
     message: `${title} may need your action after the restart of ${listed(own.map(({ name }) => name))}. The run waits up to ${describeDuration(request.drain.waitMs)} for each pod.`,
+    summary: `${findAddOn(addOns, own[0])?.name ?? title} may need your action after each of its pods restarts, and the run waits up to ${describeDuration(request.drain.waitMs)} for that.`,
     remedy: own[0].advice,
     objects: [{ name: title, reason: `it has the pods ${own.map(({ name }) => name).join(", ")}` }],
   }));

@@ -4,9 +4,9 @@ import type { Finding } from "../model/plan";
 import { groupBy } from "../model/text";
 import { describeFinding } from "./describe";
 import { effectTable, isEffect } from "./effects";
-import { importanceOf, type Importance, importances } from "./importance";
-import { mergeFindings, mergeMessages, objectsOf } from "./merge";
-import { countRows, screenColumns } from "./rows";
+import { importanceOf, type Importance, importances, isDecision } from "./importance";
+import { mergeFindings, objectsOf, summarizeFindings } from "./merge";
+import { countRows } from "./rows";
 
 /** The findings as one screen shows them, in this order. */
 export interface Digest {
@@ -15,92 +15,62 @@ export interface Digest {
   /** The table of expected effects, and the settings that would reduce them. */
   readonly effects: readonly Message[];
   readonly notes: readonly Finding[];
-  /** Names the codes for which there was no room; empty if there are none. */
+  /** Names the notes for which there was no room; empty if there are none. */
   readonly rest: string;
   /** Whether `plan --details` has more. */
   readonly isShortened: boolean;
-  readonly cutsDecisions: boolean;
 }
 
-/** What a screen may grow by for each code that blocks. */
-export const rowsPerBlocker = 5;
+/** A `statement` is the short form without its remedy. */
+type Form = "full" | "short" | "statement" | "code";
 
-/** From the longest to the shortest. */
-type Form =
-  /** One paragraph for each different remedy. */
-  | "full"
-  /** Each different message, without its remedy. */
-  | "statements"
-  /** One paragraph, with the first remedy. */
-  | "merged"
-  /** The first sentence of the message, and the remedy. */
-  | "brief"
-  | "message"
-  | "sentence"
-  | "row"
-  | "code";
-
-/**
- * What gives way first when the screen is too long. A blocker keeps its remedy, and a loss or a required action keeps a
- * row of its own.
- */
-const steps: readonly (readonly [Importance, Form])[] = [
-  ["routine", "message"],
-  ["note", "message"],
-  ["routine", "code"],
-  ["note", "sentence"],
-  ["warning", "merged"],
-  ["vital", "merged"],
-  ["note", "code"],
-  ["blocker", "merged"],
-  ["warning", "message"],
-  ["warning", "sentence"],
-  ["warning", "row"],
-  ["vital", "brief"],
-  ["blocker", "brief"],
-  ["vital", "sentence"],
-  ["warning", "code"],
-  ["vital", "row"],
-];
+/** The forms in the first and the second round of shortening. Each round starts with the least important findings. */
+const forms: Readonly<Record<Importance, readonly [Form, Form]>> = {
+  routine: ["code", "code"],
+  note: ["statement", "code"],
+  warning: ["short", "statement"],
+  vital: ["short", "short"],
+  blocker: ["full", "short"],
+};
 
 /** The findings that have one code and one severity. */
 interface Kind {
   readonly findings: readonly [Finding, ...Finding[]];
-  readonly importance: Importance;
   readonly form: Form;
   readonly shown: readonly Finding[];
   readonly rows: number;
 }
 
-/** Merges the findings, and shortens the least important until they fit into `maxRows`, not counting commands. */
+/**
+ * Merges the findings, and chooses shorter forms until they fit into `maxRows`, not counting commands. No sentence is
+ * cut, so the result may be longer.
+ */
 export function digestFindings(findings: readonly Finding[], maxRows: number): Digest {
   const predicted = findings.filter(isEffect);
-  const others = findings.filter((finding) => !isEffect(finding));
-  const groups = groupBy(others, ({ severity, code }) => `${severity} ${code}`);
-  const kinds = [...groups.values()].map((group) => inForm(group, "full")).toSorted(byImportance);
   const tips = uniqueMessages(predicted.flatMap(({ tip }) => tip ?? []));
-  const tableIn = (maxLines: number): Message[] => [...effectTable(predicted, maxLines), ...tips];
-  let effects = tableIn(3);
-  const fits = (): boolean =>
-    effects.reduce((rows, line) => rows + countRows(line), rowsOf(kinds)) <= maxRows;
-  for (const [importance, form] of steps) {
-    if (importance === "vital" && form === "brief" && !fits()) effects = tableIn(1);
+  const effects = [...effectTable(predicted), ...tips];
+  const room = effects.reduce((rows, line) => rows - countRows(line), maxRows);
+  const others = findings.filter((finding) => !isEffect(finding));
+  const kinds = [...groupBy(others, ({ severity, code }) => `${severity} ${code}`).values()]
+    .toSorted(([left], [right]) => rankOf(left) - rankOf(right))
+    .map((group) => inForm(group, "full"));
+  for (const round of [0, 1] as const)
     for (const [index, kind] of [...kinds.entries()].toReversed()) {
-      if (kind.importance !== importance || fits()) continue;
-      kinds[index] = inForm(kind.findings, shortestForm(kind) ?? form);
+      if (rowsOf(kinds) <= room) break;
+      const shorter = inForm(kind.findings, formOf(kind.findings, round));
+      if (shorter.rows < kind.rows) kinds[index] = shorter;
     }
-  }
-  const isNote = ({ importance }: Kind): boolean =>
-    importance === "note" || importance === "routine";
+  const shown = kinds.flatMap((kind) => kind.shown);
   return {
-    decisions: kinds.filter((kind) => !isNote(kind)).flatMap(({ shown }) => shown),
+    decisions: shown.filter(isDecision),
     effects,
-    notes: kinds.filter(isNote).flatMap(({ shown }) => shown),
+    notes: shown.filter((finding) => !isDecision(finding)),
     rest: describeRest(kinds),
-    isShortened: predicted.length > 0 || kinds.some(isIncomplete),
-    cutsDecisions: kinds.some(
-      (kind) => !isNote(kind) && kind.rows < inForm(kind.findings, "full").rows,
-    ),
+    isShortened:
+      predicted.length > 0 ||
+      kinds.some(({ form }) => form !== "full") ||
+      // A message names at most three of its objects.
+      shown.some((finding) => objectsOf(finding).length > 3),
   };
 }
 
@@ -108,24 +78,17 @@ export function digestFindings(findings: readonly Finding[], maxRows: number): D
 const addOnChanges: readonly string[] = ["manifest-changes-unknown", "manifest-changes-workload"];
 const maxListedAddOns = 6;
 
-/** Undefined if the findings may be shortened in every step. */
-function shortestForm({ findings }: Kind): Form | undefined {
-  const [{ code, severity }] = findings;
+function formOf(findings: Kind["findings"], round: 0 | 1): Form {
+  const [first] = findings;
   // The explanation of a failure is short already, and its commands are the way out.
-  if (code === lastRunFailed) return "full";
-  const isListed = addOnChanges.includes(code) && findings.length <= maxListedAddOns;
-  return isListed && severity !== "blocker" ? "statements" : undefined;
+  if (first.code === lastRunFailed) return "full";
+  const form = forms[importanceOf(first)][round];
+  const isListed = addOnChanges.includes(first.code) && findings.length <= maxListedAddOns;
+  return form === "code" && isListed ? "statement" : form;
 }
 
-function byImportance(left: Kind, right: Kind): number {
-  const rank = ({ importance, findings }: Kind): number =>
-    findings[0].code === lastRunFailed ? -1 : importances.indexOf(importance);
-  return rank(left) - rank(right);
-}
-
-/** A message names at most three of its objects. */
-function isIncomplete({ form, shown }: Kind): boolean {
-  return form !== "full" || shown.some((finding) => objectsOf(finding).length > 3);
+function rankOf(finding: Finding): number {
+  return finding.code === lastRunFailed ? -1 : importances.indexOf(importanceOf(finding));
 }
 
 function rowsOf(kinds: readonly Kind[]): number {
@@ -134,59 +97,20 @@ function rowsOf(kinds: readonly Kind[]): number {
 }
 
 function describeRest(kinds: readonly Kind[]): string {
-  const omitted = kinds.filter(({ form }) => form === "code").map(({ findings }) => findings[0]);
-  return [...groupBy(omitted, ({ severity }) => severity)]
-    .map(([severity, group]) => `More ${severity}s: ${group.map(({ code }) => code).join(", ")}.`)
-    .join(" ");
+  const codes = kinds.flatMap(({ form, findings }) => (form === "code" ? findings[0].code : []));
+  return codes.length === 0 ? "" : `More notes: ${codes.join(", ")}.`;
 }
-
-/** The widest label that a screen puts before a finding. */
-const label = "warning: ";
 
 function inForm(findings: Kind["findings"], form: Form): Kind {
   const shown = shorten(findings, form);
-  const rows = shown.map((finding) => countRows(msg`${label}${describeFinding(finding)}`));
-  const importance = importanceOf(findings[0]);
-  return { findings, importance, form, shown, rows: rows.reduce((sum, each) => sum + each, 0) };
+  const rows = shown.map((finding) => countRows(msg`warning: ${describeFinding(finding)}`));
+  return { findings, form, shown, rows: rows.reduce((sum, each) => sum + each, 0) };
 }
 
 function shorten(findings: Kind["findings"], form: Form): readonly Finding[] {
-  const variants = mergeFindings(findings);
-  const { remedy = "" } = variants[0] ?? {};
-  const merged = { ...mergeMessages(findings, 3), remedy };
-  switch (form) {
-    case "full":
-      return variants;
-    case "statements":
-      return variants.map((variant) => ({ ...variant, remedy: "" }));
-    case "merged":
-      return [merged];
-    case "brief":
-      return [{ ...clip(merged, findings, 2), remedy }];
-    case "message":
-      return [{ ...merged, remedy: "" }];
-    case "sentence":
-      return [clip(merged, findings, 2)];
-    case "row":
-      return [clip({ ...merged, node: undefined }, findings, 1)];
-    case "code":
-      return [];
-  }
-}
-
-/** As much of the first sentence as fits into the rows, and how many objects or findings it stands for. */
-function clip(merged: Finding, findings: Kind["findings"], rows: number): Finding {
-  const names = new Set(findings.flatMap(({ objects }) => objects?.map(({ name }) => name) ?? []));
-  const count = names.size > 0 ? names.size : findings.length;
-  const total = count > 1 && merged.severity !== "note" ? ` ${count} are affected.` : "";
-  const [sentence = ""] = findings[0].message.split(/(?<=\.) (?=[A-Z])|\n/, 1);
-  const words = sentence.slice(0, rows * screenColumns).split(" ");
-  const withMessage = (text: string): Finding => ({ ...merged, message: text + total, remedy: "" });
-  const isComplete = findings.length === 1 && count <= 3;
-  let clipped = isComplete ? { ...merged, message: sentence, remedy: "" } : withMessage(sentence);
-  while (words.length > 1 && countRows(msg`${label}${describeFinding(clipped)}`) > rows) {
-    words.pop();
-    clipped = withMessage(`${words.join(" ")} …`);
-  }
-  return clipped;
+  if (form === "code") return [];
+  if (form === "full") return mergeFindings(findings);
+  const short = summarizeFindings(findings);
+  const remedy = isDecision(findings[0]) ? "For the remedy, see plan --details." : "";
+  return form === "short" ? short : short.map((finding) => ({ ...finding, remedy }));
 }

@@ -4,6 +4,7 @@ import { screenColumns } from "./rows";
 
 /** In the order of the table. */
 const effects: Readonly<Record<Effect, { readonly label: string; readonly noun: string }>> = {
+  "loses-data": { label: "Lose emptyDir data", noun: "workload" },
   "down-with-node": { label: "Down until node is back", noun: "workload" },
   "no-room": { label: "No room on other nodes", noun: "workload" },
   down: { label: "Down until restarted", noun: "workload" },
@@ -50,10 +51,10 @@ export function labelOf({ name, provides }: FindingObject): string {
 }
 
 /**
- * One indented row for each effect, with as many names as fit. A row continues on further lines, up to `maxLines`, only
+ * One indented row for each effect, with as many names as fit. A row continues on a second line only
  * for the workloads on which others depend.
  */
-export function effectTable(findings: readonly Finding[], maxLines: number): readonly string[] {
+export function effectTable(findings: readonly Finding[]): readonly string[] {
   const rows = groupEffects(findings).map(({ label, noun, objects }) => {
     const distinct = [...groupBy(objects, idOf).values()].map(([first]) => first);
     return { label, count: counted(distinct.length, noun), objects: distinct };
@@ -64,7 +65,7 @@ export function effectTable(findings: readonly Finding[], maxLines: number): rea
   return rows.flatMap(({ label, count, objects }) => {
     const number = " ".repeat(numberWidth - digits(count)) + count;
     const head = `  ${label.padEnd(labelWidth)}  ${number.padEnd(numberWidth + " workloads".length)}  `;
-    return fitNames(objects, screenColumns - head.length, maxLines).map(
+    return fitNames(objects, screenColumns - head.length).map(
       (names, index) => (index === 0 ? head : " ".repeat(head.length)) + names,
     );
   });
@@ -72,14 +73,14 @@ export function effectTable(findings: readonly Finding[], maxLines: number): rea
 
 const more = ", …";
 
-function fitNames(objects: readonly FindingObject[], width: number, maxLines: number): string[] {
+function fitNames(objects: readonly FindingObject[], width: number): string[] {
   const lines: string[] = [];
   let line = "";
   for (const object of objects) {
     const longer = line === "" ? labelOf(object) : `${line}, ${labelOf(object)}`;
     if (line === "" || longer.length + more.length <= width) {
       line = longer;
-    } else if (object.provides !== undefined && lines.length + 1 < maxLines) {
+    } else if (object.provides !== undefined && lines.length === 0) {
       lines.push(`${line},`);
       line = labelOf(object);
     } else {

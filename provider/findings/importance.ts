@@ -33,13 +33,23 @@ export const explainsUpdate: readonly string[] = [
   "configuration-staged",
 ];
 
-const requiredActions: readonly string[] = [...explainsUpdate, "application-needs-action"];
+const requiredActions: readonly string[] = [
+  ...explainsUpdate,
+  "application-needs-action",
+  "stored-configurations",
+];
 
-/** As notes, these still announce an accepted loss, that of the way back, or a node that may not start. */
-const risks: readonly string[] = ["allow-in-force", "no-rollback", "time-sync-uses-nts"];
+/** As notes, these still announce an accepted loss, that of the way back, exposed data, or a node that may not start. */
+const risks: readonly string[] = [
+  "allow-in-force",
+  "backup-unencrypted",
+  "no-rollback",
+  "time-sync-uses-nts",
+];
 
 /** Most previews have some of these notes, whatever the release changes. */
 const routineNotes: readonly string[] = [
+  "backup-planned",
   "drain-duration",
   "image-unknown",
   "manifest-pruned",
@@ -48,6 +58,10 @@ const routineNotes: readonly string[] = [
   "talos-patch-kept",
   "talos-patches-bundled",
 ];
+
+export function isDecision(finding: Finding): boolean {
+  return !["note", "routine"].includes(importanceOf(finding));
+}
 
 export function importanceOf({ code, severity }: Finding): Importance {
   if (severity === "blocker") return "blocker";

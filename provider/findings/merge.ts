@@ -1,6 +1,13 @@
 import { addedEntries, allowLead, withToolCommands } from "../errors/commands";
 import { splitCommands } from "../errors/layout";
-import { fromParts, joinMessages, type Message, sliceMessage, toParts } from "../errors/message";
+import {
+  fromParts,
+  joinMessages,
+  type Message,
+  msg,
+  sliceMessage,
+  toParts,
+} from "../errors/message";
 import { render } from "../errors/render";
 import { combineEdits } from "../errors/screen";
 import type { Finding, FindingObject } from "../model/plan";
@@ -23,14 +30,43 @@ export function mergeFindings(findings: readonly Finding[]): readonly Finding[] 
   );
 }
 
+/**
+ * The short forms of the findings of one code and severity: each summary once, with its objects. A finding without a
+ * summary keeps its message. Of several remedies, the first is kept.
+ */
+export function summarizeFindings(findings: readonly Finding[]): readonly Finding[] {
+  const keyOf = (each: Finding): string =>
+    each.summary ?? (objectsOf(each).length === 0 ? each.message : "");
+  return [...groupBy(findings, keyOf).values()].map((group) => {
+    const [first = group[0], other] = mergeFindings(group);
+    const isShared = other === undefined || namesIn([first]) === "" || first.remedy === "";
+    const remedy =
+      first.shortRemedy ??
+      (isShared ? first.remedy : msg`For ${namesIn([first])}: ${first.remedy}`);
+    if (first.summary === undefined) return { ...mergeMessages(group, 3), remedy };
+    const affected = namesIn(group) === "" ? "" : ` Affected: ${namesIn(group)}.`;
+    return { ...first, node: undefined, message: first.summary + affected, remedy };
+  });
+}
+
+function namesIn(findings: readonly Finding[]): string {
+  return listed([...new Set(findings.flatMap(objectsOf).map(({ name }) => name))]);
+}
+
 /** Without objects, only the message says what a finding is about, so it must be the same too. */
 function mergeKey(finding: Finding): string {
-  const { code, severity, node, objects, remedy } = finding;
+  const { code, severity, node, objects, summary, remedy } = finding;
   const advice = splitRemedy(remedy).map(({ prose, isExplained }) => [
     withoutNode(render(prose), node),
     isExplained,
   ]);
-  return JSON.stringify([code, severity, advice, objects === undefined && statementOf(finding)]);
+  return JSON.stringify([
+    code,
+    severity,
+    advice,
+    summary,
+    objects === undefined && statementOf(finding),
+  ]);
 }
 
 /** A command of a remedy, and the prose before it. The last piece has no command. */

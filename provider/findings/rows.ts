@@ -1,5 +1,15 @@
 import type { Message } from "../errors/message";
 import { renderScreen } from "../errors/screen";
+import type { Plan } from "../model/plan";
+import { minorOf } from "../model/version";
+
+/** What a screen may take besides its commands and the rows of nodes. A minor has more to decide. */
+export function screenRows({ hops }: Pick<Plan, "hops">): number {
+  return hops.some(({ from, to }) => minorOf(from) !== minorOf(to)) ? 55 : 40;
+}
+
+/** What a screen may grow by for each code that blocks. */
+export const rowsPerBlocker = 5;
 
 /** What is left of a terminal's 100 columns after Pulumi's indentation. */
 export const screenColumns = 96;

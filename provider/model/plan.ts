@@ -244,12 +244,16 @@ export interface Finding {
   readonly severity: Severity;
   /** The affected node; absent for the whole cluster. */
   readonly node?: string | undefined;
-  /** What was seen, one sentence. */
+  /** What was seen, in whole sentences. */
   readonly message: string;
+  /** The short form of a long or repeated message: one sentence with its consequence. A screen adds the objects. */
+  readonly summary?: string | undefined;
   /** The start of `message`, if a refusal prints it on a line of its own. */
   readonly headline?: string | undefined;
   /** What to do next, one sentence. */
   readonly remedy: Message;
+  /** Replaces `remedy` next to the summary. */
+  readonly shortRemedy?: Message;
   /** Replaces `remedy` in a retry, whose own error prints the way back. Some of its commands must run only once. */
   readonly remedyInRetry?: Message;
   /** The release that a note recommends. */
@@ -266,7 +270,13 @@ export interface Finding {
 
 /** What an upgrade normally does to a workload. */
 export type Effect =
-  "down" | "down-with-node" | "no-room" | "switchover" | "replica-down" | "runs-twice";
+  | "down"
+  | "down-with-node"
+  | "no-room"
+  | "switchover"
+  | "replica-down"
+  | "runs-twice"
+  | "loses-data";
 
 export interface FindingObject {
   /** Such as `Deployment`. Absent for what is no Kubernetes object. */

@@ -78,7 +78,7 @@ export function whyIrreversible(
   return unsupported && `Talos ${from} does not support Kubernetes ${unsupported}`;
 }
 
-/** Names the hops for which `rollbackOnFailure` has no effect. */
+/** Names the hops for which `rollbackOnFailure` has no effect. The advisory `etcd-minor-upgrade` covers the last member. */
 export function irreversibleFindings(
   { hops }: Plan,
   request: Request,
@@ -98,11 +98,6 @@ export function irreversibleFindings(
       const names = listed(group.map(({ node }) => node));
       if (reason !== "") messages.push(`The ${hop} is not rolled back on ${names}: ${reason}.`);
     }
-    const etcd = nodes.find((change) => change.etcd && change.noRollback === undefined)?.etcd;
-    if (etcd !== undefined)
-      messages.push(
-        `The ${hop} is not rolled back on the control plane once its last node has started etcd ${minorOf(etcd.to)}.`,
-      );
   }
   const irreversible = messages.map((message): Finding => ({
     code: "no-rollback",

@@ -114,6 +114,7 @@ function inForceFindings(entries: readonly string[], request: Request): readonly
       code: "allow-in-force",
       severity: lasting.length === 0 ? "note" : "warning",
       message: `allow has ${quoted(silent)}, which lets a run ${describeEntries(silent)}.`,
+      summary: `allow lets a run ${describeEntries(silent, 3)}.`,
       remedy:
         lasting.length === 0
           ? "No action is needed."

@@ -49,6 +49,7 @@ export async function startupFindings(input: StartupInput): Promise<readonly Fin
       code: "pod-cannot-restart",
       severity: isAccepted || hasRepair ? "warning" : "blocker",
       message: `${name} would not come back after the reboot of ${listed(nodes)}: ${first.reason}.`,
+      summary: "Some workloads run now, but would not start again after the reboot of their node.",
       remedy: isAccepted ? first.remedy : startAdvice(request, [first]),
       objects: nodes.map((node) => ({
         kind: first.workload.kind,

@@ -179,11 +179,23 @@ function findingsOf(
       severity: isBlocked && !hasPreparingHook({ hooks }) ? "blocker" : "warning",
       node,
       message: `${describeRisks(similar)}${outcome}.`,
+      summary: summaryOf(risk, waits),
       remedy: msg`${waits ? "" : uncordonAdvice(similar)}${remedy} For details: ${risk.command}.`,
+      shortRemedy: msg`${waits ? "" : uncordonAdvice(similar)}${remedy}`,
       objects: similar.map(({ volume = node, reason }) => ({ name: volume, node, reason })),
       ...(risk.drain === "moves-copy" && { addedMs: replicaMoveMs }),
     };
   });
+}
+
+const situations = {
+  "only-copy": "A node has the only replica of a volume",
+  "last-copy": "A node has the last healthy replica of a volume",
+  unclear: "The state of the storage on a node is unclear",
+} as const;
+
+function summaryOf(risk: StorageRisk, waits: boolean): string {
+  return `${situations[risk.kind]}, so ${waits ? "the node cannot go down yet" : outcomeOf(risk)}.`;
 }
 
 /** Someone has cordoned these nodes for a reason, so the advice is conditional. */

@@ -11,8 +11,8 @@ export interface PodFacts {
   readonly mountedClaims?: readonly string[];
   /** The servers of its network volumes, other than those of claims. Absent if there are none. */
   readonly volumeHosts?: readonly string[];
-  /** Where its containers mount emptyDir volumes. Absent if they do not. */
-  readonly emptyDirMounts?: readonly string[];
+  /** The emptyDir volumes that its containers mount. Absent if they do not. */
+  readonly emptyDirMounts?: readonly { readonly name: string; readonly path: string }[];
   readonly createdAt?: number;
   readonly phase: string;
   readonly ready: boolean;

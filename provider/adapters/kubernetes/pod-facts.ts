@@ -68,16 +68,16 @@ export function podFacts(pod: V1Pod): PodFacts {
   };
 }
 
-function unlessEmpty(list: readonly string[]): readonly string[] | undefined {
+function unlessEmpty<Item>(list: readonly Item[]): readonly Item[] | undefined {
   return list.length === 0 ? undefined : list;
 }
 
-function emptyDirMounts({ spec }: V1Pod): readonly string[] {
+function emptyDirMounts({ spec }: V1Pod): NonNullable<PodFacts["emptyDirMounts"]> {
   const volumes = (spec?.volumes ?? []).filter(({ emptyDir }) => emptyDir !== undefined);
   return (spec?.containers ?? [])
     .flatMap(({ volumeMounts }) => volumeMounts ?? [])
     .filter((mount) => volumes.some(({ name }) => name === mount.name))
-    .map(({ mountPath }) => mountPath);
+    .map(({ name, mountPath }) => ({ name, path: mountPath }));
 }
 
 function replicaSetUid({ metadata }: V1Pod): string | undefined {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Message, msg } from "../../errors/message";
+import { msg } from "../../errors/message";
 import { takingNoBackup } from "../../inputs/backup-directory";
 import {
   checkBackupDirectory,
@@ -63,7 +63,6 @@ import { type ComputedInputs, inputsOf, type Properties, withoutComputed } from 
 import { differsFromState, isOutdated } from "./state-differences";
 import { readStoredState, type StoredState } from "./stored-state";
 import {
-  logBackup,
   logFromState,
   logPending,
   logUnknownInputs,
@@ -83,6 +82,7 @@ import { allowFindings } from "../../plan/unused-allow";
 import { forgetRefusals, notifyProblems } from "./notify-refusal";
 import { asRefusal, releaseDespiteBlockers } from "./release-first";
 import { countingRows, logFindings, type Occasion, previewRows } from "./log-findings";
+import { configurationFindings, previewBackup } from "./precautions";
 import { isRollback } from "../../state/repair";
 
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
@@ -284,14 +284,11 @@ async function checkRequest(
     if (checked !== undefined) checked.addedMs = addedDuration(findings);
     const problems = findProblems({ ...preview, findings });
     const occasion = occasionOf(checked, preview, problems);
-    const reminders: Message[] = [];
-    const remind = (note: Message): void => void reminders.push(note);
-    logPending(progress, preview, { storedUid, owner: checked?.owner, occasion, remind });
-    await logBackup(request, preview, {
+    logPending(progress, preview, { storedUid });
+    const backup = await previewBackup(request, preview, {
       dependencies,
       progress,
       occasion,
-      remind,
       talosAuthority: authorityOf(access),
     });
     if (hasClusterChanges(preview.planned.plan)) {
@@ -304,9 +301,11 @@ async function checkRequest(
     const shown = [
       ...withoutRepeatedAdvice(findings, problems, isRetrying),
       ...allowFindings({ ...preview, request, storedUid }),
+      ...(problems.length > 0 ? [] : configurationFindings(preview.planned, checked?.owner)),
+      ...backup,
     ];
-    const maxRows = previewRows - progress.rows() - excessRows(problems);
-    logFindings(progress, shown, occasion, { maxRows, reminders });
+    const maxRows = previewRows(preview.planned.plan) - progress.rows() - excessRows(problems);
+    logFindings(progress, shown, occasion, maxRows);
     assertKnownCluster({
       storedUid,
       liveUid: preview.snapshot.clusterUid,

@@ -8,8 +8,8 @@ import { lastRunFailed } from "../../model/diagnosis";
 import type { Finding, Refusal } from "../../model/plan";
 import { groupBy } from "../../model/text";
 import { findingText } from "../../findings/describe";
-import { digestFindings, rowsPerBlocker } from "../../findings/digest";
-import { countRows } from "../../findings/rows";
+import { digestFindings } from "../../findings/digest";
+import { countRows, rowsPerBlocker } from "../../findings/rows";
 import { PortError } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
 import type { parseRequest } from "../../inputs/parse-request";
@@ -97,16 +97,13 @@ export function withLastFailure(
   ];
   // The failed job and `status` have all the evidence. Records without a headline have nothing else.
   const { headline = failure.message, message } = failure;
-  let shown = message;
-  while (rowsOf(withFailure(shown)) > nextJobRows && shown.length > headline.length + minEvidence)
-    shown = `${shown.slice(0, shown.lastIndexOf(" ", shown.length - 4))} …`;
-  return withFailure(shown);
+  const [cause = "", ...evidence] = message.slice(headline.length).split(/(?<=\.)(?= [A-Z])/);
+  const shown = (): readonly CheckProblem[] => withFailure([headline, cause, ...evidence].join(""));
+  while (evidence.length > 0 && rowsOf(shown()) > nextJobRows) evidence.pop();
+  return shown();
 }
 
 const nextJobRows = 12;
-
-/** In characters: nearly two rows. */
-const minEvidence = 180;
 
 /** The way back is printed once: in the error of a refusal or of the retry, and otherwise in a warning. */
 export function withoutRepeatedAdvice(

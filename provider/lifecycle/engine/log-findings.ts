@@ -3,10 +3,10 @@ import { joinMessages, type Message, msg } from "../../errors/message";
 import { describeFinding } from "../../findings/describe";
 import { digestFindings } from "../../findings/digest";
 import { isEffect } from "../../findings/effects";
-import { explainsUpdate, importanceOf } from "../../findings/importance";
+import { explainsUpdate, isDecision } from "../../findings/importance";
 import { mergeFindings } from "../../findings/merge";
-import { countRows } from "../../findings/rows";
-import type { Finding } from "../../model/plan";
+import { countRows, screenRows } from "../../findings/rows";
+import type { Finding, Plan } from "../../model/plan";
 import { nodesHeld } from "../../plan/held-nodes";
 import type { Reporter } from "../../ports";
 
@@ -20,8 +20,10 @@ export function showsNotes(occasion: Occasion): boolean {
   return occasion === undefined || occasion === "preview";
 }
 
-/** What Pulumi's table, outputs and counts leave of 40 rows. */
-export const previewRows = 24;
+/** What Pulumi's table, outputs and counts leave of the screen. */
+export function previewRows(plan: Pick<Plan, "hops">): number {
+  return screenRows(plan) - 16;
+}
 
 /** These repeat the failure that the user is rolling back. */
 const reasonsToRollBack: readonly string[] = ["last-run-failed", "health-check-closed"];
@@ -40,47 +42,35 @@ const leftByRuns: readonly string[] = [
 /** The run logs these itself, so that its report has them. */
 const loggedByRun: readonly string[] = ["overruled", "repair-declared"];
 
-interface Room {
-  readonly maxRows?: number;
-  /** Notes without a code that every such preview has. They give way before any decision does. */
-  readonly reminders?: readonly Message[];
-}
-
 /**
  * Logs what to decide, the expected effects, and then the notes, each where it can be acted on. Blockers become failures
- * instead. A preview and a refusal take at most `maxRows`. An update's log may be the only record, so it is not cut.
+ * instead. A preview and a refusal are shortened to `maxRows`. An update's log may be the only record, so it is not.
  */
 export function logFindings(
   reporter: Log,
   findings: readonly Finding[],
   occasion?: Occasion,
-  { maxRows = previewRows, reminders = [] }: Room = {},
+  maxRows = previewRows({ hops: [] }),
 ): void {
   const relevant = findings.filter(({ severity }) => severity !== "blocker");
   if (occasion === undefined) {
     for (const finding of mergeFindings(relevant)) logFinding(reporter, finding);
-    for (const line of reminders) reporter.info(line);
     return;
   }
   const shown = relevant.filter((finding) => isShown(finding, occasion)).map(withoutRoutineRemedy);
   const hasPointer = occasion === "preview" || occasion === "refusal";
   const headings = 1 + Number(shown.some(isEffect));
-  const rows = hasPointer ? maxRows - headings : Infinity;
-  const reminderRows = reminders.reduce((sum, line) => sum + countRows(line), 0);
-  const withReminders = digestFindings(shown, rows - reminderRows);
-  const hasRoom = !withReminders.cutsDecisions;
-  const digest = hasRoom ? withReminders : digestFindings(shown, rows);
+  const digest = digestFindings(shown, hasPointer ? maxRows - headings : Infinity);
   for (const finding of digest.decisions) logFinding(reporter, finding);
   if (digest.effects.length > 0)
     reporter.info(joinMessages(["During the upgrade:", ...digest.effects], "\n"));
-  for (const line of hasRoom ? reminders : []) reporter.info(line);
   for (const finding of digest.notes) logFinding(reporter, finding);
   if (digest.rest !== "") reporter.info(digest.rest);
   const hasMore = digest.isShortened || digest.notes.length > 0 || findings.length > shown.length;
   if (hasPointer && hasMore) reporter.info(detailsPointer);
 }
 
-export const detailsPointer: Message = msg`All findings in full, with each object and its node: ${cliCommand("plan", { words: ["--details"] })}`;
+export const detailsPointer: Message = msg`All findings in full, with their remedies and objects: ${cliCommand("plan", { words: ["--details"] })}`;
 
 function logFinding(reporter: Log, finding: Finding): void {
   const text = describeFinding(finding);
@@ -98,12 +88,15 @@ function isShown(finding: Finding, occasion: Occasion): boolean {
   if (occasion === "update" && loggedByRun.includes(code)) return false;
   // Without the holds, an update that succeeds would look as if every node ran the requested versions.
   if (code === nodesHeld || code === "allow-in-force") return true;
+  // A job without a preview must name what to do after it.
+  if (code === "stored-configurations" && occasion === "update") return true;
   return severity === "warning" || showsNotes(occasion);
 }
 
 function withoutRoutineRemedy(finding: Finding): Finding {
-  if (finding.severity !== "note" || importanceOf(finding) === "vital") return finding;
-  return { ...finding, message: finding.message.split("\n", 1).join(""), remedy: "" };
+  if (isDecision(finding)) return finding;
+  const [message = ""] = finding.message.split("\n", 1);
+  return { ...finding, message, remedy: "", shortRemedy: "" };
 }
 
 /** Counts the rows that are logged through it, so that the findings can take the rest of the screen. */

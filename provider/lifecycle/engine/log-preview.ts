@@ -1,15 +1,11 @@
 import { configSetCommand } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
 import { render } from "../../errors/render";
-import { findReusableBackup } from "../../backup/ensure-backup";
-import { nameOf, storesOf } from "../../model/backup-settings";
-import { createEncrypt } from "../../backup/encryption/encrypt";
-import { backupSubjectOf } from "../../backup/subject";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { containsUnknown } from "../../inputs/unknown-values";
 import { textIn } from "../../model/fields";
 import { gateClosed, paused } from "../../model/gate";
-import { hasClusterChanges, type Planned } from "../../model/plan";
+import type { Planned } from "../../model/plan";
 import type { Request } from "../../model/request";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
 import { unusedRetryWarnings } from "../../plan/fallbacks";
@@ -22,19 +18,11 @@ import { describeProblem, failureOfError } from "./failures";
 import type { Preview } from "./preview";
 import type { Properties } from "./properties";
 import type { StoredState } from "./stored-state";
-import {
-  describeRevert,
-  sameProgramWarning,
-  storedConfigurationsAdvice,
-} from "./stored-configurations";
+import { describeRevert } from "./stored-configurations";
 import { deriveState, ifSameCluster } from "../../state/read-state";
 import { planUpgrade } from "./plan-upgrade";
-import { reusableAgeMs } from "../../backup/previous-configurations";
-import { logFindings, type Occasion, showsNotes } from "./log-findings";
+import { logFindings } from "./log-findings";
 import { failedVersionFindings } from "../../plan/failed-versions";
-
-/** Takes a note that follows the findings, if the screen has room. By default it is logged at once. */
-type Remind = (note: Message) => void;
 
 /**
  * Logs the plan's summary, since most terminals truncate the diff. It is a warning if creating the resource would
@@ -43,17 +31,7 @@ type Remind = (note: Message) => void;
 export function logPending(
   progress: Pick<Progress, "info" | "warn" | "addRows">,
   { snapshot, planned, findings }: Pick<Preview, "snapshot" | "planned" | "findings">,
-  {
-    storedUid,
-    owner,
-    occasion,
-    remind = progress.info,
-  }: {
-    readonly storedUid: string | undefined;
-    readonly owner?: string | undefined;
-    readonly occasion?: Occasion;
-    readonly remind?: Remind;
-  },
+  { storedUid }: { readonly storedUid: string | undefined },
 ): void {
   const areHooksPending = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
   if (planned.kind === "refused" && areHooksPending && !isLeaseHeldByOther(findings))
@@ -73,10 +51,6 @@ export function logPending(
       `The first pulumi up UPGRADES A RUNNING CLUSTER: ${summary}.${adoptionAdvice(snapshot)}`,
     );
   }
-  const kubernetes = planned.plan.hops.findLast(({ kind }) => kind === "kubernetes");
-  if (kubernetes === undefined || owner === "follows") return;
-  if (owner === "same-program") progress.warn(sameProgramWarning(kubernetes.to));
-  else if (showsNotes(occasion)) remind(storedConfigurationsAdvice(kubernetes.to));
 }
 
 /** Empty for a cluster with mixed versions, which no single version describes. */
@@ -117,47 +91,6 @@ export function warnUnreachable(progress: Progress, error: UpgradeError, isPrevi
   }
   progress.warn(
     msg`THE CLUSTER CANNOT BE REACHED (${why}), so this preview plans nothing and keeps the old values.${known} What is pending is unknown. If the only control-plane node is being upgraded, wait until it has booted. If the requested versions differ from the state, pulumi up will fail before it changes anything. To make this an error, run: ${configSetCommand("onUnreachable", "fail")}`,
-  );
-}
-
-interface BackupLogOptions {
-  readonly dependencies: Dependencies;
-  readonly progress: Progress;
-  readonly occasion?: Occasion;
-  readonly remind?: Remind;
-  readonly talosAuthority?: string | undefined;
-}
-
-/**
- * Logs where the run's backup will be stored, or which backup it would reuse. Writes nothing. Throws BACKUP_NOT_SEALED
- * if the backup could not be encrypted.
- */
-export async function logBackup(
-  { backupDirectory: directory, backupVerification: proof, backupStorage: storage }: Request,
-  { snapshot, planned }: Pick<Preview, "snapshot" | "planned">,
-  { dependencies, progress, occasion, talosAuthority, remind = progress.info }: BackupLogOptions,
-): Promise<void> {
-  await createEncrypt(dependencies, storage.encryption);
-  if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return;
-  if (!showsNotes(occasion)) return;
-  const { backupStores, clock } = dependencies;
-  const ports = { backupStores, clock, reporter: progress };
-  const recent = await findReusableBackup(ports, {
-    subject: backupSubjectOf(snapshot),
-    talosAuthority,
-    directory,
-    proof,
-    storage: { ...storage, maxAgeMs: reusableAgeMs(storage, snapshot) },
-  });
-  if (recent === undefined) {
-    const destinations = storesOf({ directory, storage }).map(nameOf).join(" and ");
-    const how = storage.encryption === undefined ? "without" : "encrypted by";
-    remind(`note: pulumi up first backs up etcd to ${destinations}, ${how} backup.encryption.`);
-    return;
-  }
-  const { base, manifest } = recent;
-  remind(
-    `note: The etcd backup ${base} of ${new Date(manifest.takenAt).toISOString()} is younger than backup.maxAgeSeconds, so pulumi up would reuse it.`,
   );
 }
 

@@ -26,7 +26,9 @@ export function outdatedAddOns({ plan, pods = [], request }: Facts): readonly Fi
       code: "add-on-outdated",
       severity: "warning",
       message: `${name} ${running.minor} supports Kubernetes ${running.range.replace("-", "to")}, but the plan has the hop ${hop.from} → ${hop.to}.`,
+      summary: `The plan enters Kubernetes ${minorOf(hop.to)}, which the running release of an add-on does not support.`,
       remedy: upgradeAdvice(name, newer, { first: hops[0] ?? hop, hop }),
+      shortRemedy: "Upgrade the add-ons first: plan --details names the releases.",
       objects: [{ name: `${name} ${running.minor}` }],
     };
   });

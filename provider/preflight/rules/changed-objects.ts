@@ -113,6 +113,8 @@ function findingOf(facts: Facts, { manifest }: ManifestPair, paths: readonly Fie
     code: "manifest-overwritten",
     severity: "warning",
     message: `${object} differs from what Talos sets. upgrade-k8s resets ${counted(paths.length, "field")}: ${fields}.`,
+    summary: "upgrade-k8s resets fields that differ from Talos' manifests.",
+    objects: [{ kind: manifest.kind, name: nameOf(manifest), reason: `it resets ${fields}` }],
     remedy: keepObjectAdvice(facts, manifest),
   };
 }

@@ -22,6 +22,9 @@ export function announcementsWithoutBackend(facts: Facts): readonly Finding[] {
     code: "announced-without-backend",
     severity: "warning",
     message: `Cilium announces Service ${nameOf(service)} on layer 2, and it has externalTrafficPolicy: Local. It is unreachable whenever the announcing node has none of its pods, as after a drain.`,
+    summary:
+      "A Service that Cilium announces with externalTrafficPolicy: Local can be unreachable after a drain.",
+    objects: [{ kind: "Service", name: nameOf(service) }],
     remedy: `Set its externalTrafficPolicy to Cluster, which hides the clients' addresses, or upgrade Cilium to ${fixedCilium} or later.`,
   }));
 }

@@ -81,6 +81,8 @@ function unschedulableFinding(
     code: "drain-has-no-place",
     node,
     message: `PodDisruptionBudget ${nameOf(pdb)} allows ${counted(pdb.disruptionsAllowed, "disruption")}, but the drain must evict ${listed(pods.map(nameOf).toSorted())}, and no other node can run a replacement.`,
+    summary:
+      "A PodDisruptionBudget blocks a drain, because no other node can run the replacements of its pods.",
     objects: [pdbObject(coverage, node)],
     ...verdict(facts, { pdb, advice: noPlaceRemedy(coverage, facts.request), isCertain: isAlone }),
   };
@@ -92,6 +94,7 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
     code: "drain-blocked-by-budget",
     node,
     message: `${describeBlockingPdb(blocking)}.`,
+    summary: "A PodDisruptionBudget allows no eviction, which holds up a drain.",
     objects: [pdbObject(blocking, node)],
   };
   if (outlook === "degraded" && opensAfterRepair(blocking, node, facts)) {
@@ -141,6 +144,7 @@ export function overlappingPdbs(facts: Facts): readonly Finding[] {
         severity: isAllowed ? "warning" : "blocker",
         node: assessment.node,
         message: `Kubernetes cannot evict a pod that has more than one PodDisruptionBudget. ${pdbs} cover ${listed(pods.map(nameOf))}.`,
+        summary: "Kubernetes cannot evict a pod that has more than one PodDisruptionBudget.",
         objects: podObjects(pods),
         remedy: msg`Narrow the selectors of ${pdbs} until only one covers each pod. ${otherwise}`,
       };

@@ -58,12 +58,14 @@ const refusals: Record<"finishing" | ProtectedPod["setting"], (pods: string) => 
     code: "bare-pod",
     severity: "blocker",
     message: `The drain would evict pods that no controller recreates: ${pods}.`,
+    summary: "The drain would evict pods that no controller recreates.",
     remedy: msg`Give these pods a controller. To evict and lose all such pods, now and in later upgrades: ${configSetCommand("drain.barePods", "evict")}.`,
   }),
   "drain.localData": (pods) => ({
     code: "local-data",
     severity: "blocker",
     message: `The drain would delete the data in emptyDir volumes of ${pods}.`,
+    summary: "The drain would delete data in emptyDir volumes, which drain.localData forbids.",
     remedy: msg`Move the data to a persistent volume. To lose the emptyDir data of all evicted pods, now and in later upgrades: ${configSetCommand("drain.localData", "evict")}.`,
   }),
 };

@@ -61,6 +61,13 @@ describe("data in an emptyDir volume", () => {
     ]);
   });
 
+  it("gets a note where it is only named or mounted like data", async () => {
+    const { job, lines } = stackWith([...objects, application("redis", "/data", { emptyDir: {} })]);
+    assert.deepEqual(await job(request), done);
+    const rows = lines.filter((line) => line.includes("emptydir-deleted"));
+    assert.deepEqual(namedIn(rows.join()), ["redis"]);
+  });
+
   for (const localData of [
     "app.kubernetes.io/name=grafana",
     { "app.kubernetes.io/name": "grafana" },

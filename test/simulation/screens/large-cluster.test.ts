@@ -42,10 +42,24 @@ describe("the screens of a cluster with 190 workloads", () => {
 
   it("fit two minors on one screen, with every loss and required action", async () => {
     const [preview, { text }] = [await stack.preview(minors), await stack.plan(minors)];
-    assert.ok(rowsOf(preview) + pulumiRows <= 40, preview);
-    assert.ok(rowsOf(text, 0) <= 40, text);
-    for (const code of ["data-in-emptydir", "application-needs-action", "etcd-minor-upgrade"])
+    assert.ok(rowsOf(preview) + pulumiRows <= 55, preview);
+    assert.ok(rowsOf(text, 0) <= 55, text);
+    for (const code of [
+      "data-in-emptydir",
+      "application-needs-action",
+      "etcd-minor-upgrade",
+      "stored-configurations",
+      "time-sync-uses-nts",
+    ])
       for (const screen of [preview, text]) assert.ok(screen.includes(`(${code})`), screen);
+    assert.ok(preview.includes("(backup-unencrypted)"), preview);
+    assert.match(preview, /starts neither etcd nor the kubelet/);
+    for (const screen of [preview, text]) assert.doesNotMatch(screen, /\w ?…/);
+  });
+
+  it("fit a patch into 40 rows", async () => {
+    assert.ok(rowsOf(await stack.preview(patch)) + pulumiRows <= 40);
+    assert.ok(rowsOf(plan.text, 0) <= 40, plan.text);
   });
 
   it("omit no workload from the details, the JSON and the pull request", () => {
@@ -90,14 +104,14 @@ describe("the screens of a cluster with 190 workloads", () => {
 describe("the screens of a cluster with 53 nodes and many blockers", () => {
   it("take five more rows for each kind, whose pasted commands resolve all", async () => {
     const stack = await homeLab(50);
-    assert.ok(rowsOf(await stack.preview(minors)) + pulumiRows <= 40);
+    assert.ok(rowsOf(await stack.preview(minors)) + pulumiRows <= 55);
     installGuardedApps(stack.sim, 25);
     for (let worker = 1; worker <= 12; worker += 1)
       injectDefect(stack.sim, { kind: "bare-pod", node: `demo-worker-${worker}` });
     const [refusal, { text }] = [await stack.preview(patch), await stack.plan(minors)];
     assertRecorded("large-refusal", refusal);
     assert.ok(rowsOf(refusal) + pulumiRows <= 50, refusal);
-    assert.ok(rowsOf(text, 0) <= 50, text);
+    assert.ok(rowsOf(text, 0) <= 65, text);
     const pasted = withSettings({ ...patch, drain: { surge: true } }, pastedSettings(refusal));
     assert.doesNotMatch(await stack.preview(pasted), /^error/m);
   });

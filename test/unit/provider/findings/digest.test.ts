@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import fc from "fast-check";
 import { allowCommand } from "../../../../provider/errors/commands";
 import { msg } from "../../../../provider/errors/message";
 import { render } from "../../../../provider/errors/render";
@@ -16,6 +17,7 @@ function many(count: number, code: string, severity: Severity): readonly Finding
     severity,
     node: `worker-${index}`,
     message: `shop/app-${index} fails. ${sentence.repeat(3)}`.trim(),
+    summary: "An application fails.",
     remedy: msg`Repair shop/app-${index}, or accept that: ${allowCommand([], `${code}-${index}`)}`,
     objects: [{ name: `shop/app-${index}` }],
   }));
@@ -42,24 +44,95 @@ function textOf({ decisions, effects, notes, rest }: Digest): string {
 const losses = [...many(60, "data-in-emptydir", "warning"), ...many(9, "job-killed", "warning")];
 const actions = many(30, "application-needs-action", "note");
 
+const anySentence = fc
+  .array(fc.constantFrom("pod", "volume", "may", "not", "start,", "etcd", "1.14"), {
+    maxLength: 60,
+  })
+  .map((words) => `${["The", ...words, "node"].join(" ")}.`);
+const anyText = fc.array(anySentence, { minLength: 1, maxLength: 3 }).map((all) => all.join(" "));
+const anyFinding: fc.Arbitrary<Finding> = fc.record(
+  {
+    code: fc.constantFrom("any", "other", "job-killed", "time-sync-uses-nts", "drain-duration"),
+    severity: fc.constantFrom("blocker", "warning", "note"),
+    message: anyText,
+    remedy: fc.oneof(anyText, fc.constant("Wait.")),
+    summary: fc.oneof(anySentence, fc.constant("It fails.")),
+    shortRemedy: anySentence,
+    node: fc.nat(5).map((index) => `w-${index}`),
+    objects: fc.array(
+      fc.nat(20).map((index) => ({ name: `w-${index}` })),
+      { minLength: 1 },
+    ),
+  },
+  { requiredKeys: ["code", "severity", "message", "remedy"] },
+);
+
+const names = "w-\\d+(?:, w-\\d+)*(?: and \\d+ more)?";
+const addedSentence = RegExp(
+  `^(?:(?:Affected:|Also affected:|The same applies to) ${names}|And \\d+ more of this kind|For the remedy, see plan --details)\\.$`,
+);
+
+function sentencesOf(text: string): readonly string[] {
+  return text === "" ? [] : text.split(/(?<=\.) /);
+}
+
 describe("digestFindings", () => {
-  const clusters = {
-    "many objects": many(500, "any", "warning"),
-    "many kinds of notes": kinds(30, "note"),
-    "many kinds of warnings": kinds(30, "warning"),
-    "both kinds": [...kinds(15, "note"), ...kinds(15, "warning")],
-  };
-  for (const [title, others] of Object.entries(clusters))
-    it(`fits ${title}, names every code, and keeps a row for each loss and action`, () => {
-      const findings = [...others, ...losses, ...actions];
-      const digest = digestFindings(findings, 14);
-      const text = textOf(digest);
-      assert.ok(countRows(text) <= 14, text);
-      for (const { code } of findings) assert.ok(text.includes(code), code);
-      const own = digest.decisions.map(({ code }) => code).slice(0, 3);
-      assert.deepEqual(own, ["data-in-emptydir", "job-killed", "application-needs-action"]);
-      assert.ok(digest.isShortened);
-    });
+  it("fits many objects and notes, names every code, and keeps the remedy of each loss and action", () => {
+    const findings = [...many(500, "any", "warning"), ...kinds(30, "note"), ...losses, ...actions];
+    const digest = digestFindings(findings, 14);
+    const text = textOf(digest);
+    assert.ok(countRows(text) <= 14, text);
+    for (const { code } of findings) assert.ok(text.includes(code), code);
+    const entries = digest.decisions
+      .slice(0, 3)
+      .map(({ remedy }) => /"(.*)-0"/.exec(render(remedy))?.[1]);
+    assert.deepEqual(entries, ["data-in-emptydir", "job-killed", "application-needs-action"]);
+    assert.ok(digest.isShortened);
+  });
+
+  it("exceeds the rows rather than drop a warning, which then points to its remedy", () => {
+    const { decisions } = digestFindings(kinds(30, "warning"), 14);
+    assert.equal(decisions.length, 30);
+    for (const { remedy } of decisions) assert.match(render(remedy), /plan --details/);
+  });
+
+  it("shows each different loss of one code", () => {
+    const findings = ["Talos stays.", "Kubernetes stays."].map((message): Finding => ({
+      code: "no-rollback",
+      severity: "warning",
+      message,
+      remedy: sentence,
+    }));
+    const { decisions } = digestFindings(findings, 0);
+    assert.deepEqual(
+      decisions.map(({ message }) => message),
+      ["Talos stays.", "Kubernetes stays."],
+    );
+  });
+
+  it("prints only whole sentences of its findings, and their objects", () => {
+    fc.assert(
+      fc.property(fc.array(anyFinding, { maxLength: 30 }), fc.nat(60), (findings, maxRows) => {
+        const { decisions, notes } = digestFindings(findings, maxRows);
+        for (const { code, message, remedy } of [...decisions, ...notes]) {
+          const written = findings
+            .filter((each) => each.code === code)
+            .flatMap((each) => [each.message, each.summary, each.remedy, each.shortRemedy])
+            .flatMap((text = "") => sentencesOf(render(text)));
+          const advice = render(remedy).replace(RegExp(`^For ${names}: `), "");
+          for (const each of [...sentencesOf(message), ...sentencesOf(advice)])
+            assert.ok(written.includes(each) || addedSentence.test(each), each);
+        }
+        for (const { code, severity } of findings.filter((each) => each.severity !== "note"))
+          assert.ok(
+            decisions.some(
+              (each) => each.code === code && each.severity === severity && each.remedy !== "",
+            ),
+            code,
+          );
+      }),
+    );
+  });
 
   it("keeps a remedy for each kind of blocker, however little room there is", () => {
     const { decisions } = digestFindings([...losses, ...kinds(4, "blocker")], 0);

@@ -70,13 +70,13 @@ describe("describeFinding", () => {
 });
 
 describe("withLastFailure", () => {
-  it("cuts long evidence, but neither the headline nor the advice", () => {
+  it("omits whole sentences of long evidence, but neither the headline nor the advice", () => {
     const headline = "Talos 1.13.14 broke workloads on w-1.";
     const message = `${headline} ${"A pod is not ready. ".repeat(50)}`.trim();
     const failure = { ...finding("warning"), code: "last-run-failed", headline, message };
     const [problem] = withLastFailure([{ text: "It is held.\n".repeat(4).trim() }], [failure]);
     const text = render(problem?.text ?? "");
     assert.ok(countRows(text) <= 12, text);
-    assert.match(text, /^Talos.* w-1\.\nA pod .*…\nAdd a replica\.\nIt is held/);
+    assert.match(text, /^Talos.* w-1\.\n(?:A pod is not ready\. ?)+\nAdd a replica\.\nIt is held/);
   });
 });

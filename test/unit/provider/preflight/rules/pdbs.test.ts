@@ -194,6 +194,7 @@ describe("rule overlapping-pdbs", () => {
         severity: "blocker",
         node: "demo-worker-1",
         message: "… default/all and default/web cover default/web-1.",
+        summary: "… more than one PodDisruptionBudget.",
         objects: [{ kind: "Pod", name: "default/web-1", node: "demo-worker-1" }],
         remedy:
           '… selectors of default/all and default/web … pulumi config set allow \'["force-drain:default/all","force-drain:default/web"]\'.',

@@ -1,0 +1,84 @@
+import { createEncrypt } from "../../backup/encryption/encrypt";
+import { findReusableBackup } from "../../backup/ensure-backup";
+import { reusableAgeMs } from "../../backup/previous-configurations";
+import { backupSubjectOf } from "../../backup/subject";
+import { nameOf, storesOf } from "../../model/backup-settings";
+import { type Finding, hasClusterChanges, type Planned } from "../../model/plan";
+import type { Request } from "../../model/request";
+import type { Dependencies, Progress } from "../dependencies";
+import { type Occasion, showsNotes } from "./log-findings";
+import type { Preview } from "./preview";
+
+/**
+ * Machine configurations name the Kubernetes images, and Talos accepts older ones (siderolabs/talos#11754). `owner`
+ * says whether the stack's program generates them, and whether it follows the running versions.
+ */
+export function configurationFindings(planned: Planned, owner?: string): readonly Finding[] {
+  const version = planned.plan.hops.findLast(({ kind }) => kind === "kubernetes")?.to;
+  if (planned.kind === "refused" || version === undefined || owner === "follows") return [];
+  const code = "stored-configurations";
+  const page = "see docs/machine-configuration.md in the package.";
+  // A Pulumi program that provisions a cluster usually passes one version to all of its resources.
+  if (owner === "same-program") {
+    const message = `If this program generates machine configurations for Kubernetes ${version}, ConfigurationApply upgrades every node at once, before the backup. With an older version, its next apply reverts this upgrade.`;
+    const remedy = `Generate them with runningVersions(): ${page}`;
+    return [{ code, severity: "warning", message, remedy }];
+  }
+  const message = `Applying older machine configurations from Git or Terraform reverts Kubernetes ${version}.`;
+  return [{ code, severity: "note", message, remedy: `Update them after the upgrade: ${page}` }];
+}
+
+/** Where the run's backup will be stored, or that it would reuse `recent`. */
+export function backupFindings(
+  { backupDirectory: directory, backupStorage: storage }: Request,
+  planned: Planned,
+  recent?: Awaited<ReturnType<typeof findReusableBackup>>,
+): readonly Finding[] {
+  if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return [];
+  const destinations = storesOf({ directory, storage }).map(nameOf).join(" and ");
+  const isEncrypted = storage.encryption !== undefined;
+  const action =
+    recent === undefined
+      ? `first backs up etcd to ${destinations}`
+      : `would reuse the etcd backup ${recent.base} of ${new Date(recent.manifest.takenAt).toISOString()}, which is younger than backup.maxAgeSeconds`;
+  return [
+    {
+      code: isEncrypted ? "backup-planned" : "backup-unencrypted",
+      severity: "note",
+      message: `pulumi up ${action}, ${isEncrypted ? "with" : "without"} encryption.`,
+      remedy: isEncrypted ? "No action is needed." : "To encrypt backups, set backup.encryption.",
+    },
+  ];
+}
+
+interface BackupOptions {
+  readonly dependencies: Dependencies;
+  readonly progress: Progress;
+  readonly occasion?: Occasion;
+  readonly talosAuthority?: string | undefined;
+}
+
+/**
+ * `backupFindings`, with the backup that the stores hold already. Writes nothing. Throws BACKUP_NOT_SEALED if the backup
+ * could not be encrypted.
+ */
+export async function previewBackup(
+  request: Request,
+  { snapshot, planned }: Pick<Preview, "snapshot" | "planned">,
+  { dependencies, progress, occasion, talosAuthority }: BackupOptions,
+): Promise<readonly Finding[]> {
+  const { backupDirectory: directory, backupVerification: proof, backupStorage: storage } = request;
+  await createEncrypt(dependencies, storage.encryption);
+  if (planned.kind === "refused" || !hasClusterChanges(planned.plan) || !showsNotes(occasion))
+    return [];
+  const { backupStores, clock } = dependencies;
+  const ports = { backupStores, clock, reporter: progress };
+  const recent = await findReusableBackup(ports, {
+    subject: backupSubjectOf(snapshot),
+    talosAuthority,
+    directory,
+    proof,
+    storage: { ...storage, maxAgeMs: reusableAgeMs(storage, snapshot) },
+  });
+  return backupFindings(request, planned, recent);
+}
