@@ -100,6 +100,13 @@ export interface PendingInstallation {
   readonly address: string;
   readonly image: string;
   readonly isComplete: boolean;
+  /** No run has recorded it: it is known only from the node's log. */
+  readonly isForeign?: true;
+}
+
+/** What the log of one boot says about an installation. `isComplete` is false if it has a start, but no end. */
+export interface LoggedInstallation extends Omit<PendingInstallation, "isForeign"> {
+  readonly bootId: string;
 }
 
 /**

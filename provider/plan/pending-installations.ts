@@ -1,7 +1,7 @@
 import { explain } from "../errors/catalogue";
 import { maskImage } from "../errors/redact";
-import type { PendingInstallation, Rejection } from "../model/fallback";
-import { installerContents } from "../model/images";
+import type { LoggedInstallation, PendingInstallation, Rejection } from "../model/fallback";
+import { installerContents, storedName } from "../model/images";
 import {
   type Finding,
   type PendingChange,
@@ -20,10 +20,14 @@ export function finishes(
   { image }: Pick<UpgradeNode, "image">,
   installation: PendingInstallation,
 ): boolean {
-  return image !== "" && [image, maskImage(image)].includes(installation.image);
+  // Talos logs the name under which it has stored the image.
+  return (
+    image !== "" &&
+    [image, maskImage(image), maskImage(storedName(image))].includes(installation.image)
+  );
 }
 
-/** The installations that may be booted on the way to a newer version: those whose own version has not failed. */
+/** The installations that may be booted on the way to a newer version: those of a run, if their version has not failed. */
 export function bootableInstallations(
   installations: readonly PendingInstallation[],
   held: readonly Rejection[],
@@ -33,7 +37,9 @@ export function bootableInstallations(
   const failed = new Set(
     [...held, ...suspects].map(({ image }) => installerContents(image).version),
   );
-  return installations.filter(({ image }) => !failed.has(installerContents(image).version));
+  return installations.filter(
+    ({ image, isForeign }) => !isForeign && !failed.has(installerContents(image).version),
+  );
 }
 
 /**
@@ -88,13 +94,33 @@ function installationFinding(
   return { code: "installation-pending", severity: "warning", message: render(why), remedy: next };
 }
 
+/** Names the installations whose log has a start but no end, and that no run knows of. Their result is unknown. */
+export function unfinishedInstallationFindings(
+  logged: readonly LoggedInstallation[],
+  { installations = [] }: Pick<Plan, "installations">,
+): readonly Finding[] {
+  return logged
+    .filter(
+      ({ node, isComplete }) => !isComplete && !installations.some((each) => each.node === node),
+    )
+    .map(({ node, address, image }) => ({
+      code: "installation-unfinished",
+      severity: "warning",
+      node,
+      message: `An installation of ${image} was started on this node, and its log shows no end. If it has completed, the next installation deletes the running system, so the node cannot be rolled back.`,
+      remedy: `Check how far the installer got: talosctl logs machined -n ${address}`,
+    }));
+}
+
 /** The values of the error INSTALLATION_PENDING. */
 export function installationValues({
   node,
   address,
   image,
   isComplete,
-}: PendingInstallation): Record<"node" | "address" | "image" | "version" | "state", string> {
+  isForeign,
+}: PendingInstallation): Record<"node" | "address" | "image" | "version" | "state" | "by", string> {
   const { version = "" } = installerContents(image);
-  return { node, address, image, version, state: isComplete ? "complete" : "unconfirmed" };
+  const state = isComplete ? "complete" : "unconfirmed";
+  return { node, address, image, version, state, by: isForeign ? "other" : "" };
 }

@@ -7,6 +7,7 @@ import {
   fallbackAnnotation,
   type UpgradeAttempt,
   installationStates,
+  type LoggedInstallation,
   type PendingInstallation,
 } from "../model/fallback";
 import { fieldsOf, parseJson, textIn } from "../model/fields";
@@ -70,18 +71,29 @@ export function fallbacksOnNodes(snapshot: NodesOf): readonly Fallback[] {
   return unresolvedFallbacks(snapshot);
 }
 
-/** The installations that no boot has followed. A run record counts if the Node has lost its annotation. */
+/**
+ * The installations that no boot has followed. A run record counts if the Node has lost its annotation, and the node's
+ * log if neither has one.
+ */
 export function pendingInstallations(
   { nodes }: Pick<NodesOf, "nodes">,
   recorded: readonly AnnotatedNode[] = [],
+  logged: readonly LoggedInstallation[] = [],
 ): readonly PendingInstallation[] {
   const inRecords = new Map(recorded.map(({ node, attempt }) => [node, readAttempt(attempt)]));
   const pending: PendingInstallation[] = [];
   for (const node of nodes.toSorted(byName)) {
     const attempt = [node.attempt, inRecords.get(node.name)].find((each) => awaitsBoot(node, each));
-    if (attempt === undefined) continue;
-    const isComplete = attempt.installation === "complete";
-    pending.push({ node: node.name, address: node.address, image: attempt.image, isComplete });
+    const inLog = logged.find((each) => each.node === node.name && each.bootId === node.bootId);
+    const where = { node: node.name, address: node.address };
+    if (attempt !== undefined)
+      pending.push({
+        ...where,
+        image: attempt.image,
+        isComplete: attempt.installation === "complete",
+      });
+    else if (inLog?.isComplete)
+      pending.push({ ...where, image: inLog.image, isComplete: true, isForeign: true });
   }
   return pending;
 }

@@ -1,5 +1,10 @@
 import { baseOfLocation } from "../backup/file-names";
-import type { Fallback, PendingInstallation, Rejection } from "../model/fallback";
+import type {
+  Fallback,
+  LoggedInstallation,
+  PendingInstallation,
+  Rejection,
+} from "../model/fallback";
 import type { Pause, VersionHistory } from "../model/gate";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
@@ -20,6 +25,7 @@ import {
   readJournals,
   readRecordFrom,
 } from "./legacy-journal";
+import { readLoggedInstallations } from "./logged-installations";
 import { readPause } from "./pause";
 import type { LeaseRecord } from "./run-record";
 import { readUnresolved } from "./unresolved";
@@ -40,6 +46,8 @@ export interface EarlierRuns {
   /** Each deletes a record in the format of an earlier release, and throws if that fails. */
   readonly removals: readonly (() => Promise<void>)[];
   readonly pause: Pause | undefined;
+  /** What the logs of the nodes to be rebooted say, which includes the installations of other clients. */
+  readonly logged?: readonly LoggedInstallation[];
 }
 
 /** What follows from the records, the Nodes' annotations and Pulumi's state together. */
@@ -69,9 +77,9 @@ export interface RecordSources {
 }
 
 interface StateSources extends RecordSources {
+  readonly request: Request;
   readonly cluster: RecordSources["cluster"] & {
-    /** Not needed if the snapshot already has node IDs, as in a run. */
-    readonly talos?: Pick<TalosApi, "nodeId">;
+    readonly talos?: Pick<TalosApi, "nodeId" | "serviceLog">;
   };
 }
 
@@ -94,8 +102,10 @@ export async function readState(
   const { lease, runsOn } = readRecords(sources);
   const observed = await observe();
   const earlier = await runsOn(observed.clusterUid);
-  const snapshot = await identifyFailedNodes(sources.cluster.talos, observed, earlier);
-  return { snapshot, state: deriveState(earlier, snapshot, stored), lease };
+  const { talos } = sources.cluster;
+  const snapshot = await identifyFailedNodes(talos, observed, earlier);
+  const logged = talos ? await readLoggedInstallations(talos, snapshot, sources.request) : [];
+  return { snapshot, state: deriveState({ ...earlier, logged }, snapshot, stored), lease };
 }
 
 /** Only its node ID distinguishes a failed board with a new UUID from a replacement, and only a run reads all IDs. */
@@ -142,7 +152,7 @@ export function deriveState(
       annotated,
       hop: unresolved.hopAtStart,
     }),
-    installations: pendingInstallations(snapshot, annotated),
+    installations: pendingInstallations(snapshot, annotated, earlier.logged),
     patches: earlier.unfinished.flatMap(({ patches = [] }) => patches),
   };
 }

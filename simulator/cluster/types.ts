@@ -297,6 +297,8 @@ export interface SimulatedNode {
   sequence: string | undefined;
   /** True while a LifecycleService upgrade runs the installer. */
   isInstalling: boolean;
+  /** What machined has logged about installations, with the boot that each line belongs to. */
+  installerLog?: { readonly bootId: string; readonly line: string }[];
   /** Image references by containerd namespace. */
   readonly images: {
     readonly system: Set<string>;

@@ -100,7 +100,7 @@ function machineReads(client: Client) {
         state: containerStates.get(status) ?? "other",
       })),
     containerLog: async (node, id) => (await client()).containerLog({ node }, id),
-    serviceLog: async (node, id) => (await client()).serviceLog({ node }, id),
+    serviceLog: async (node, id, lines) => (await client()).serviceLog({ node }, id, lines),
     kernelLog: async (node) => (await client()).kernelLog({ node }),
     etcdStatus: async (node) => {
       const { memberStatus } = await (await client()).etcdStatus({ node });

@@ -254,8 +254,8 @@ function logCalls(invoke: Invoke) {
   return {
     containerLog: (target: Target, id: string) =>
       readLog(target, [podNamespace, id, criDriver, follow, logLines]),
-    serviceLog: (target: Target, id: string) =>
-      readLog(target, ["system", id, containerdDriver, follow, serviceLogLines]),
+    serviceLog: (target: Target, id: string, lines = serviceLogLines) =>
+      readLog(target, ["system", id, containerdDriver, follow, lines]),
     /** Each message is one record (v1.13.0 v1alpha1_server.go, Dmesg). */
     kernelLog: async (target: Target) => {
       const rpc = { name: "Dmesg", path: "/machine.MachineService/Dmesg", response: messages.data };

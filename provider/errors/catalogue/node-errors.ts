@@ -60,8 +60,8 @@ export const rebootErrors = {
   },
   INSTALLATION_PENDING: {
     title: "A node has not booted the image of an earlier installation.",
-    why: ({ node = "", image = "", state = "" }) =>
-      `An unfinished run ${state === "complete" ? "has" : "may have"} installed ${image} on ${node}. Any reboot then starts that image, and a second installation would delete the running system.`,
+    why: ({ node = "", image = "", state = "", by = optional() }) =>
+      `${by === "other" ? "Another client, such as talosctl upgrade," : "An unfinished run"} ${state === "complete" ? "has" : "may have"} installed ${image} on ${node}. Any reboot then starts that image, and a second installation would delete the running system.`,
     next: ({
       node = "<node>",
       address = "<address>",
@@ -107,6 +107,9 @@ export const rebootErrors = {
     }) => {
       if (cause === "install")
         return `The installer failed on ${node}, or a step before it, so the node has rebooted into Talos ${runs} instead of ${image}; ${outcome}.`;
+      // The boot of a rollback has no image.
+      if (image === "")
+        return `${node} has rebooted and runs Talos ${runs}, not ${to}: no boot slot has started that version.`;
       if (cause === "reverted")
         return `${node} booted ${image}, and has since returned to Talos ${runs} in its previous boot slot, as it does after talosctl rollback.`;
       return `${node} has rebooted and runs Talos ${runs} from its previous boot slot, not ${image} with Talos ${to}: the new installation did not boot.`;

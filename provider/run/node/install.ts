@@ -1,4 +1,6 @@
 import { UpgradeError } from "../../errors/upgrade-error";
+import { finishes, installationValues } from "../../plan/pending-installations";
+import { readLoggedInstallation } from "../../state/logged-installations";
 import { lastErrorLines } from "../../ports/file-error";
 import type { InstallResult } from "../../ports/installer";
 import { redactValues } from "../../preflight/read-rejected";
@@ -17,12 +19,13 @@ import { storedName } from "../../model/images";
  * Records the attempt, and installs the image on a drained node. No installer runs if one may have run in this boot,
  * nor on the legacy path, where it is part of the reboot.
  *
- * @throws UpgradeError NODE_NOT_UPGRADED, NODE_BUSY, CLUSTER_CALL_FAILED, and those of `requireImage` and `awaitSafe`.
+ * @throws UpgradeError NODE_NOT_UPGRADED, NODE_BUSY, INSTALLATION_PENDING, CLUSTER_CALL_FAILED, and those of `requireImage` and `awaitSafe`.
  */
 export async function install(turn: NodeTurn): Promise<void> {
   const { run } = turn;
-  const runsInstaller = needsInstaller(turn) && !installsWithReboot(turn);
   turn.change = await followNode(run.ports, turn.change);
+  if (needsInstaller(turn)) await adoptLoggedInstallation(turn);
+  const runsInstaller = needsInstaller(turn) && !installsWithReboot(turn);
   // The lifecycle API pulls nothing, and Talos may have removed the image during a long drain.
   if (runsInstaller) await requireImage(run, turn.change, turn.deadlineMs);
   if (runsInstaller && turn.node.isSelinuxEnforcing)
@@ -37,6 +40,21 @@ export async function install(turn: NodeTurn): Promise<void> {
     recordChange(run, turn.change);
   }
   if (turn.installation === "unconfirmed") await awaitInstallerExit(turn);
+}
+
+/** The plan knows only what the log said when the run began. */
+async function adoptLoggedInstallation(turn: NodeTurn): Promise<void> {
+  const { run, node, change } = turn;
+  const logged = await readLoggedInstallation(run.ports.talos, {
+    ...node,
+    address: change.address,
+  });
+  if (!logged?.isComplete) return;
+  if (!finishes(change, logged))
+    throw new UpgradeError("INSTALLATION_PENDING", {
+      values: installationValues({ ...logged, isForeign: true }),
+    });
+  turn.installation = "complete";
 }
 
 async function runInstaller(turn: NodeTurn): Promise<void> {

@@ -6,6 +6,7 @@ import { triggerLeaderMove, countObservedEtcdFaults } from "../faults/etcd-fault
 import { isMutexHeldElsewhere } from "../faults/talos-api-faults";
 import { internalsOf } from "../internals";
 import { storedImage, type PullRequest, runInstaller } from "../node/install";
+import { logInstallation } from "../node/logs";
 import { runRequest, requireUp, type Procedure } from "../procedure";
 import { notifyListeners, recordEvent, recordMutation } from "../record";
 import {
@@ -177,7 +178,9 @@ function* installInNamespace(
   triggerLeaderMove(sim, node);
   recordMutation(sim, { node: node.name, action: "lifecycle-upgrade", detail: image });
   setInstalling(sim, node, true);
+  logInstallation(node, { image: request.image });
   const exitCode = yield* runInstaller(sim, node, { image, path: "lifecycle" }, onLine);
+  logInstallation(node, { exitCode });
   setInstalling(sim, node, false);
   return { exitCode };
 }
