@@ -41,11 +41,10 @@ export function pathRequest(snapshot: ClusterSnapshot, request: Request): PathRe
   if (request.overrides !== undefined) path = { ...path, overrideCount: request.overrides.length };
   if (request.downgradeFrom !== undefined && downgradesOnlyFrom(request.downgradeFrom, path))
     path = { ...path, allow: [...path.allow, "downgrade"] };
-  if (!request.rebootIfStaged) return path;
   const staged = snapshot.nodes
     .filter((node) => node.staged !== undefined && isRequestedNode(node, request))
     .map(({ role, talosVersion }) => ({ role, talos: talosVersion }));
-  return { ...path, staged };
+  return staged.length === 0 ? path : { ...path, staged };
 }
 
 /**

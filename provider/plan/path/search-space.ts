@@ -200,7 +200,7 @@ export interface PathRequest {
   readonly overrideCount?: number;
   /** Absent unless a component is so far ahead of the control plane that one hop cannot reach its version. */
   readonly realignment?: Realignment;
-  /** The nodes that must reboot before a Kubernetes hop, which would discard what is staged. Only with `rebootIfStaged`. */
+  /** The nodes with a staged configuration, which a reboot activates and a Kubernetes hop discards. */
   readonly staged?: readonly Pick<PathNode, "role" | "talos">[];
 }
 

@@ -78,7 +78,7 @@ function bestMove(state: ClusterState, space: SearchSpace, remaining: Remaining)
   if (repair !== undefined) return repair;
   const talos = cheapest.find((move) => move.kind === "talos");
   const isTalosFirst =
-    talos !== undefined && (hasBegun(talos, state) || savesReboots(talos, space));
+    talos !== undefined && (hasBegun(talos, state) || activatesStaged(talos, space));
   return isTalosFirst ? talos : cheapest[0];
 }
 
@@ -103,8 +103,8 @@ function hasBegun({ to, moving }: TalosMove, { groups }: ClusterState): boolean 
   return hasArrived || (entersMinor && groups.some(({ talos }) => talos.minor >= to.minor));
 }
 
-/** Whether the hop activates staged configurations, which would otherwise need reboots of their own. */
-function savesReboots({ moving }: TalosMove, { request }: SearchSpace): boolean {
+/** Whether the hop activates staged configurations, which would otherwise be discarded or need reboots of their own. */
+function activatesStaged({ moving }: TalosMove, { request }: SearchSpace): boolean {
   return (request.staged ?? []).some(({ role, talos }) =>
     moving.some((group) => group.role === role && group.talos.version === talos),
   );
