@@ -126,7 +126,9 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "etcd-flag-denied": { protects: "quorum" },
   "etcd-flag-removed": { protects: "quorum" },
   "etcd-legacy-flag-removed": { protects: "quorum" },
+  "kubelet-restart-hangs": "overrulable",
   "multipath-config-missing": { protects: "data", ownEntry: "manual-step" },
+  "node-cidr-flag-conflicts": "overrulable",
   "scheduler-config-integer": "overrulable",
   "scheduling-api-removed": "overrulable",
 };

@@ -54,7 +54,7 @@ async function advisoryFindings(node: Node, input: Input): Promise<readonly Find
   const staged = { ...active, documents: documentReaderOf(talos)(text) };
   const findings: Finding[] = [];
   for (const advisory of withAllowedHazards(matrix.advisories, request.allow)) {
-    const { code, severity, when = {}, source } = advisory;
+    const { code, when = {}, source } = advisory;
     const result = conditionEvaluator([staged])(when, staged);
     if (typeof result === "string" || conditionEvaluator([active])(when, active) !== "no") continue;
     const [match] = matchAdvisories([advisory], plan.hops, [staged]);
@@ -63,7 +63,7 @@ async function advisoryFindings(node: Node, input: Input): Promise<readonly Find
     const where = fields.length === 0 ? "" : `: ${listed(fields, 10)}`;
     findings.push({
       code,
-      severity,
+      severity: (match?.advisory ?? advisory).severity,
       node: node.name,
       message: `${(match?.advisory ?? advisory).message} This applies to the staged configuration${where}.`,
       remedy: `${remedy} See ${source} for details.`,

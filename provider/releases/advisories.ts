@@ -1,10 +1,17 @@
-import { addToAllow } from "../errors/commands";
+import { addToAllow, configSetCommand } from "../errors/commands";
 import { joinMessages, msg } from "../errors/message";
 import type { Finding, Hop } from "../model/plan";
 import type { Advisory } from "../model/releases";
 import type { Hazard } from "../model/request";
 import { byName, listed } from "../model/text";
-import { highestVersion, isInRange, lowestVersion, minorOf, type Version } from "../model/version";
+import {
+  highestVersion,
+  isInRange,
+  isOlder,
+  lowestVersion,
+  minorOf,
+  type Version,
+} from "../model/version";
 import { conditionEvaluator, type ConditionSubject, type Evidence, evidenceOf } from "./conditions";
 import { isBetween } from "./matrix";
 import { isRebootOnly } from "../model/plan";
@@ -31,6 +38,8 @@ export interface AdvisoryMatch {
   readonly remedy?: string;
   /** The commands of the advisory's `fix`, one per node. */
   readonly commands?: readonly string[];
+  /** For an advisory about the Talos under a Kubernetes hop: the `talosVersion` that avoids it. */
+  readonly fixedTalos?: Version;
 }
 
 /** A blocker whose hazard is allowed becomes a warning. */
@@ -45,11 +54,21 @@ export function withAllowedHazards(
   });
 }
 
-/** The advisories that apply, or may apply, to these hops of these nodes, in the order given. */
+/**
+ * The blockers for a failure that may or may not happen. A revert, or the rest of a hop that has begun, only gets a
+ * warning: refusing it would leave the cluster on a failed version, or between two.
+ */
+const blocksOnlyNewUpgrades: readonly string[] = ["kubelet-restart-hangs"];
+
+/**
+ * The advisories that apply, or may apply, to these hops of these nodes, in the order given. `begun` is the version of
+ * a Kubernetes hop that has begun.
+ */
 export function matchAdvisories(
   advisories: readonly Advisory[],
   hops: readonly Pick<Hop, "changes">[],
   nodes: readonly AdvisoryNode[],
+  begun?: Version,
 ): readonly AdvisoryMatch[] {
   const changes = hops.flatMap((hop) => hop.changes);
   const evaluate = conditionEvaluator(nodes);
@@ -76,8 +95,12 @@ export function matchAdvisories(
     const affected = (isCertain ? certain : results)
       .map(({ node, result }) => ({ ...node, found: evidenceOf(result) }))
       .toSorted(byName);
+    const isExcused =
+      advisory.severity === "blocker" &&
+      blocksOnlyNewUpgrades.includes(advisory.code) &&
+      covered.every(({ from, to }) => to === begun || isOlder(to, from));
     return {
-      advisory: withMinors(advisory, covered),
+      advisory: withMinors(isExcused ? { ...advisory, severity: "warning" } : advisory, covered),
       nodes: affected.map(({ name }) => name),
       evidence: [...new Set(affected.flatMap(({ found }) => found.map(({ text }) => text)))].sort(),
       isCertain,
@@ -171,12 +194,15 @@ function withDeletion(patch: Patch, [key, ...rest]: readonly string[]): Patch {
 
 /** One finding for all nodes. */
 export function advisoryFinding(match: AdvisoryMatch): Finding {
-  const { advisory, remedy = advisory.remedy, commands = [] } = match;
+  const { advisory, remedy = advisory.remedy, commands = [], fixedTalos } = match;
   const { code, severity, hazard, message, source } = advisory;
   const sentences = [
     remedy,
     ...(hazard !== undefined && severity === "blocker" ? [msg`Then ${addToAllow(hazard)}.`] : []),
     `See ${source} for details.`,
+    ...(fixedTalos === undefined
+      ? []
+      : [msg`To request it: ${configSetCommand("talosVersion", fixedTalos)}`]),
     ...(commands.length === 0 ? [] : [`Run: ${commands.join(" && ")}`]),
   ];
   return {

@@ -25,7 +25,7 @@ export const talosMinors: Readonly<Record<string, TalosMinor>> = {
   "1.11": { latest: "1.11.6", host: [9, 13], kubernetes: [29, 35] },
   "1.12": { latest: "1.12.12", host: [10, 14], kubernetes: [30, 36] },
   "1.13": { latest: "1.13.14", host: [11, 15], kubernetes: [31, 37] },
-  "1.14": { latest: "1.14.8", host: [12, 16], kubernetes: [32, 38] },
+  "1.14": { latest: "1.14.9", host: [12, 16], kubernetes: [32, 38] },
   // main at ad88231
-  "1.15": { latest: "1.15.0-beta.1", host: [13, 17], kubernetes: [33, 39] },
+  "1.15": { latest: "1.15.0", host: [13, 17], kubernetes: [33, 39] },
 };

@@ -1,4 +1,6 @@
 import { withoutPublisher } from "../../model/images";
+import { apiServerVersionsOf } from "../../model/snapshot";
+import { highestVersion, isInRange, isOlder, type Version } from "../../model/version";
 import { cachedDocuments } from "../../observe/configuration-reader";
 import { imageExtensions } from "../../plan/images/lost-extensions";
 import { unlessPortError } from "../../ports";
@@ -9,10 +11,11 @@ import {
   matchAdvisories,
   withAllowedHazards,
 } from "../../releases/advisories";
+import { talosMinorOf } from "../../releases/matrix";
 import type { PreflightRequest } from "../dependencies";
 
 type Input = Pick<PreflightRequest, "cluster" | "snapshot" | "plan" | "matrix"> &
-  Partial<Pick<PreflightRequest, "request">>;
+  Partial<Pick<PreflightRequest, "request" | "unresolved">>;
 
 /** The advisories that apply to a plan on a live cluster. Uses the machine configurations that the observation read. */
 export async function clusterAdvisories({
@@ -21,6 +24,7 @@ export async function clusterAdvisories({
   plan,
   matrix,
   request,
+  unresolved,
 }: Input): Promise<readonly AdvisoryMatch[]> {
   const finalImages = new Map(nodeMoves(plan).map(({ node, image }) => [node, image]));
   const nodes = snapshot.nodes.map(async (node): Promise<AdvisoryNode> => {
@@ -35,5 +39,35 @@ export async function clusterAdvisories({
     return { name, role, address, talosVersion, extensions, documents };
   });
   const advisories = withAllowedHazards(matrix.advisories, request?.allow ?? []);
-  return matchAdvisories(advisories, plan.hops, await Promise.all(nodes));
+  const begun = begunKubernetes({ snapshot, unresolved });
+  const matches = matchAdvisories(advisories, plan.hops, await Promise.all(nodes), begun);
+  return matches.map((match) => withFixedTalos(match, { snapshot, matrix, request }));
+}
+
+/** The version of an unfinished Kubernetes hop. Without a record, as after talosctl, the newest API server has it. */
+function begunKubernetes({
+  snapshot,
+  unresolved,
+}: Pick<Input, "snapshot" | "unresolved">): Version | undefined {
+  const hop = unresolved?.hopAtStart;
+  return hop?.kind === "kubernetes" ? hop.to : highestVersion(apiServerVersionsOf(snapshot));
+}
+
+/** Names the newest patch of the cluster's Talos, if that avoids the advisory and `talosVersion` decides on all nodes. */
+function withFixedTalos(
+  match: AdvisoryMatch,
+  { snapshot, matrix, request }: Pick<Input, "snapshot" | "matrix" | "request">,
+): AdvisoryMatch {
+  const { talos } = match.advisory;
+  if (talos === undefined || request === undefined) return match;
+  if ((request.overrides ?? request.profile ?? request.nodes ?? request.nodeSelector) !== undefined)
+    return match;
+  const running = snapshot.nodes.map(({ talosVersion }) => talosVersion);
+  const newest = highestVersion([
+    ...running,
+    ...(request.talosVersion ? [request.talosVersion] : []),
+  ]);
+  const latest = newest && talosMinorOf(matrix, newest)?.latest;
+  const isFix = newest && latest && isOlder(newest, latest) && !isInRange(latest, talos);
+  return isFix ? { ...match, fixedTalos: latest } : match;
 }

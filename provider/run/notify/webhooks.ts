@@ -28,7 +28,7 @@ export interface HookFacts {
 
 /** A message for webhooks. Its texts are redacted already. */
 export interface Notification extends Omit<HookFacts, "moment"> {
-  readonly moment: HookMoment | "overdue" | "regression" | "refused" | "rehearsal";
+  readonly moment: HookMoment | "overdue" | "regression" | "refused" | "expiring" | "rehearsal";
   readonly cluster: string;
   readonly stack?: string | undefined;
   /** What has happened, without the cluster and the error. */

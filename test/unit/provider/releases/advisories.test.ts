@@ -157,6 +157,10 @@ describe("the bundled advisories", () => {
   const network = (fields: string): string => `machine: { network: { ${fields} } }`;
   const authorizer = (type: string): string =>
     `{ kind: KubeAuthorizerConfig, webhook: { connectionInfo: { type: ${type} } } }`;
+  const maskSize = (flag: string): string =>
+    `cluster: { controllerManager: { extraArgs: { ${flag}: "23" } } }`;
+  const encrypted = (key: string): string =>
+    `{ kind: UserVolumeConfig, encryption: { keys: [{ slot: 0, ${key}: {} }] } }`;
   const [to36, to37] = ["3.5.26 3.6.4", "3.6.12 3.7.1"];
   const table: readonly (readonly [string, hop: string, yaml: string, nodes: string])[] = [
     ["etcd-minor-upgrade", to37, "{}", "a"],
@@ -181,6 +185,16 @@ describe("the bundled advisories", () => {
       "cluster: { scheduler: { config: { a: b } } }",
       "",
     ],
+    ["node-cidr-flag-conflicts", to114, maskSize("node-cidr-mask-size"), "a"],
+    ["node-cidr-flag-conflicts", to114, maskSize("node-cidr-mask-size-ipv4"), ""],
+    ["node-cidr-flag-conflicts", to113, maskSize("node-cidr-mask-size"), ""],
+    ["flexvolume-path-removed", to114, "{}", "a,w"],
+    ["flexvolume-path-removed", patch, "{}", ""],
+    ["tpm-volume-blocks-kubelet", "1.14.8 1.14.9", encrypted("tpm"), "a"],
+    ["tpm-volume-blocks-kubelet", "1.13.14 1.15.0", encrypted("tpm"), "a"],
+    ["tpm-volume-blocks-kubelet", "1.13.14 1.14.8", encrypted("tpm"), ""],
+    ["tpm-volume-blocks-kubelet", "1.14.9 1.15.0", encrypted("tpm"), ""],
+    ["tpm-volume-blocks-kubelet", "1.14.8 1.14.9", encrypted("nodeID"), ""],
     ["etcd-metrics-port-moved", to114, "{}", "a"],
     ["etcd-metrics-port-moved", patch, "{}", ""],
     ["nameservers-not-merged", to113, network("nameservers: [192.0.2.1]"), "a"],
@@ -374,5 +388,17 @@ describe("the bundled advisories for Kubernetes hops", () => {
         matches.map(({ advisory }) => advisory.code),
         expected,
       );
+    });
+
+  const next = kubernetesHop("1.35.4", "1.35.5");
+  for (const [title, hops, begun, severity] of [
+    ["a new upgrade", [patch], undefined, "blocker"],
+    ["a revert", [kubernetesHop("1.35.4", "1.35.1")], undefined, "warning"],
+    ["a hop that has begun", [patch], "1.35.4", "warning"],
+    ["a new hop after one that has begun", [patch, next], "1.35.4", "blocker"],
+  ] as const)
+    it(`make the kubelet's hang a ${severity} for ${title}`, () => {
+      const [match] = matchAdvisories(builtInMatrix.advisories, hops, [node("w", volume)], begun);
+      assert.equal(match?.advisory.severity, severity);
     });
 });
