@@ -16,17 +16,34 @@ export async function readCredentialExpiry(
   files: Reader,
 ): Promise<CredentialExpiry> {
   return {
-    talosconfig: await readExpiry(readTalosCertificate(request, files)),
-    kubeconfig: await readExpiry(readKubernetesCertificate(request, files)),
+    talosconfig: (await readValidity(readTalosCertificate(request, files)))?.to,
+    kubeconfig: (await readValidity(readKubernetesCertificate(request, files)))?.to,
   };
 }
 
-async function readExpiry(certificate: Promise<string | undefined>): Promise<number | undefined> {
+/** A day, and an hour for issuers that backdate their certificates. */
+const shortLifetimeMs = 25 * 3_600_000;
+
+/** Whether the client certificate is valid for a day at most, as those are that a job gets for itself. Never throws. */
+export async function isShortLived(
+  credential: keyof CredentialExpiry,
+  request: Credentials,
+  files: Reader,
+): Promise<boolean> {
+  const read = credential === "talosconfig" ? readTalosCertificate : readKubernetesCertificate;
+  const validity = await readValidity(read(request, files));
+  return validity !== undefined && validity.to - validity.from <= shortLifetimeMs;
+}
+
+async function readValidity(
+  certificate: Promise<string | undefined>,
+): Promise<{ readonly from: number; readonly to: number } | undefined> {
   try {
     const pem = await certificate;
     if (pem === undefined) return undefined;
-    const expiresAt = Date.parse(new X509Certificate(pem).validTo);
-    return Number.isNaN(expiresAt) ? undefined : expiresAt;
+    const { validFrom, validTo } = new X509Certificate(pem);
+    const to = Date.parse(validTo);
+    return Number.isNaN(to) ? undefined : { from: Date.parse(validFrom), to };
   } catch {
     return undefined;
   }

@@ -32,6 +32,7 @@ import { readTalosconfig } from "../connect/read-access";
 import { providerCallWrapper, readCurrentStack } from "../connect/stack-context";
 import type { Dependencies } from "../dependencies";
 import { awaitNewCluster } from "./await-new-cluster";
+import { countAccessChanges, needsAccessUpdate } from "./changed-access";
 import { changedInputs } from "./changed-inputs";
 import { compareWithPreview } from "./compare-with-preview";
 import { withLastBackup } from "./add-last-backup";
@@ -79,6 +80,7 @@ import { ifSameCluster, deriveState } from "../../state/read-state";
 import { currentRebootRequest, mayHaveReboots, newRebootRequest } from "../../model/reboot-request";
 import { repeatsEtcdRefusal } from "../../preflight/rules/etcd";
 import { allowFindings } from "../../plan/unused-allow";
+import { notifyExpiry } from "./notify-expiry";
 import { forgetRefusals, notifyProblems } from "./notify-refusal";
 import { asRefusal, releaseDespiteBlockers } from "./release-first";
 import { countingRows, logFindings, type Occasion, previewRows } from "./log-findings";
@@ -199,7 +201,7 @@ type CheckOutcome =
 /**
  * Validates the inputs and adds what is pending on the cluster as the input `plan`, so that a preview shows it as a
  * property diff. Validation errors and refusals are returned as failures. Changes nothing, except that an update
- * notes on the Lease which of them it has sent to webhooks.
+ * notes on the Lease what it has sent to webhooks.
  */
 async function check(
   olds: Properties,
@@ -232,7 +234,10 @@ async function check(
   // Pulumi stores new inputs even without an update, so later stacks learn of restarts while the preview stays empty.
   const restarts = timesIn([...timesIn(olds["__restarts"]), outcome.lastRestart]);
   const computed = { ...outcome.computed, ...(restarts.length > 0 && { __restarts: restarts }) };
-  return { inputs: toWire({ ...given, ...computed }) as Properties, failures: [] };
+  return {
+    inputs: toWire({ ...given, ...computed, ...countAccessChanges(olds, given) }) as Properties,
+    failures: [],
+  };
 }
 
 /** The value of `rebootRequest` with which the resource is created requests nothing. */
@@ -311,6 +316,7 @@ async function checkRequest(
       liveUid: preview.snapshot.clusterUid,
       request: scopedRequest(request, preview),
     });
+    if (checked?.isUpdate === true) await notifyExpiry(request, findings, dependencies);
     if (problems.length === 0) return computeInputs(preview, request);
     const release = releaseDespiteBlockers(preview, request);
     if (release === undefined || checked === undefined || !leadsToUpdate(checked, dependencies))
@@ -404,7 +410,9 @@ async function hasChanges(
       isOutdated(matched, state, toLiveState(preview.snapshot)) ||
       hasStaleGateOutputs(olds, preview) ||
       listHeldBack(state.versionHistory, { ...preview, request }).length > 0 ||
-      (await hasHealthChanged({ request, state, preview }, context))
+      (await hasHealthChanged({ request, state, preview }, context)) ||
+      (checked !== undefined &&
+        (await needsAccessUpdate({ outputs: olds, inputs: news }, request, dependencies.files)))
     );
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;

@@ -13,11 +13,19 @@ export interface ComputedInputs {
   readonly clusterUid: string | undefined;
   /** What `rebootRequest` stands for. Only a `check` that has seen the cluster replaces it. */
   readonly __reboot?: RebootRequest;
+  /** See `countAccessChanges`. */
+  readonly __accessChanges?: number;
 }
 
 /** The user's inputs and the engine's internal properties. */
 export function withoutComputed(inputs: Properties): Properties {
-  const { plan: _plan, clusterUid: _uid, __restarts: _restarts, ...given } = inputs;
+  const {
+    plan: _plan,
+    clusterUid: _uid,
+    __restarts: _restarts,
+    __accessChanges: _changes,
+    ...given
+  } = inputs;
   return given;
 }
 

@@ -61,8 +61,15 @@ function digest(text: string): string {
 /** Followed by a digest of the resource's URN, because stacks may share a Lease. */
 const notifiedAnnotation = "talos-upgrade.pulumi.com/notified";
 
-/** The Lease is the only place that a refused job with a fresh disk can write to. Its holder is not affected. */
-export function sentOnLease(leases: Leases, request: Pick<Request, "lease" | "urn">): SentFailures {
-  const annotation = `${notifiedAnnotation}-${digest(request.urn ?? "")}`;
-  return leaseAnnotation(leases, request.lease, annotation);
+/**
+ * The Lease is the only place that a refused job with a fresh disk can write to. Its holder is not affected. Warnings
+ * of an expiry have their own annotation, because a success clears that of the failures.
+ */
+export function sentOnLease(
+  leases: Leases,
+  { lease, urn = "" }: Pick<Request, "lease" | "urn">,
+  subject: "failures" | "expiry" = "failures",
+): SentFailures {
+  const annotation = `${notifiedAnnotation}-${digest(subject === "expiry" ? `${urn} expiry` : urn)}`;
+  return leaseAnnotation(leases, lease, annotation);
 }

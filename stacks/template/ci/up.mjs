@@ -79,6 +79,16 @@ function readDiagnostics() {
     .at(-1);
 }
 
+/** A talosconfig can renew itself only until it expires, and nobody reads the log of a job that succeeds. */
+function readExpiryWarnings() {
+  return readDiagnostics()
+    .split(/^\s*(?=warning: )/m)
+    .flatMap(
+      (message) => /^warning: [^]*?\((?:certificate|kubeconfig)-expires\)$/m.exec(message) ?? [],
+    )
+    .map((warning) => warning.replace(/^ +/gm, ""));
+}
+
 /** The result of a `pulumi up` that succeeded, and its details. */
 function describeSuccess() {
   const clusters = readClusters();
@@ -95,6 +105,7 @@ function describeSuccess() {
       ([name, list]) => `${name}Version that would pass: ${list.join(", ")}`,
     ),
     ...held,
+    ...readExpiryWarnings(),
   ];
   if (outage) {
     process.exitCode = 1;

@@ -251,13 +251,18 @@ export function talosconfig(): Promise<string> {
   return (made ??= makeTalosconfig());
 }
 
-async function makeTalosconfig(): Promise<string> {
+/** Another talosconfig, whose client certificate is valid from this time. */
+export function talosconfigValidFor(from: number, lifetimeMs: number): Promise<string> {
+  return makeTalosconfig({ notBefore: new Date(from), notAfter: new Date(from + lifetimeMs) });
+}
+
+async function makeTalosconfig(ofClient = validity): Promise<string> {
   const authority = await createCertificateAuthority("talos", validity);
   const subject = { commonName: undefined, organizations: ["os:admin"] };
   return renderTalosconfig({
     context: "demo",
     endpoints: ["10.5.0.2:50000"],
     authority: authority.certificate,
-    client: await authority.issueClient(subject, validity),
+    client: await authority.issueClient(subject, ofClient),
   });
 }

@@ -3,9 +3,11 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { execa, execaSync } from "execa";
 import { projectRoot } from "../../../scripts/project-root";
+import { simulationEpoch } from "../../../simulator/cluster/clocks";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { skipBecause } from "../../support/skip-because";
 import { tempDirectory } from "../../support/temp-directory";
+import { talosconfigValidFor } from "../runner/fixture";
 import { adoptedStack } from "./adopted-stack";
 import { installGuardedApps } from "./home-lab";
 
@@ -79,6 +81,14 @@ describe("the template's ci/up.mjs on the provider's output", () => {
       const copy = await runJob(earlier.stdout, screens[name]);
       assert.deepEqual([copy.exitCode, copy.summary], [job.exitCode, job.summary]);
     });
+
+  it("puts the warning of an expiring talosconfig into the summary of a job that succeeds", async () => {
+    const stack = await adoptedStack({});
+    const talosconfig = await talosconfigValidFor(simulationEpoch, 10 * 86_400_000);
+    const job = await runJob(current, await stack.up({ talosconfig }));
+    assert.equal(job.exitCode, 0);
+    assert.match(job.summary, /^\*\*Up to date[^]*config new[^]*\(certificate-expires\)\n$/);
+  });
 
   it("does not repeat the error in the job's log", async () => {
     const { stdout } = await runJob(current, screens.nextJob);

@@ -85,6 +85,7 @@ export async function fakeEnvironment(): Promise<FakeEnvironment> {
         name: "demo",
         talos: Object.create(unusedPort(), {
           nodeId: { value: () => Promise.resolve("") },
+          serviceLog: { value: () => Promise.resolve("") },
         }) as never,
         kubernetes: Object.create(unusedPort(), {
           clusterUid: { value: () => Promise.resolve(sim.snapshot.clusterUid) },
