@@ -8,6 +8,7 @@ import type { PdbFacts } from "../ports";
 import { canBeBlockedBy, isCoveredBy } from "../ports/inspection";
 import {
   type BlockingPdb,
+  futureReplicas,
   isReleasedByOperator,
   type PdbCoverage,
   pdbOutlook,
@@ -98,7 +99,8 @@ export function assessNode<Pod extends PodFacts>(
   const running = evicted.filter((pod) => !pod.terminating && view.isFailing?.(pod) !== true);
   const coverages = drain.pdbs
     .map((pdb) => ({ pdb, pods: running.filter((pod) => canBeBlockedBy(pod, pdb)) }))
-    .filter(({ pods }) => pods.length > 0);
+    .filter(({ pods }) => pods.length > 0)
+    .map((each, _, all) => ({ ...each, primaries: futureReplicas(each, all, drain.addOns) }));
   return {
     node,
     obstacles: [
@@ -169,6 +171,11 @@ export function hasRemainingPeer(
     });
 }
 
+interface DrainCoverage<Pod extends PodFacts> extends PdbCoverage<Pod> {
+  /** Further pods that the PDB will cover after a switchover. */
+  readonly primaries: readonly Pod[];
+}
+
 interface Drain<Pod extends PodFacts> extends ClusterView<Pod> {
   readonly node: string;
   readonly addOns: readonly AddOn[];
@@ -206,32 +213,35 @@ function overlappingPdbs(pods: readonly PodFacts[], pdbs: readonly PdbFacts[]): 
 }
 
 function pdbObstacles<Pod extends PodFacts>(
-  coverage: PdbCoverage<Pod>,
+  coverage: DrainCoverage<Pod>,
   drain: Drain<Pod>,
 ): readonly Obstacle[] {
-  const { pdb } = coverage;
+  const { pdb, primaries } = coverage;
   const blocking: Obstacle[] = [];
   if (pdb.disruptionsAllowed < 1) {
     const outlook = pdbOutlook(coverage, drain.addOns, drain.request.brokenPods);
-    blocking.push({ kind: "pdb", outlook, ...coverage });
+    blocking.push({ kind: "pdb", outlook, pdb, pods: coverage.pods });
     const requiresEveryReplica = outlook === "never" || outlook === "operator";
     // Free capacity on another node would not help such a PDB.
     if (requiresEveryReplica && !drain.isAlone) return blocking;
   }
-  const pods = unschedulable(podsToReplace(coverage, drain), drain);
-  if (pods.length === 0 || pods.length <= disruptionLimit(coverage, drain)) return blocking;
+  const stranded = unschedulable(podsToReplace(coverage, drain), drain);
+  // A former primary needs a disruption after these have used theirs, even if it could run elsewhere.
+  const pods = [...stranded, ...primaries];
+  if (stranded.length === 0 || pods.length <= disruptionLimit(coverage, drain)) return blocking;
   return [{ kind: "no-place", outlook: "never", pdb, pods }, ...blocking];
 }
 
 /** The covered pods, if the PDB needs a ready replacement before the last of them can be evicted. Otherwise empty. */
 function podsToReplace<Pod extends PodFacts>(
-  coverage: PdbCoverage<Pod>,
+  coverage: DrainCoverage<Pod>,
   drain: Drain<Pod>,
 ): readonly Pod[] {
-  if (coverage.pods.length <= coverage.pdb.disruptionsAllowed) return [];
+  const { length: later } = coverage.primaries;
+  if (coverage.pods.length + later <= coverage.pdb.disruptionsAllowed) return [];
   if (!drain.isAlone && isReleasedByOperator(coverage, drain.addOns)) return [];
   const pods = coverage.pods.filter((pod) => !willFinish(drain.addOns, pod));
-  return pods.length > disruptionLimit(coverage, drain) ? pods : [];
+  return pods.length + later > disruptionLimit(coverage, drain) ? pods : [];
 }
 
 /** How many of the PDB's pods can be evicted without a replacement. With no other node, the PDB never recovers. */

@@ -114,6 +114,22 @@ export function isReleasedByOperator(coverage: PdbCoverage, addOns: readonly Add
   return release === "on-cordon" || release === "on-drain";
 }
 
+/**
+ * The primaries on the node that will fall under this PDB once they are replicas. Until then their own PDBs hold them,
+ * so they leave last. `coverages` are those of all PDBs on the node.
+ */
+export function futureReplicas<Pod extends PodFacts>(
+  { pdb, pods }: PdbCoverage<Pod>,
+  coverages: readonly PdbCoverage<Pod>[],
+  addOns: readonly AddOn[],
+): readonly Pod[] {
+  const isCovered = ({ uid }: PodFacts): boolean => pods.some((pod) => pod.uid === uid);
+  return coverages
+    .filter((other) => other.pdb.siblingPods?.some(isCovered) && switchoverRule(other, addOns))
+    .flatMap((other) => other.pods)
+    .filter((primary) => !isCoveredBy(primary, pdb));
+}
+
 /** How many pods the PDB lets be down at once when all its replicas have recovered. */
 export function toleratedDisruptions({ pdb, pods }: PdbCoverage, addOns: readonly AddOn[]): number {
   const { disruptionsAllowed, expectedPods, desiredHealthy } = pdb;

@@ -1,8 +1,10 @@
 import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
 import { isSelected, metadataOf } from "../model/kubernetes-objects";
+import { nameOf } from "../model/text";
 import { volumeHost } from "../model/volume-hosts";
 import { type KubernetesApi, type ObjectSelection, unlessPortError } from "../ports";
 import { listingOnce } from "../ports/requests";
+import type { PersistentVolumeFacts } from "../ports/scheduling";
 import type { PodFacts } from "../workloads/pod";
 
 /** For each pod that serves volumes, such as an NFS server, the pods that mount them. All by UID. */
@@ -10,17 +12,21 @@ export type VolumeClients = ReadonlyMap<string, ReadonlySet<string>>;
 
 type List = (selection: Omit<ObjectSelection, "apiVersion">) => Promise<readonly Fields[]>;
 
-/** Finds the servers and clients among the pods of one node. Throws PortError, but not for a missing permission. */
+/**
+ * Finds the servers and clients among the pods of one node. `volumes`, by claim, saves the requests for them. Throws
+ * PortError, but not for a missing permission.
+ */
 export async function readVolumeClients(
   kubernetes: Pick<KubernetesApi, "objects">,
   pods: readonly PodFacts[],
+  volumes?: ReadonlyMap<string, PersistentVolumeFacts>,
 ): Promise<VolumeClients> {
   const cached = listingOnce(kubernetes);
   const list: List = async (selection) => {
     const listing = cached.objects({ apiVersion: "v1", ...selection });
     return (await unlessPortError(listing, "not-permitted")) ?? [];
   };
-  const mounts = (await Promise.all(pods.map((pod) => readMounts(list, pod)))).flat();
+  const mounts = (await Promise.all(pods.map((pod) => readMounts(list, pod, volumes)))).flat();
   const clients = new Map<string, ReadonlySet<string>>();
   if (mounts.length === 0) return clients;
   for (const server of pods) {
@@ -53,17 +59,26 @@ function waitsFor(clients: VolumeClients, uid: string, other: string): boolean {
 async function readMounts(
   list: List,
   { uid, namespace, mountedClaims = [], volumeHosts = [] }: PodFacts,
+  volumes: ReadonlyMap<string, PersistentVolumeFacts> | undefined,
 ): Promise<readonly { readonly uid: string; readonly host: string }[]> {
   const hosts = [...volumeHosts];
   for (const name of mountedClaims) {
-    const [claim] = await list({ kind: "PersistentVolumeClaim", namespace, name });
-    const volumeName = textIn(fieldsOf(claim?.["spec"])["volumeName"]);
-    if (volumeName === undefined) continue;
-    const [volume] = await list({ kind: "PersistentVolume", name: volumeName });
-    const host = volumeHost(volume?.["spec"]);
+    const claim = { namespace, name };
+    const host = volumes ? volumes.get(nameOf(claim))?.host : await readHost(list, claim);
     if (host !== undefined) hosts.push(host);
   }
   return hosts.map((host) => ({ uid, host }));
+}
+
+async function readHost(
+  list: List,
+  claimName: Pick<PodFacts, "namespace" | "name">,
+): Promise<string | undefined> {
+  const [claim] = await list({ kind: "PersistentVolumeClaim", ...claimName });
+  const volumeName = textIn(fieldsOf(claim?.["spec"])["volumeName"]);
+  if (volumeName === undefined) return undefined;
+  const [volume] = await list({ kind: "PersistentVolume", name: volumeName });
+  return volumeHost(volume?.["spec"]);
 }
 
 function selects({ spec }: Fields, { labels }: PodFacts): boolean {

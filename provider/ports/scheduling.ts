@@ -1,4 +1,5 @@
 import type { LabelSelector } from "../model/kubernetes-objects";
+import { nameOf } from "../model/text";
 
 /** A pod's requests or a node's allocatable resources. */
 export interface Capacity {
@@ -99,6 +100,19 @@ export interface PersistentVolumeFacts {
   readonly nodes: readonly string[] | undefined;
   /** Its node affinity, if that names no nodes, as that of a zone. */
   readonly nodeAffinity?: readonly NodeTerm[];
+  /** Its CSI driver, if it has one. */
+  readonly driver?: string;
+  /** Its server, if it is mounted over NFS, SMB or iSCSI. */
+  readonly host?: string;
+  /** Present if several nodes can mount it at the same time. */
+  readonly isMultiNode?: true;
+}
+
+/** The bound volumes, by `namespace/name` of their claims. */
+export function volumesByClaim(
+  volumes: readonly PersistentVolumeFacts[],
+): ReadonlyMap<string, PersistentVolumeFacts> {
+  return new Map(volumes.flatMap((each) => (each.claim ? [[nameOf(each.claim), each]] : [])));
 }
 
 /** The taint of a cordoned node (Kubernetes: pkg/controller/nodelifecycle). */

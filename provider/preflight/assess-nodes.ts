@@ -8,7 +8,10 @@ import { getOrCreate } from "../model/memoize";
 import { plannedSurge } from "./surge";
 import { leaveInTurn, remainingPdbs } from "../disruption/surge/plan-surge";
 import { workloadName } from "../workloads/workload";
-import { isServing, needsEviction, type PodFacts } from "../workloads/pod";
+import { isServing, type PodFacts } from "../workloads/pod";
+import { isNeverEvicted, podsThatStay } from "../disruption/kubelet-drain";
+import { kubeletDrainNames } from "../model/changes/node-patches";
+import { volumesByClaim } from "../ports/scheduling";
 import { isCrashLooping } from "../workloads/failing-pods";
 
 export type NodeAssessment = Assessment<PlacedPodFacts>;
@@ -16,9 +19,30 @@ export type NodeAssessment = Assessment<PlacedPodFacts>;
 /** Several rules use the result. */
 const assessments = new WeakMap<Facts, readonly NodeAssessment[]>();
 
-/** What it means for each node to be drained. Their pods are sorted by name. */
+/**
+ * What it means for each node to be drained: for its reboot if it has one, since that evicts every pod that a drain for
+ * its kubelet does. Their pods are sorted by name.
+ */
 export function assessNodes(facts: Facts): readonly NodeAssessment[] {
   return getOrCreate(assessments, facts, assessAll);
+}
+
+const stayingPods = new WeakMap<Facts, ReadonlySet<PodFacts>>();
+
+/** Whether the drains for kubelets leave the pod on its node. */
+export function staysForKubelet(facts: Facts, pod: PodFacts): boolean {
+  return isNeverEvicted(pod, facts) || getOrCreate(stayingPods, facts, findStayingPods).has(pod);
+}
+
+function findStayingPods(facts: Facts): ReadonlySet<PodFacts> {
+  const { request, plan, pods = [], persistentVolumes = [], volumeClients = new Map() } = facts;
+  const volumes = volumesByClaim(persistentVolumes);
+  const view = { request, volumes, volumeClients, strandedPods: strandedPodFinder(facts) };
+  const byNode = groupBy(pods, ({ node }) => node);
+  const found = kubeletDrainNames(plan.changes, facts).map((node) =>
+    podsThatStay(byNode.get(node) ?? [], view),
+  );
+  return new Set(found.flatMap(({ stranded, tied }) => [...stranded, ...tied]));
 }
 
 /** Whether the pod fails on a node that the plan repairs. Without a probe, it is ready between two crashes. */
@@ -66,11 +90,8 @@ function assessAll(facts: Facts): readonly NodeAssessment[] {
   };
   const rebooted = new Set(rebootedNodes(facts).map(({ name }) => name));
   return drainedNodes(facts).map(({ name }) => {
-    const all = byNode.get(name) ?? [];
-    // The drain for a kubelet leaves the pods that have nowhere to go.
-    const staying = rebooted.has(name) ? [] : unschedulablePods(all.filter(needsEviction));
-    const own = all
-      .filter((pod) => !staying.includes(pod))
+    const own = (byNode.get(name) ?? [])
+      .filter((pod) => rebooted.has(name) || !staysForKubelet(facts, pod))
       .toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
     const remaining = remainingPdbs(pdbsOn(name), own, plannedSurge(facts, name));
     return assessNode(name, own, { ...view, pdbs: remaining });

@@ -1,5 +1,6 @@
 import { isSingleNode as hasOneNode } from "../disruption/assess-node";
 import type { OwnersByPod } from "../disruption/pod-owners";
+import type { VolumeClients } from "../disruption/volume-servers";
 import type { FailClosedWebhook } from "../disruption/webhooks";
 import { UpgradeError } from "../errors/upgrade-error";
 import { type Plan, type UpgradeKubernetes, type UpgradeNode, rebootedNames } from "../model/plan";
@@ -155,6 +156,8 @@ export interface Facts {
   readonly deployments?: Deployments | undefined;
   readonly capacities: readonly NodeCapacityFacts[] | undefined;
   readonly persistentVolumes: readonly PersistentVolumeFacts[] | undefined;
+  /** Among the pods of each node that is drained for a kubelet. */
+  readonly volumeClients?: VolumeClients | undefined;
   readonly webhooks?: readonly FailClosedWebhook[] | undefined;
   /** Only Services with the policy Local. */
   readonly announcedByCilium?: readonly LoadBalancer[] | undefined;

@@ -13,7 +13,7 @@ import {
 } from "./rules/access";
 import { outdatedAddOns } from "./rules/add-on-versions";
 import { otherBootEntries } from "./rules/boot-entries";
-import { drainBlockingPdbs, overlappingPdbs } from "./rules/pdbs";
+import { attachedVolumePdbs, drainBlockingPdbs, overlappingPdbs } from "./rules/pdbs";
 import { changedObjects, otherManagers } from "./rules/changed-objects";
 import { defaultImages } from "./rules/default-images";
 import { disabledStaticPods, unmanagedKubeProxy } from "./rules/disabled-components";
@@ -105,6 +105,7 @@ export const rules: readonly Rule[] = [
   irreversibleMinor,
   undrainedKubelets,
   drainBlockingPdbs,
+  attachedVolumePdbs,
   overlappingPdbs,
   failClosedWebhooks,
   refusedPods,

@@ -22,6 +22,11 @@ import { readUpgraders } from "./read-upgraders";
 import { readSurgeFacts } from "./surge";
 import { readCiliumAnnouncements } from "../disruption/load-balancers";
 import { readBootedFromMenu } from "./read-boot-entries";
+import { readVolumeClients } from "../disruption/volume-servers";
+import { kubeletDrainNames } from "../model/changes/node-patches";
+import { groupBy } from "../model/text";
+import { listingOnce } from "../ports/requests";
+import { volumesByClaim } from "../ports/scheduling";
 import { mayForce } from "../model/allow";
 
 /**
@@ -58,6 +63,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
       read: () => readPodOwners(ports.kubernetes, request, disrupted),
     }),
     deployments: await readSurgeFacts({ ...input, ...cluster }, attempt),
+    volumeClients: await readClientsOfServers({ ...input, ...cluster }),
     bootedFromMenu: await readBootedFromMenu(input, attempt),
     webhooks: await webhooks,
     announcedByCilium: await announcements,
@@ -109,6 +115,21 @@ async function readCluster(input: PreflightInput, attempt: Attempts) {
     customResources,
     upgraders: await readUpgraders(kubernetes, { customResources: customResources ?? [], attempt }),
   };
+}
+
+/** A failure is no finding: a server that stays is then listed among the workloads that pause. */
+async function readClientsOfServers(
+  input: PreflightInput & Pick<Facts, "pods" | "persistentVolumes">,
+): Promise<Facts["volumeClients"]> {
+  const { plan, ports, pods = [], persistentVolumes = [] } = input;
+  const kubernetes = listingOnce(ports.kubernetes);
+  const volumes = volumesByClaim(persistentVolumes);
+  const byNode = groupBy(pods, ({ node }) => node);
+  const reads = kubeletDrainNames(plan.changes, input).map((node) =>
+    readVolumeClients(kubernetes, byNode.get(node) ?? [], volumes),
+  );
+  const found = await unlessPortError(Promise.all(reads));
+  return found && new Map(found.flatMap((clients) => [...clients]));
 }
 
 async function readWebhooks(input: PreflightInput, attempt: Attempts): Promise<Facts["webhooks"]> {

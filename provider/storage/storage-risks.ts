@@ -4,7 +4,7 @@ import { msg } from "../errors/message";
 import { isSelected } from "../model/kubernetes-objects";
 import { type Finding, type Plan, rebootedNames } from "../model/plan";
 import { hasPreparingHook, type Request } from "../model/request";
-import { type KubernetesApi, PortError } from "../ports";
+import { type KubernetesApi, PortError, unlessPortError } from "../ports";
 import {
   type NodeOutage,
   type StorageReads,
@@ -94,6 +94,8 @@ interface PreviewInput {
     | "healthChecks"
     | "addOns"
   >;
+  /** Reads the pods that the drains for kubelets leave. Called at most once. Default: none. */
+  readonly readStaying?: () => Promise<readonly PodFacts[]>;
   /** Wall-clock time, in milliseconds since 1970. */
   readonly now: number;
   readonly cluster: { readonly kubernetes: Pick<KubernetesApi, "objects" | "listPods"> };
@@ -103,13 +105,16 @@ interface PreviewInput {
 export async function previewStorage({
   plan,
   drained = [],
+  readStaying,
   request,
   now,
   cluster,
 }: PreviewInput): Promise<readonly Finding[]> {
   if (request.storage === "off") return [];
   const kubernetes = listingOnce(cluster.kubernetes);
-  const nodes = [...new Set([...rebootedNames(plan.changes), ...drained])];
+  const rebooted = rebootedNames(plan.changes);
+  const nodes = [...new Set([...rebooted, ...drained])];
+  let staying: readonly PodFacts[] | undefined;
   const findings: Finding[] = [];
   for (const node of nodes) {
     let risks: readonly StorageRisk[];
@@ -118,6 +123,13 @@ export async function previewStorage({
     } catch (error) {
       if (!(error instanceof PortError)) throw error;
       return [unreadableFinding(error, request.storage)];
+    }
+    if (readStaying !== undefined && !rebooted.includes(node) && risks.some(isOnlyCopyOfVolume)) {
+      staying ??= (await unlessPortError(readStaying())) ?? [];
+      risks = remainingRisks(
+        risks,
+        staying.filter((pod) => pod.node === node),
+      );
     }
     const managers = risks.some(({ drain }) => drain === "blocked")
       ? await evictedManagers(cluster.kubernetes, node, request.unevictedPods).catch(() => [])
@@ -128,6 +140,24 @@ export async function previewStorage({
   return [...findings, ...unchecked.map((each) => uncheckedFinding(each, request))];
 }
 
+/** The risks of a drain for a kubelet that leaves these pods. With their instance manager, Longhorn's replicas keep running. */
+export function remainingRisks(
+  risks: readonly StorageRisk[],
+  staying: readonly PodFacts[],
+): readonly StorageRisk[] {
+  return staying.some(isInstanceManager)
+    ? risks.filter((risk) => !isOnlyCopyOfVolume(risk))
+    : risks;
+}
+
+function isOnlyCopyOfVolume({ kind, volume }: StorageRisk): boolean {
+  return kind === "only-copy" && volume !== undefined;
+}
+
+function isInstanceManager({ controller }: PodFacts): boolean {
+  return controller?.kind === "InstanceManager";
+}
+
 /** Longhorn blocks a drain through the PDB of its instance manager, unless `drain.leave` selects that pod. */
 async function evictedManagers(
   kubernetes: Pick<KubernetesApi, "listPods">,
@@ -135,8 +165,7 @@ async function evictedManagers(
   unevictedPods: Request["unevictedPods"],
 ): Promise<readonly PodFacts[]> {
   return (await kubernetes.listPods({ node })).filter(
-    ({ controller, labels }) =>
-      controller?.kind === "InstanceManager" && !isSelected(unevictedPods, labels),
+    (pod) => isInstanceManager(pod) && !isSelected(unevictedPods, pod.labels),
   );
 }
 

@@ -9,6 +9,7 @@ import type {
   V1PodSpec,
 } from "@kubernetes/client-node";
 import { claimsOf, isSelected, parseQuantity } from "../../model/kubernetes-objects";
+import { volumeHost } from "../../model/volume-hosts";
 import { getOrCreate, memoize } from "../../model/memoize";
 import { waitingTaint } from "../../model/node";
 import { groupBy } from "../../model/text";
@@ -199,11 +200,15 @@ export function persistentVolumeFacts({
   const name = spec?.claimRef?.name;
   const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms;
   const nodes = terms && nodesOf(terms);
+  const host = volumeHost(spec);
   return {
     name: metadata?.name ?? "",
     claim: namespace === undefined || name === undefined ? undefined : { namespace, name },
     nodes,
     ...(terms && nodes === undefined && { nodeAffinity: terms }),
+    ...(spec?.csi && { driver: spec.csi.driver }),
+    ...(host !== undefined && { host }),
+    ...(spec?.accessModes?.some((mode) => mode.endsWith("Many")) && { isMultiNode: true }),
   };
 }
 

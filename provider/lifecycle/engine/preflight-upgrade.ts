@@ -24,6 +24,7 @@ import { advisoryFinding } from "../../releases/advisories";
 import { previewStorage } from "../../storage/storage-risks";
 import type { Dependencies, PreflightRequest } from "../dependencies";
 import { clusterAdvisories } from "./cluster-advisories";
+import { readStayingPods } from "../../run/drain/stranded-pods";
 import { listPulls } from "../../run/steps/images";
 import { stagedFindings } from "../../preflight/staged-findings";
 import { startupFindings } from "../../preflight/startup-findings";
@@ -64,6 +65,12 @@ export async function preflightUpgrade(
   let listing: ReturnType<typeof inspection.kubernetes.pods> | undefined;
   const pods = () => (listing ??= inspection.kubernetes.pods());
   const shared = { ...inspection, kubernetes: { ...inspection.kubernetes, pods } };
+  const drained = kubeletDrainNames(input.plan.changes, input);
+  const readStaying = async () =>
+    (await readStayingPods(cluster.kubernetes, request, drained)).flatMap(({ stranded, tied }) => [
+      ...stranded,
+      ...tied,
+    ]);
   const [
     onCluster,
     applications,
@@ -81,7 +88,7 @@ export async function preflightUpgrade(
     checkReleases({ ...input, isGood }, dependencies.images),
     previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, external }, input.repair),
     previewExecutables(request, external),
-    previewStorage({ ...input, now, drained: kubeletDrainNames(input.plan.changes, input) }),
+    previewStorage({ ...input, now, drained, readStaying }),
     clusterAdvisories(input),
     // A configuration that cannot be read has its own finding, and the run checks it again.
     unlessPortError(stagedFindings({ ...input, talos: cluster.talos })),

@@ -9,13 +9,16 @@ import {
 import type { BlockingPdb, PdbCoverage } from "../../disruption/pdb-outlook";
 import { type Finding, type FindingObject, takesLegacyPath } from "../../model/plan";
 import { hasPreparingHook } from "../../model/request";
-import { counted, listed, nameOf } from "../../model/text";
-import { operatorOf } from "../../ports/inspection";
+import { counted, groupBy, listed, nameOf } from "../../model/text";
+import { isCoveredBy, operatorOf } from "../../ports/inspection";
+import { volumesByClaim } from "../../ports/scheduling";
+import { lastingClients } from "../../disruption/kubelet-drain";
 import { podObjects } from "../affected-workloads";
 import { assessNodes, awaitsRepair, type NodeAssessment } from "../assess-nodes";
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { describeSurgeObstacles, isOpenedBySurge, mayScale, surgeAdvice } from "../surge";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
+import { needsEviction } from "../../workloads/pod";
 import { withPdbRepairAdvice } from "../pdb-repair-advice";
 import { forceEntry, isForced, offerToAllow } from "../../model/allow";
 import type { PdbFacts } from "../../ports";
@@ -37,6 +40,34 @@ export function drainBlockingPdbs(facts: Facts): readonly Finding[] {
       ...closed.map((blocking) => blockedFinding(blocking, assessment.node, facts)),
     ];
   });
+}
+
+/** A storage system keeps the PDB of its pod on a node while a volume is attached there. A reboot's drain needs it gone. */
+export function attachedVolumePdbs(facts: Facts): readonly Finding[] {
+  const { request, pods = [], persistentVolumes = [] } = facts;
+  const view = { request, volumes: volumesByClaim(persistentVolumes) };
+  const byNode = groupBy(pods, ({ node }) => node);
+  return assessNodes(facts).flatMap(({ node, ...assessment }) =>
+    obstaclesOfKind(assessment, "pdb").flatMap((blocking): readonly Finding[] => {
+      const { pdb, outlook } = blocking;
+      const servers = outlook === "on-cordon" ? blocking.pods : [];
+      const clients = servers.flatMap((pod) => lastingClients(pod, byNode.get(node) ?? [], view));
+      if (clients.length === 0) return [];
+      // A pod of drain.leave may start again on another node, where force-drain for this PDB would not help.
+      const advice = clients.some(needsEviction)
+        ? "Change drain.leave so that it does not select these pods, or stop them before the upgrade."
+        : msg`Stop these pods before the upgrade. ${offerToAllow(request, [forceEntry(nameOf(pdb))])}.`;
+      return [
+        {
+          code: "drain-blocked-by-budget",
+          node,
+          message: `PodDisruptionBudget ${nameOf(pdb)} blocks the drain while a volume is attached to the node, and the drain does not evict these pods, which use one: ${listed(clients.map(nameOf))}.`,
+          objects: [pdbObject(blocking, node)],
+          ...verdict(facts, { pdb, advice, isCertain: false }),
+        },
+      ];
+    }),
+  );
 }
 
 /** We do not drain a single node, but Talos up to 1.12 does (v1.12.0 pkg/kubernetes/kubernetes.go, Drain). */
@@ -77,10 +108,13 @@ function unschedulableFinding(
   facts: Facts,
 ): Finding {
   const { pdb, pods } = coverage;
+  const primaries = pods.filter((pod) => !isCoveredBy(pod, pdb)).map(nameOf);
+  const switchover =
+    primaries.length === 0 ? "" : ` The PDB covers ${listed(primaries)} after the switchover.`;
   return {
     code: "drain-has-no-place",
     node,
-    message: `PodDisruptionBudget ${nameOf(pdb)} allows ${counted(pdb.disruptionsAllowed, "disruption")}, but the drain must evict ${listed(pods.map(nameOf).toSorted())}, and no other node can run a replacement.`,
+    message: `PodDisruptionBudget ${nameOf(pdb)} allows ${counted(pdb.disruptionsAllowed, "disruption")}, but the drain must evict ${listed(pods.map(nameOf).toSorted())}, and no other node can run a replacement.${switchover}`,
     summary:
       "A PodDisruptionBudget blocks a drain, because no other node can run the replacements of its pods.",
     objects: [pdbObject(coverage, node)],

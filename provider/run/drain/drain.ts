@@ -51,6 +51,7 @@ import { workloadName } from "../../workloads/workload";
 import { doubleTimeoutCommand } from "../../errors/commands";
 import { hasClients, type VolumeClients } from "../../disruption/volume-servers";
 import { hasMigrationTarget, leavesByMigrating } from "../../disruption/migrations";
+import type { Predecessors } from "./eviction-order";
 import { evictFailingPod } from "./evict-failing";
 import { isForced, mayForce } from "../../model/allow";
 import { isCoveredBy } from "../../ports/inspection";
@@ -97,6 +98,8 @@ export interface DrainTask extends DrainAllowances {
   readonly webhooks?: readonly FailClosedWebhook[];
   /** A pod that serves volumes is evicted only after its clients are gone, which cannot unmount without it. */
   readonly volumeClients?: VolumeClients;
+  /** Pods that share a PDB and must leave in order. That of `volumeClients` takes precedence. */
+  readonly predecessors?: Predecessors;
   /** Leaves out the pods that a load balancer still sends traffic to. */
   readonly withoutTraffic?: (pods: readonly PodFacts[]) => Promise<readonly PodFacts[]>;
   /** UIDs of the pods that run to completion but have no work, so that their eviction needs no warning. */
@@ -234,9 +237,11 @@ async function areProgressing(
   });
   const servesOthers = (pod: PodFacts): boolean =>
     progressing.length > 0 && (drain.webhooks ?? []).some((webhook) => servesWebhook(pod, webhook));
-  // Its last client may have left just before the deadline.
+  // Its last client or predecessor may have left just before the deadline.
   const awaitsClients = ({ uid, terminating }: PodFacts): boolean =>
-    drain.volumeClients?.has(uid) === true && !terminating && !backoffs.has(uid);
+    [drain.volumeClients, drain.predecessors].some((order) => order?.has(uid)) &&
+    !terminating &&
+    !backoffs.has(uid);
   return pods.every((pod) => progressing.includes(pod) || servesOthers(pod) || awaitsClients(pod));
 }
 
@@ -347,12 +352,14 @@ async function drainInTime(ports: Ports, drain: DrainTask, state: DrainState): P
 /** The pods whose eviction is attempted now. `started` is the start of the current timeout. */
 async function duePods(
   { kubernetes, clock }: Ports,
-  { settings, evicted, webhooks = [], withoutTraffic, volumeClients, mustStay }: DrainTask,
+  drain: DrainTask,
   { pods, state, started }: { pods: readonly PodFacts[]; state: DrainState; started: number },
 ): Promise<readonly PodFacts[]> {
-  const staying = pods
+  const { settings, evicted, webhooks = [], withoutTraffic, volumeClients, mustStay } = drain;
+  const unneeded = pods.filter((pod) => !hasClients(pod, pods, volumeClients));
+  const staying = unneeded
     .filter((pod) => !pod.terminating && !evicted.has(pod.uid))
-    .filter((pod) => !hasClients(pod, pods, volumeClients));
+    .filter((pod) => !unneeded.some(({ uid }) => drain.predecessors?.get(pod.uid)?.has(uid)));
   // A replica of a webhook that never becomes ready must not use up the whole timeout.
   const awaitsReplicas = clock.now() - started < settings.timeoutMs / 2;
   const released = (await withoutTraffic?.(staying)) ?? staying;

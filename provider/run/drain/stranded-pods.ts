@@ -1,5 +1,11 @@
+import { podsThatStay, type StayingPods } from "../../disruption/kubelet-drain";
+import { readVolumeClients } from "../../disruption/volume-servers";
+import type { Request } from "../../model/request";
+import type { KubernetesApi } from "../../ports";
+import { listingOnce } from "../../ports/requests";
+import { volumesByClaim } from "../../ports/scheduling";
 import { withRetry } from "../../verify/wait-for";
-import { needsEviction, type PodFacts } from "../../workloads/pod";
+import type { PodFacts } from "../../workloads/pod";
 import { perRun, type RunState } from "../run-state";
 import { liveScheduler } from "./assess";
 import { pendingDamage } from "../damage";
@@ -9,22 +15,26 @@ import { findNode } from "./cordon";
 export const strandedPods = perRun(() => new Set<string>());
 
 /**
- * Does the work while drains leave those pods of the nodes that no other node could run. A new kubelet does not stop
- * them, so their eviction would only cause an outage, or be blocked for good.
+ * Does the work while drains leave the pods that stay on these nodes during a change of their kubelets.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED, and those of the work.
  */
 export async function leavingStrandedPods(
   run: RunState,
   nodes: readonly string[],
-  work: (stranded: readonly PodFacts[]) => Promise<void>,
+  work: (staying: StayingPods<PodFacts>) => Promise<void>,
 ): Promise<void> {
-  const stranded = nodes.length === 0 ? [] : await findStranded(run, nodes);
-  for (const { uid } of stranded) strandedPods(run).add(uid);
+  const request = (): Promise<readonly StayingPods<PodFacts>[]> =>
+    readStayingPods(run.ports.kubernetes, run.request, nodes);
+  const what = "the pods and nodes to be listed";
+  const found = nodes.length === 0 ? [] : await withRetry(run.ports, { what, request });
+  const stranded = found.flatMap((each) => each.stranded);
+  const tied = found.flatMap((each) => each.tied);
+  for (const { uid } of [...stranded, ...tied]) strandedPods(run).add(uid);
   try {
-    await work(stranded);
+    await work({ stranded, tied });
   } finally {
-    for (const { uid } of stranded) strandedPods(run).delete(uid);
+    for (const { uid } of [...stranded, ...tied]) strandedPods(run).delete(uid);
   }
 }
 
@@ -49,17 +59,22 @@ export async function leavePodsWithoutKubelet(run: RunState, node: string): Prom
   };
 }
 
-async function findStranded(
-  { ports, request }: RunState,
+/** What the drain for a kubelet leaves on each of the nodes. Throws PortError. */
+export async function readStayingPods(
+  kubernetes: Pick<KubernetesApi, "scheduling" | "objects">,
+  request: Pick<Request, "addOns" | "unevictedPods">,
   nodes: readonly string[],
-): Promise<readonly PodFacts[]> {
-  const facts = await withRetry(ports, {
-    what: "the pods and nodes to be listed",
-    request: () => ports.kubernetes.scheduling(),
-  });
+): Promise<readonly StayingPods<PodFacts>[]> {
+  const facts = await kubernetes.scheduling();
   const scheduler = liveScheduler({ ...facts, addOns: request.addOns });
-  const evictable = facts.pods.filter(needsEviction);
-  return nodes.flatMap((node) =>
-    scheduler.strandedPods(evictable.filter((pod) => pod.node === node)),
+  const volumes = volumesByClaim(facts.persistentVolumes);
+  const view = { request, volumes, strandedPods: scheduler.strandedPods };
+  const reads = listingOnce(kubernetes);
+  return Promise.all(
+    nodes.map(async (node) => {
+      const pods = facts.pods.filter((pod) => pod.node === node);
+      const volumeClients = await readVolumeClients(reads, pods, volumes);
+      return podsThatStay(pods, { ...view, volumeClients });
+    }),
   );
 }

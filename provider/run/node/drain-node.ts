@@ -9,6 +9,7 @@ import { hasPreparingHook } from "../../model/request";
 import { drain, type DrainTask, allowancesOf } from "../drain/drain";
 import { requireDrainAllowed } from "../drain/drain-guards";
 import { evictablePods, evictionCounts, type ReplacedPods } from "../drain/pods";
+import { readPredecessors } from "../drain/eviction-order";
 import { taintWaitingNodes } from "../drain/taints";
 import { refreshNodeConditions } from "../conditions/node-conditions";
 import { type RunState, isReverting } from "../run-state";
@@ -123,8 +124,15 @@ async function drainNode(
     request: () =>
       readFailClosedWebhooks(ports.kubernetes, request.lease.namespace).catch(unlessForbidden),
   });
+  const predecessors = await withRetry(ports, {
+    node,
+    what: "its PodDisruptionBudgets to be listed",
+    request: async () =>
+      readPredecessors(ports.kubernetes, await evictablePods(ports.kubernetes, node), request),
+  });
   const task = {
     ...shared,
+    predecessors,
     settings,
     ...allowancesOf(request),
     brokenPods: request.brokenPods,

@@ -87,11 +87,16 @@ export async function upgradeAndAwaitReplicas(
 ): Promise<void> {
   const drainedForKubelet = isPatch(change) && change.isDrained ? [change.node] : [];
   const stopLeavingPods = await leavePodsWithoutKubelet(run, change.node);
-  await leavingStrandedPods(run, drainedForKubelet, (stranded) => {
-    const staying = new Set(stranded.map(workloadName));
-    if (staying.size > 0)
+  await leavingStrandedPods(run, drainedForKubelet, ({ stranded, tied }) => {
+    const staying = new Set([...stranded, ...tied].map(workloadName));
+    if (stranded.length > 0)
       run.ports.reporter.info(
         `${change.node}: no other node can run these pods, so they stay: ${listed(stranded.map(nameOf))}`,
+      );
+    if (tied.length > 0)
+      run.ports.reporter.info(
+        `${change.node}: these pods stay with the pods that they serve or share a volume with: ${listed(tied.map(nameOf))}`,
+        "progress",
       );
     const leaving = last.filter((workload) => !staying.has(describeWorkload(workload)));
     return upgradeAndWatch(run, change, { last: leaving, deadlineMs });

@@ -5,7 +5,13 @@ import {
   unlessForbidden,
 } from "../../storage/attached-volumes";
 import type { RunState } from "../run-state";
-import { describeRisks, isRebuilding, outcomeOf, storageRisks } from "../../storage/storage-risks";
+import {
+  describeRisks,
+  isRebuilding,
+  outcomeOf,
+  remainingRisks,
+  storageRisks,
+} from "../../storage/storage-risks";
 import { readUncheckedStorage } from "../../storage/unchecked-storage";
 import { PortError, unlessPortError } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
@@ -13,6 +19,7 @@ import { withRetry, firstLineOf, waitFor } from "../../verify/wait-for";
 import type { Condition, Verdict } from "../../verify/await-conditions";
 import { requireConditions } from "../require-conditions";
 import { doubleTimeoutCommand } from "../../errors/commands";
+import { strandedPods } from "../drain/stranded-pods";
 import { warnOncePerKind } from "../repeated-warnings";
 import { groupBy } from "../../model/text";
 import { listingOnce } from "../../ports/requests";
@@ -90,7 +97,9 @@ async function warnOfRisks(
   risks: readonly StorageRisk[],
 ): Promise<void> {
   const { ports, request } = run;
-  for (const [outcome, group] of groupBy(risks, outcomeOf)) {
+  const pods = risks.length === 0 ? [] : await unlessPortError(ports.kubernetes.podsOnNode(node));
+  const staying = (pods ?? []).filter(({ uid }) => strandedPods(run).has(uid));
+  for (const [outcome, group] of groupBy(remainingRisks(risks, staying), outcomeOf)) {
     const message = `${describeRisks(group)}: ${outcome}`;
     const objects = group.map(({ volume = node }) => ({ name: volume }));
     warnOncePerKind(run, { kind: outcome, node, message, objects });

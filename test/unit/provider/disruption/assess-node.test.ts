@@ -3,6 +3,7 @@ import {
   assessNode,
   type ClusterView,
   hasRemainingPeer,
+  isOvercome,
   obstaclesOfKind,
 } from "../../../../provider/disruption/assess-node";
 import type { PdbFacts } from "../../../../provider/ports";
@@ -45,6 +46,16 @@ describe("the obstacles of a node", () => {
   const primaryPdb = (...siblingPods: PodFacts[]) =>
     pdb({ expectedPods: 1, currentHealthy: 1, desiredHealthy: 1, siblingPods });
   const primary = [cnpg("primary")];
+  const neighbour = cnpg("replica", { name: "db-2", uid: "db-2", node });
+  const databasePdbs = (replicas: Partial<PdbFacts> = {}): View => ({
+    pdbs: [
+      ...(primaryPdb(neighbour, replica()).pdbs ?? []),
+      buildPdbFacts({ ...open, name: "replicas", pods: ["db-2"], ...replicas }),
+    ],
+  });
+  const onlyStranded = (pod: PodFacts): View => ({
+    unschedulablePods: (pods) => pods.filter((each) => each === pod),
+  });
 
   // prettier-ignore
   const cases: readonly (readonly [string, readonly PodFacts[], View, string])[] = [
@@ -79,6 +90,10 @@ describe("the obstacles of a node", () => {
     ["a terminating pod", [{ ...web[0], terminating: true }], pdb(), ""],
     ["a pod of a DaemonSet", [{ ...web[0], controller: { kind: "DaemonSet", name: "web" } }], pdb(), ""],
     ["two PDBs on different pods", web, { pdbs: two.map((each, index) => ({ ...each, pods: [`web-${index + 1}`] })) }, ""],
+    ["a primary next to a replica, where neither can move", [...primary, neighbour], { ...databasePdbs(), ...stranded }, "pdb on-cordon,no-place never"],
+    ["the same where only the primary can move", [...primary, neighbour], { ...databasePdbs(), ...onlyStranded(neighbour) }, "pdb on-cordon,no-place never"],
+    ["the same where both can move", [...primary, neighbour], databasePdbs(), "pdb on-cordon"],
+    ["the same where the replicas' PDB lets both go", [...primary, neighbour], { ...databasePdbs({ disruptionsAllowed: 2, expectedPods: 3 }), ...stranded }, "pdb on-cordon"],
     ["a primary without a replica", primary, primaryPdb(), "pdb never"],
     ["a switchover that waits for a starting replica", primary, primaryPdb(replica(), replica({ ready: false })), "pdb recovering"],
     ["a switchover that waits for a failing replica", primary, primaryPdb(replica(), replica({ ready: false, ...inCrashLoop })), "pdb degraded"],
@@ -88,6 +103,20 @@ describe("the obstacles of a node", () => {
     it(`${title}: ${expected || "none"}`, () => {
       const { obstacles } = assess(pods, view);
       assert.equal(obstacles.map(({ kind, outlook }) => `${kind} ${outlook}`).join(), expected);
+    });
+});
+
+describe("isOvercome", () => {
+  const pdbs = [buildPdbFacts(), buildPdbFacts({ name: "all" })];
+  for (const [forcedPdbs, expected] of [
+    [[], false],
+    [["default/web"], false],
+    [["default/all"], false],
+    [["default/all", "default/web"], true],
+  ] as const)
+    it(`is ${expected} for two overlapping PDBs if force-drain names [${forcedPdbs.join()}]`, () => {
+      const [overlap] = obstaclesOfKind(assess(one, { pdbs }), "overlapping-pdbs");
+      assert.equal(isOvercome(overlap ?? assert.fail(), { ...request, forcedPdbs }), expected);
     });
 });
 
