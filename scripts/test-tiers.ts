@@ -24,6 +24,7 @@ const longSimulations = [
   "simulation/cases",
   "simulation/conditions.test.ts",
   "simulation/connection",
+  "simulation/cuts",
   "simulation/fallback.test.ts",
   "simulation/fixed-seeds.test.ts",
   "simulation/fleet/seeds.test.ts",

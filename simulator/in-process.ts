@@ -89,7 +89,8 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
   const nodeClient = (address: string): Promise<KubernetesClient> | undefined => {
     if (defectsOfKind(sim, "private-api-servers").length > 0) return undefined;
     const server = liveApiServers(sim).find((node) => node.address === address);
-    return server && simulatedClient(sim, lifetime, { ...options, clock }, server).client();
+    if (server === undefined) return Promise.resolve(vacantAddress(lifetime));
+    return simulatedClient(sim, lifetime, { ...options, clock }, server).client();
   };
   const remote = <Port extends object>(port: Port): Port =>
     retryingReads(talosOverConnection({ sim, lifetime }, port), clock);
@@ -153,6 +154,21 @@ function connectionError(how: "reset" | "timeout"): Error {
   return how === "reset"
     ? Object.assign(new Error("read ECONNRESET"), { code: "ECONNRESET" })
     : Object.assign(new Error("request timed out"), { name: "TimeoutError" });
+}
+
+/** A client for an address at which no API server listens. */
+function vacantAddress(lifetime: ProcessLifetime): KubernetesClient {
+  const timeOut = async (timeoutMs = 3_000): Promise<never> => {
+    await lifetime.wait(timeoutMs);
+    throw connectionError("timeout");
+  };
+  return {
+    get: () => timeOut(),
+    getText: (_path, limits) => timeOut(limits?.timeoutMs),
+    query: () => timeOut(),
+    write: () => timeOut(),
+    watch: () => timeOut(),
+  };
 }
 
 /** A client for the engine's Kubernetes adapters that calls the simulated API directly. */

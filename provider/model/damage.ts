@@ -7,6 +7,8 @@ export interface Damage {
   readonly nodes: ReadonlySet<string>;
   /** Whether the pods on the node may fail. The control plane and the add-ons affect those on every node. */
   readonly includesPodsOn: (node: string) => boolean;
+  /** Whether the pods of the workload with this `workloadKey` may fail on any node. */
+  readonly includesWorkload: (workload: string) => boolean;
   /** Whether a control-plane component or kube-proxy may be unready. */
   readonly includesComponent: (node: string, version: Version) => boolean;
   /** The node whose etcd member may be down, because it is repaired next. */

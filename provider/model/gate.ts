@@ -143,6 +143,8 @@ export interface LastRun {
   code?: string;
   /** It succeeded by returning to an earlier version, or by staying on it after an automatic rollback. */
   rolledBack?: true;
+  /** If the cluster did not respond when it ended: its last change, and how to undo that. */
+  wayBack?: string;
 }
 
 /** An outage or a pause between jobs is brief if it is this short, so that one missed hourly job restarts no soak. */

@@ -208,6 +208,8 @@ export interface Node {
   readonly attempt?: UpgradeAttempt;
   /** By annotation; absent if there are none. */
   readonly rebootRequests?: Readonly<Record<string, RebootRequest>>;
+  /** The value of `changeAnnotation`. */
+  readonly storedChange?: string;
 }
 
 /** A node that should be there but could not be read; plans refuse to start with one. */
@@ -294,6 +296,9 @@ export function isSameMachine(
  * so that any later run can restore what it found.
  */
 export const cordonAnnotation = "talos-upgrade.pulumi.com/cordoned";
+
+/** Annotation of a changed Node in a large cluster: its entry of the current hop, for which the run record has no room. */
+export const changeAnnotation = "talos-upgrade.pulumi.com/change";
 
 /** Holds the previous values of the autoscaler annotations that we changed, as JSON, so that any later run can restore them. */
 export const autoscalerAnnotation = "talos-upgrade.pulumi.com/autoscaler-annotations";

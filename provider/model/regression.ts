@@ -32,10 +32,42 @@ export const resultsWithoutChange = [
  */
 export const impacts = ["workload", "node", "pod-network", "cluster"] as const;
 
+/** The losses that stop a run. */
+export const lossSignals = [
+  "pod-network",
+  "link",
+  "bond-member",
+  "default-route",
+  "resolvers",
+  "extension-service",
+] as const;
+
+export type LossSignal = (typeof lossSignals)[number];
+
+/** What can observe a regression. The names are stored. */
+export const signalNames = [
+  ...lossSignals,
+  "api-server",
+  "boots",
+  "control-plane",
+  "data-path",
+  "endpoint",
+  "health-check",
+  "kubelet",
+  "node",
+  "node-pressure",
+  "pods",
+  "recovery",
+  "rollout",
+  "system",
+  "workloads",
+] as const;
+
+export type SignalName = (typeof signalNames)[number];
+
 /** Something that worked before a change, and has failed with it. */
 export interface Regression {
-  /** What has observed it, such as `pods` or `bond-member`. */
-  readonly signal: string;
+  readonly signal: SignalName;
   /** What fails: the name of a node, or the `templateKey` of pods. */
   readonly subject: string;
   /** The changed nodes on which it has failed. Empty if it points at what a Kubernetes hop has changed for all nodes. */

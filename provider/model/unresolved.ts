@@ -1,12 +1,12 @@
 import type { Diagnosis } from "./diagnosis";
-import type { Pause, TargetVersions } from "./gate";
-import type { Version } from "./version";
-import type { EtcdChange, Hop } from "./plan";
-import type { Inventory } from "./inventory";
-import type { Origin, Regression, UnsteadyTemplate } from "./regression";
-import type { Pressure } from "./pressure";
-import { isSameMachine, type KubernetesImages, type Node } from "./node";
 import type { patchKinds, Rejection } from "./fallback";
+import type { Pause, TargetVersions } from "./gate";
+import type { Inventory } from "./inventory";
+import { isSameMachine, type KubernetesImages, type Node } from "./node";
+import type { EtcdChange, Hop } from "./plan";
+import type { Pressure } from "./pressure";
+import { lossSignals, type Origin, type Regression, type UnsteadyTemplate } from "./regression";
+import type { Version } from "./version";
 
 /** Identifies a health check in a record: its `checkId`, or its index in the records of earlier releases. */
 export type CheckRef = string | number;
@@ -41,6 +41,8 @@ export interface BegunHop {
   readonly afterKubernetes?: Version | undefined;
   /** The health checks that have been failing since before this hop began to repair the cluster. */
   readonly tolerated: readonly CheckRef[];
+  /** `namespace/name` of the PodDisruptionBudgets that a repair has not waited for. They must recover by its end. */
+  readonly excusedPdbs?: readonly string[] | undefined;
   /** Present in a repair, except in the records of earlier releases. */
   readonly earlierFailures?: EarlierFailures | undefined;
   /**
@@ -52,6 +54,17 @@ export interface BegunHop {
   readonly kubernetes?: KubernetesChange | undefined;
   /** The nodes whose Talos or kubelet upgrade was started, oldest first. */
   readonly nodes: readonly ChangedNode[];
+  /**
+   * The digests of the entries that are stored on their Nodes, and are missing from `nodes`. A `-` marks the position of
+   * the next entry of `nodes`.
+   */
+  readonly onNodes?: readonly string[] | undefined;
+  /** Even compressed, the record had no room for all of its lists. */
+  readonly isIncomplete?: true | undefined;
+  /** The control-plane nodes whose own API server responded to a run before their change. */
+  readonly respondingServers?: readonly string[] | undefined;
+  /** Present from the first hop of a repair that `repair-from` has declared. */
+  readonly declaredRepair?: DeclaredRepair | undefined;
   /** What has failed with this change, or with one that it replaces, and has not been cleared. */
   readonly regressions?: readonly Regression[] | undefined;
   /** The `templateKey` of all pods that did not work without the change. Absent if they are unknown, or too many. */
@@ -65,6 +78,15 @@ export interface BegunHop {
   readonly isControlPlaneVerified?: true | undefined;
   /** The soak period that the next node must wait for. `since` is absent until it has started. */
   readonly soak?: { readonly node: string; readonly since?: number | undefined } | undefined;
+}
+
+/** What had failed before a declared repair. Only the last hop of its component must bring that back. */
+export interface DeclaredRepair {
+  readonly kind: Hop["kind"];
+  /** The nodes that were unhealthy. */
+  readonly nodes: readonly string[];
+  /** The `workloadKey` of each workload that had a failing pod. */
+  readonly workloads: readonly string[];
 }
 
 /** What had failed when the first job of a repair began. */
@@ -185,7 +207,7 @@ interface RecordedBoot {
   readonly extensions?: readonly string[] | undefined;
   /** The `configurationDigest` before the boot. */
   readonly configuration?: string | undefined;
-  /** Absent for a reboot that changes nothing, in the records of earlier releases, and if the record is full. */
+  /** Absent for a reboot that changes nothing, and in the records of earlier releases. */
   readonly before?: NodeBaseline | undefined;
   /** The Kubernetes versions with which its rollback was found to be possible. */
   readonly reversibleWith?: string | undefined;
@@ -209,6 +231,8 @@ export interface ChangedNode extends RecordedMachine, RecordedBoot, RecordedOutc
   readonly from: Version;
   /** Present in a Kubernetes hop. */
   readonly patched?: RecordedPatch | undefined;
+  /** The digest of the copy of this entry on its Node, which may be older. */
+  readonly copy?: string | undefined;
 }
 
 /** The patches of the control plane, and then the hop's nodes. A node can be in both. */
@@ -238,18 +262,6 @@ export interface RecordedPatch {
   /** The machine configuration was seen with the new images. */
   readonly isApplied?: true | undefined;
 }
-
-/** The losses that stop a run. */
-export const lossSignals = [
-  "pod-network",
-  "link",
-  "bond-member",
-  "default-route",
-  "resolvers",
-  "extension-service",
-] as const;
-
-export type LossSignal = (typeof lossSignals)[number];
 
 /** The signals that `accept-loss` can name. */
 export const acceptableLosses = [...lossSignals, "endpoint", "node-pressure"] as const;

@@ -1,7 +1,9 @@
 import { parseImageReference, virtualExtensions } from "../model/images";
 import {
-  type ControlPlaneComponent,
   autoscalerAnnotation,
+  changeAnnotation,
+  type ControlPlaneComponent,
+  controlPlaneNames,
   cordonAnnotation,
   disables,
   type Extension,
@@ -10,16 +12,15 @@ import {
   type Schematic,
   talosCordonAnnotation,
   talosctlCordonAnnotation,
-  controlPlaneNames,
 } from "../model/node";
+import { readRebootAnnotations } from "../model/reboot-request";
 import type { ClusterSnapshot, ComponentPod } from "../model/snapshot";
 import { parseBuildVersion, type Version } from "../model/version";
 import type { ExtensionFacts, KubernetesNodeFacts } from "../ports";
+import { readUpgradeAnnotations } from "../state/fallbacks";
+import type { PodFacts } from "../workloads/pod";
 import type { Candidate } from "./find-candidates";
 import type { NodeIdentity, TalosNodeFacts } from "./read-node";
-import { readUpgradeAnnotations } from "../state/fallbacks";
-import { readRebootAnnotations } from "../model/reboot-request";
-import type { PodFacts } from "../workloads/pod";
 
 /** What Talos and Kubernetes report about one node. */
 interface NodeSources {
@@ -77,6 +78,7 @@ export function buildNode(sources: NodeSources): Node {
     labels: kubernetes.labels,
     lock: annotations[lockAnnotation],
     ...readRebootAnnotations(annotations),
+    ...(changeAnnotation in annotations && { storedChange: annotations[changeAnnotation] }),
   };
   return { ...node, ...readUpgradeAnnotations(annotations, node) };
 }

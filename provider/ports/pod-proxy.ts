@@ -21,6 +21,11 @@ export interface PodProxy {
    * kubeconfig's server. Throws PortError `unreachable` if the API server does not respond.
    */
   probePod(pod: PodFacts, address?: string): Promise<Reachability>;
+  /**
+   * Sends one request to the API server of the control-plane node with this address. False if the credentials may not be
+   * sent there. Throws PortError `unreachable` if it does not respond.
+   */
+  probeApiServer(address: string): Promise<boolean>;
   /** Sends one GET request to the pod. Undefined if the pod is silent, as behind a firewall. Throws as `probePod`. */
   queryPod(pod: PodFacts, port: number, path: string): Promise<PodResponse | undefined>;
 }

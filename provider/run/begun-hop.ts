@@ -56,10 +56,12 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   // The run has got past the earlier failure.
   const others = same?.nodes
     .filter(({ node }) => !isOfOneNode(change) || node !== change.node)
-    .map(({ hasFailed: _failed, isSuspect: _suspect, rollback: _rollback, ...node }) => node);
+    .map(withoutVerdict);
   const goal = targetOf(planned.plan)[kind];
-  const repair = pendingRepair(run);
-  const tolerated = checkIds(run, (repair && tolerance(run).failing) ?? []);
+  const pending = pendingRepair(run);
+  const tolerated = checkIds(run, (pending && tolerance(run).failing) ?? []);
+  // A later hop of a declared repair replaces nothing, and is recorded as an ordinary one.
+  const repair = pending?.continues === undefined ? pending : undefined;
   const leadsToRepair = repair !== undefined || planned.plan.hops.some(isRollback);
   const unsteady = [...progress.unsteadyTemplates.values()];
   progress.begun.push(change);
@@ -80,11 +82,15 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     ...repairFields(planned.plan.hops),
     ...(kind === "talos" && followedKubernetes(progress.recordedHop, same)),
     tolerated,
-    earlierFailures: hopPolicy(run).excused,
+    earlierFailures: repair && hopPolicy(run).excused,
     // Any other hop has got past the failure.
     failure: leadsToRepair ? progress.recordedHop?.failure && { checks: tolerated } : undefined,
     kubernetes: kubernetesAfter(run, change, repair),
     nodes: [...(others ?? []), ...(isOfOneNode(change) ? [changedNode(run, change)] : [])],
+    onNodes: same?.onNodes,
+    respondingServers: progress.apiServers.stored(),
+    declaredRepair: progress.declaredRepair ?? progress.recordedHop?.declaredRepair,
+    excusedPdbs: progress.excusedPdbs.size === 0 ? undefined : [...progress.excusedPdbs],
     regressions: remainingRegressions(
       progress.recordedHop,
       (node) => others?.some((each) => each.node === node) === true,
@@ -96,6 +102,11 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     ...(same?.isControlPlaneVerified && isOfOneNode(change) && { isControlPlaneVerified: true }),
     soak: soakAfter(run, change, same),
   });
+}
+
+function withoutVerdict(entry: ChangedNode): ChangedNode {
+  const { hasFailed, isSuspect, rollback, ...rest } = entry;
+  return (hasFailed ?? isSuspect ?? rollback) === undefined ? entry : rest;
 }
 
 /** A new change of a node ends that node's own regressions. Those of pods remain as something to watch for. */
@@ -338,7 +349,13 @@ export function forgetChangedNodes(run: RunState, names: readonly string[]): voi
   const { recordedHop: hop } = run.progress;
   if (hop === undefined) return;
   const nodes = hop.nodes.filter(({ node }) => !names.includes(node));
-  updateHop(run, { ...hop, nodes, soak: undefined });
+  // The entries that were not found must not return once the others are gone.
+  updateHop(run, {
+    ...hop,
+    nodes,
+    soak: undefined,
+    ...(nodes.length === 0 && { onNodes: undefined }),
+  });
 }
 
 function updateHop(run: RunState, hop: BegunHop): void {

@@ -1,14 +1,15 @@
+import { isPatch } from "../model/changes/parts";
 import type { Damage } from "../model/damage";
 import type { Node } from "../model/node";
 import type { Hop } from "../model/plan";
 import type { ClusterSnapshot } from "../model/snapshot";
 import { findDamage } from "../state/damage";
+import { includesPod } from "../workloads/damaged-pods";
 import type { PodFacts } from "../workloads/pod";
+import { continuedHop } from "./begun-hop";
+import { hopPolicy, pendingRepair } from "./hop-policy";
 import { isReverting, type RunState } from "./run-state";
 import { mayBeSlow } from "./workloads/start-times";
-import { hopPolicy, pendingRepair } from "./hop-policy";
-import { isPatch } from "../model/changes/parts";
-import { continuedHop } from "./begun-hop";
 
 /** What the run has yet to repair. Undefined unless its next hop is a repair. */
 export function pendingDamage(
@@ -61,7 +62,7 @@ function damageOf(
 /** Whether the pod is among those that its node's rollback or repair is meant to bring back. No PDB holds such a pod. */
 export function failsWithChange(run: RunState, pod: PodFacts): boolean {
   if (pod.ready || pod.controller === undefined) return false;
-  if (!isReverting(run) && pendingDamage(run)?.includesPodsOn(pod.node) !== true) return false;
+  if (!isReverting(run) && !includesPod(pendingDamage(run), pod)) return false;
   // A database that is still recovering its data keeps the protection of its PDB.
   return !mayBeSlow(run, pod);
 }

@@ -1,13 +1,14 @@
-import type { UpgradeNode } from "../model/plan";
-import { isPortError, PortError, type Ports, type TalosApi, unlessPortError } from "../ports";
-import { isSameUuid } from "../observe/identity";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { FallbackKind } from "../model/fallback";
 import { afterReplacement, extensionsWithout, schematicIn } from "../model/images";
 import type { Node } from "../model/node";
+import type { UpgradeNode } from "../model/plan";
 import type { Request } from "../model/request";
 import type { Version } from "../model/version";
+import { isSameUuid } from "../observe/identity";
+import { isPortError, PortError, type Ports, type TalosApi, unlessPortError } from "../ports";
 import { type PollResult, withRetry } from "../verify/wait-for";
+import type { RunState } from "./run-state";
 
 /**
  * Updates the change to the address at which its node responds with its own name. DHCP may assign a new one on reboot,
@@ -257,4 +258,23 @@ export function expectedSystem(
     schematic: schematic?.id,
     extensionsMayGo: allow.includes("generic-image"),
   };
+}
+
+/** The node's latest known address. A snapshot may predate its reboot. */
+export function addressOf(
+  { progress }: Pick<RunState, "progress">,
+  node: Pick<Node, "name" | "address">,
+): string {
+  return progress.addresses.of(node);
+}
+
+/** Looks for a node that may have moved, and returns its address. All readers use that from now on. */
+export async function locateNode(
+  run: RunState,
+  node: Pick<Node, "name" | "address">,
+): Promise<string> {
+  const known = addressOf(run, node);
+  const { address } = await followNode(run.ports, { node: node.name, address: known });
+  if (address !== known) run.progress.addresses.noteFound(node, address);
+  return address;
 }

@@ -39,7 +39,16 @@ type Measured = Required<Pick<EarlierFailures, "workloads" | "dataPath">>;
 
 /** The policy of the next hop. Once a repair has made its last change, that is the ordinary one, which requires everything. */
 export function hopPolicy(run: RunState): HopPolicy {
-  return pendingRepair(run) === undefined ? ordinaryPolicy : repairPolicy(earlierFailures(run));
+  const repair = pendingRepair(run);
+  if (repair === undefined) return ordinaryPolicy;
+  if (repair.continues === undefined) return repairPolicy(earlierFailures(run));
+  // What an earlier hop of the repair has broken is a new failure.
+  const { nodes, workloads } = repair.continues;
+  return {
+    ...ordinaryPolicy,
+    requiresHealthyStart: false,
+    excused: { nodes, workloads, regressions: [] },
+  };
 }
 
 /** Undefined unless the next hop is a repair. */

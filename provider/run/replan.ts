@@ -71,6 +71,8 @@ async function adoptSnapshot(run: RunState, snapshot: ClusterSnapshot): Promise<
   const { plan } = run.planned;
   warnOfRemovedNodes(run, snapshot);
   forgetReplaced(run, snapshot);
+  const { addresses, nodes } = run.progress;
+  addresses.noteObserved(snapshot.nodes.filter(({ name }) => !nodes.inFlight.has(name)));
   run.snapshot = snapshot;
   run.planned = planned;
   limitPlanGrowth(run, plan, planned.plan);

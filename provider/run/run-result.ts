@@ -1,5 +1,7 @@
 import { messageOf } from "../errors/message-of";
+import type { Message } from "../errors/message-parts";
 import { UpgradeError } from "../errors/upgrade-error";
+import { configuredVersion } from "../model/changes/kubernetes-images";
 import type { Fallback } from "../model/fallback";
 import {
   type ConfiguredComponent,
@@ -14,7 +16,6 @@ import type { BegunHop } from "../model/unresolved";
 import { PortError } from "../ports";
 import { FileError, unusableFile } from "../ports/file-error";
 import type { Timing } from "./run-state";
-import { configuredVersion } from "../model/changes/kubernetes-images";
 
 /** The state after a run, however it ended. */
 export interface RunFacts {
@@ -43,6 +44,8 @@ export interface RunFacts {
   readonly cleared: readonly string[];
   /** The last hop in which this run, or one that it resumed, changed the cluster. */
   readonly hop?: BegunHop | undefined;
+  /** The last change and its way back, if the cluster did not respond when the run ended. */
+  readonly silentChange?: Message;
 }
 
 /** A failed run returns the same facts as a successful one, plus its error. */

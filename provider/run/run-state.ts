@@ -1,33 +1,41 @@
 import type { CurrentStack } from "../errors/render";
-import type { WorkloadBaseline, Fallback } from "../model/fallback";
+import { unreadableNodeError, UpgradeError } from "../errors/upgrade-error";
+import type { Fallback, WorkloadBaseline } from "../model/fallback";
+import { getOrCreate } from "../model/memoize";
+import type { Node } from "../model/node";
 import type {
+  Finding,
   Hop,
   Plan,
   Planned,
   ProfileVersions,
   UpgradeKubernetes,
   UpgradeNode,
-  Finding,
 } from "../model/plan";
 import type { UnsteadyTemplate } from "../model/regression";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
-import type { BegunHop, NodeBaseline, Unresolved, DataPathBaseline } from "../model/unresolved";
+import type {
+  BegunHop,
+  DataPathBaseline,
+  DeclaredRepair,
+  NodeBaseline,
+  Unresolved,
+} from "../model/unresolved";
 import type { Version } from "../model/version";
 import type { Focus } from "../observe/settled-workers";
 import type { KubernetesWatch, Ports } from "../ports";
+import type { KubernetesEndpoint } from "../ports/endpoints";
 import type { Stopping } from "../ports/external";
-import { UpgradeError, unreadableNodeError } from "../errors/upgrade-error";
-import type { Node } from "../model/node";
-import type { RunEvent } from "../state/next-record";
-import { getOrCreate } from "../model/memoize";
-import type { SentFailures } from "./notify/sent-failures";
-import { NodeStatuses } from "./node-status";
+import type { ImageRegistry } from "../ports/images";
 import type { KubernetesInspection, TalosInspection } from "../ports/inspection";
 import type { Leases } from "../ports/leases";
-import type { KubernetesEndpoint } from "../ports/endpoints";
-import type { ImageRegistry } from "../ports/images";
+import type { RunEvent } from "../state/next-record";
+import { NodeStatuses } from "./node-status";
+import type { SentFailures } from "./notify/sent-failures";
+import { ApiServers } from "./owners/api-servers";
+import { NodeAddresses } from "./owners/node-addresses";
 
 /** What a run leaves for the next one, in case it fails or is killed. */
 export interface RunRecord {
@@ -158,6 +166,12 @@ interface Progress {
   /** How the data path worked before a Kubernetes hop, until the hop records it. */
   dataPath?: DataPathBaseline;
   readonly nodes: NodeStatuses;
+  readonly addresses: NodeAddresses;
+  readonly apiServers: ApiServers;
+  /** The PDBs that a repair has not waited for. It starts with those of the recorded hop. */
+  readonly excusedPdbs: Set<string>;
+  /** What had failed before a declared repair, until the hop records it. */
+  declaredRepair?: DeclaredRepair | undefined;
   /** The latest result that passed twice in a row; undefined after a failed poll or a change. */
   confirmed?: Confirmation | undefined;
   /** The cluster before the run's first change; undefined until it has been read. */
@@ -205,10 +219,11 @@ export function isReverting({ direction }: Pick<RunState, "direction">): boolean
   return direction.kind === "revert";
 }
 
-export function newProgress(): Progress {
+/** `hop` is what earlier jobs have stored. */
+export function newProgress(hop?: BegunHop): Progress {
   return {
     backup: undefined,
-    recordedHop: undefined,
+    recordedHop: hop,
     talosctl: undefined,
     notes: [],
     begun: [],
@@ -217,10 +232,13 @@ export function newProgress(): Progress {
     restoredVersions: new Set(),
     workloadBaselines: new Map(),
     nodeBaselines: new Map(),
-    unsteadyTemplates: new Map(),
+    unsteadyTemplates: new Map(hop?.unsteadyTemplates?.map((each) => [each.template, each])),
     fallbacks: new Map(),
     cleared: new Set(),
     nodes: new NodeStatuses(),
+    addresses: new NodeAddresses(),
+    excusedPdbs: new Set(hop?.excusedPdbs),
+    apiServers: new ApiServers(hop?.respondingServers),
     baseline: undefined,
     kubernetesVersion: undefined,
     hasUnverifiedKubernetes: false,

@@ -1,6 +1,7 @@
 import { type Damage, isHealthyNode } from "../model/damage";
 import type { Node } from "../model/node";
 import { failedMemberOf, type Hop } from "../model/plan";
+import type { DeclaredRepair } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
 import { isRollback, reconfiguredNodes, type Repair } from "./repair";
 
@@ -14,6 +15,7 @@ interface DamageFacts {
 
 /** What still runs a version that the repair takes back or replaces. */
 export function findDamage(repair: Repair, { hops, nodes, before = nodes }: DamageFacts): Damage {
+  if (repair.continues !== undefined) return earlierDamage(repair.continues, before, hops);
   const replacedBy = ({ kind }: Hop) =>
     kind === hops[0]?.kind ? repair.replaces : repair.precedes;
   const leaves = (hop: Hop, version: Version): boolean =>
@@ -48,8 +50,28 @@ export function findDamage(repair: Repair, { hops, nodes, before = nodes }: Dama
   return {
     nodes: damaged,
     includesPodsOn: (node) => kubernetes !== undefined || damaged.has(node),
+    includesWorkload: () => false,
     includesComponent: (node, version) =>
       hasFailed(version) || ofTalos.has(node) || failing.includes(node),
+    member: failedMemberOf(hops),
+  };
+}
+
+/** An intermediate version is not broken, so only what had failed before the repair's first hop is excused. */
+function earlierDamage(
+  failed: DeclaredRepair,
+  nodes: readonly Node[],
+  hops: readonly Hop[],
+): Damage {
+  const unhealthy = nodes.filter(
+    (node) => failed.nodes.includes(node.name) && !isHealthyNode(node),
+  );
+  const names = new Set(namesOf(unhealthy));
+  return {
+    nodes: names,
+    includesPodsOn: (node) => names.has(node),
+    includesWorkload: (workload) => failed.workloads.includes(workload),
+    includesComponent: (node) => names.has(node),
     member: failedMemberOf(hops),
   };
 }

@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { parseVersion } from "../model/version";
 
 /** A malformed value counts as absent: any client may have written the record. */
 export function orAbsent<Value>(
@@ -12,3 +13,10 @@ export function validItems<Item>(item: z.ZodType<Item>): z.ZodType<Item[]> {
   const items = z.array(z.unknown()).catch([]);
   return items.transform((all) => all.flatMap((each) => item.safeParse(each).data ?? []));
 }
+
+export const version = z.string().transform(parseVersion).pipe(z.string());
+export const flag = z.boolean().catch(false);
+/** For text that becomes part of a printed command. */
+export const word = z.string().regex(/^[\w.-]{1,253}$/);
+export const template = z.string().max(1_024);
+export const names = z.array(z.string().max(1_024)).max(16);

@@ -1,4 +1,4 @@
-import { openOutage, type VersionHistory } from "../model/gate";
+import { type LastRun, openOutage, type VersionHistory } from "../model/gate";
 import { maxEntries, timesIn } from "./read-history";
 
 /** Opens an outage if there is a `problem`, and otherwise closes the open one. */
@@ -34,8 +34,14 @@ export function withObservation(history: VersionHistory, time: string): VersionH
 }
 
 /** A stop resolves no failure. */
-export function withStop(history: VersionHistory, code: string, time: string): VersionHistory {
-  const { lastRun } = history;
-  if (lastRun?.result === "failed") return { ...history, lastRun: { ...lastRun, time } };
-  return { ...history, lastRun: { result: "stopped", time, code } };
+export function withStop(
+  history: VersionHistory,
+  code: string,
+  time: string,
+  wayBack?: string,
+): VersionHistory {
+  const { wayBack: _outdated, ...last } = history.lastRun ?? { result: "stopped" };
+  const lastRun: LastRun =
+    last.result === "failed" ? { ...last, time } : { result: "stopped", time, code };
+  return { ...history, lastRun: { ...lastRun, ...(wayBack && { wayBack }) } };
 }

@@ -216,12 +216,14 @@ function lastRunIn(fields: Fields): LastRun | null {
   const result = results.find((each) => each === fields["result"]);
   const time = timeIn(fields["time"]);
   const code = /^\w{1,64}$/.exec(textIn(fields["code"]) ?? "")?.[0];
+  const wayBack = textIn(fields["wayBack"]);
   if (result === undefined || time === undefined) return null;
   return {
     result,
     time,
     ...(code && { code }),
     ...(fields["rolledBack"] === true && { rolledBack: true }),
+    ...(wayBack && { wayBack }),
   };
 }
 

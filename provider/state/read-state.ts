@@ -1,4 +1,5 @@
 import { baseOfLocation } from "../backup/file-names";
+import type { ConfigurationRollout } from "../model/configuration-rollout";
 import type {
   Fallback,
   LoggedInstallation,
@@ -6,18 +7,23 @@ import type {
   Rejection,
 } from "../model/fallback";
 import type { Pause, VersionHistory } from "../model/gate";
+import type { Node } from "../model/node";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
-import type { BegunHop, Unresolved, OpenRollback } from "../model/unresolved";
+import {
+  type BegunHop,
+  findMachine,
+  type OpenRollback,
+  type Unresolved,
+} from "../model/unresolved";
 import type { Version } from "../model/version";
-import type { Node } from "../model/node";
 import { type Files, type TalosApi, unlessPortError } from "../ports";
 import { type LeaseFacts, leaseName, type Leases, recordAnnotation } from "../ports/leases";
 import {
   type AnnotatedNode,
+  pendingInstallations,
   type UnresolvedFallback,
   unresolvedFallbacks,
-  pendingInstallations,
 } from "./fallbacks";
 import {
   type FoundRecord,
@@ -27,11 +33,11 @@ import {
 } from "./legacy-journal";
 import { readLoggedInstallations } from "./logged-installations";
 import { readPause } from "./pause";
+import { withEntriesOfNodes } from "./recorded-nodes";
+import { findRejections } from "./rejections";
+import { openRollbacks } from "./rollbacks";
 import type { LeaseRecord } from "./run-record";
 import { readUnresolved } from "./unresolved";
-import type { ConfigurationRollout } from "../model/configuration-rollout";
-import { openRollbacks } from "./rollbacks";
-import { findRejections } from "./rejections";
 
 /** What the records of earlier runs contain. */
 export interface EarlierRuns {
@@ -131,10 +137,11 @@ async function identifyFailedNodes(
 
 /** Evaluates the same records for another observation, or once Pulumi's state is known. */
 export function deriveState(
-  earlier: EarlierRuns,
+  records: EarlierRuns,
   snapshot: ClusterSnapshot,
   stored: StoredFacts | undefined,
 ): UpgradeState {
+  const earlier = withFactsOfNodes(records, snapshot);
   const { fallbacks: inState = [], versionHistory } = ifSameCluster(stored, snapshot) ?? {};
   const unresolved = readUnresolved(earlier, snapshot, versionHistory);
   const { annotated, rejected: recorded = [] } = earlier;
@@ -155,6 +162,23 @@ export function deriveState(
     installations: pendingInstallations(snapshot, annotated, earlier.logged),
     patches: earlier.unfinished.flatMap(({ patches = [] }) => patches),
   };
+}
+
+/** Adds the entries that Nodes keep, and drops the attempts of machines that have been replaced under their name. */
+function withFactsOfNodes(records: EarlierRuns, { nodes }: ClusterSnapshot): EarlierRuns {
+  const unfinished = records.unfinished.map((record) =>
+    record.hop?.onNodes === undefined
+      ? record
+      : { ...record, hop: withEntriesOfNodes(record.hop, nodes) },
+  );
+  const entries = unfinished.flatMap(({ hop }) => hop?.nodes ?? []);
+  const isReplaced = (name: string): boolean =>
+    nodes.some((node) => node.name === name) &&
+    entries.some((entry) => entry.node === name && findMachine(entry, nodes) === undefined);
+  const annotated = records.annotated.map((each) =>
+    each.attempt !== undefined && isReplaced(each.node) ? { ...each, attempt: undefined } : each,
+  );
+  return { ...records, unfinished, annotated };
 }
 
 /** The state of a cluster that this one replaced does not apply. */

@@ -3,15 +3,18 @@ import { redact } from "../errors/redact";
 import {
   type Evidence,
   impacts,
+  type LossSignal,
   type Regression,
   resultsWithChange,
   resultsWithoutChange,
+  signalNames,
 } from "../model/regression";
 import { orAbsent, validItems } from "./lenient-schemas";
-import type { LossSignal } from "../model/unresolved";
 
 const maxLength = 6_144;
-const maxNodes = 8;
+const maxNodes = 1_000;
+/** Once the record is full. */
+const fewNodes = 8;
 const maxSymptomLength = 256;
 const maxSteadyMs = 3_600_000;
 
@@ -19,7 +22,7 @@ const name = z.string().regex(/^[\w.-]{1,253}$/);
 
 export const regressionsSchema = validItems(
   z.object({
-    signal: name,
+    signal: z.enum(signalNames),
     subject: z.string().max(1_024),
     nodes: z.array(name).max(maxNodes),
     symptom: z.string().max(maxSymptomLength),
@@ -33,20 +36,23 @@ export const regressionsSchema = validItems(
   }),
 );
 
-/** The regressions that fit into the run record. Those with the least evidence are dropped first. */
+/** Without what only the current run knows, and without secrets. */
+export function storableRegression(regression: Regression): Regression {
+  const { signal, subject, nodes, impact, evidence, steadyMs } = regression;
+  const symptom = redact(regression.symptom).slice(0, maxSymptomLength);
+  return { signal, subject, nodes: nodes.slice(0, maxNodes), symptom, impact, evidence, steadyMs };
+}
+
+/** The regressions that fit into a full run record. Those with the least evidence are dropped first. */
 export function fitRegressions(regressions: readonly Regression[]): readonly Regression[] {
-  const fitted: Regression[] = [];
   let length = 0;
-  for (const regression of regressions.toSorted((a, b) => weightOf(b) - weightOf(a))) {
-    const { signal, subject, impact, evidence, steadyMs } = regression;
-    const nodes = regression.nodes.slice(0, maxNodes);
-    const symptom = redact(regression.symptom).slice(0, maxSymptomLength);
-    const stored = { signal, subject, nodes, symptom, impact, evidence, steadyMs };
-    length += JSON.stringify(stored).length;
-    if (length > maxLength) break;
-    fitted.push(stored);
-  }
-  return fitted;
+  return regressions
+    .toSorted((left, right) => weightOf(right) - weightOf(left))
+    .map((each) => ({ ...each, nodes: each.nodes.slice(0, fewNodes) }))
+    .filter((each) => {
+      length += JSON.stringify(each).length;
+      return length <= maxLength;
+    });
 }
 
 function weightOf({ evidence: { withChange, withoutChange } }: Regression): number {

@@ -1,9 +1,10 @@
 import { z } from "zod";
 import { storableImage } from "../errors/redact";
+import { acceptingEntryPattern } from "../model/allow";
 import { fallbackKinds, patchKinds, type Rejection } from "../model/fallback";
 import { installerContents } from "../model/images";
 import { isSameMachine } from "../model/node";
-import { type NodesOf, hasNode, type ClusterSnapshot } from "../model/snapshot";
+import { type ClusterSnapshot, hasNode, type NodesOf } from "../model/snapshot";
 import type { BegunHop, ChangedNode } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import {
@@ -12,11 +13,9 @@ import {
   lastFallback,
   type UnresolvedFallback,
 } from "./fallbacks";
-import { orAbsent, validItems } from "./lenient-schemas";
-import { version } from "./recorded-hop";
 import { findOperatorRejection, isKubernetesStillHeld } from "./held-kubernetes";
+import { orAbsent, validItems, version } from "./lenient-schemas";
 import { heldTemplatesSchema } from "./recorded-rollouts";
-import { acceptingEntryPattern } from "../model/allow";
 
 /** An eighth of the run record. */
 const maxLength = 8_192;

@@ -1,12 +1,18 @@
 import { createHash } from "node:crypto";
 import { storableImage } from "../errors/redact";
+import { isKubeProxy } from "../model/changes/kubernetes-change";
 import type { TargetVersions } from "../model/gate";
+import type { Node } from "../model/node";
 import type { Hop } from "../model/plan";
 import { targetOf } from "../model/target-versions";
-import { type BegunHop, type CheckRef, ifSameHop, type Unresolved } from "../model/unresolved";
+import {
+  type BegunHop,
+  type CheckRef,
+  type DeclaredRepair,
+  ifSameHop,
+  type Unresolved,
+} from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
-import { isKubeProxy } from "../model/changes/kubernetes-change";
-import type { Node } from "../model/node";
 
 export interface RepairFacts {
   /** The pending hops. */
@@ -25,6 +31,8 @@ export interface Repair {
   readonly precedes: Version | undefined;
   /** The health checks that may keep failing; undefined for all that fail when it begins. */
   readonly checks: readonly CheckRef[] | undefined;
+  /** Present in a later hop of a declared repair, which replaces no broken version itself. */
+  readonly continues?: DeclaredRepair;
 }
 
 /**
@@ -33,6 +41,18 @@ export interface Repair {
  * An entry `repair-from` in `allow` counts as a failure of its version.
  */
 export function findRepair(facts: RepairFacts): Repair | undefined {
+  return findReplacement(facts) ?? findContinuation(facts);
+}
+
+/** Only the last version of a declared repair may bring back what had failed. */
+function findContinuation({ hops, last }: RepairFacts): Repair | undefined {
+  const { declaredRepair: continues, tolerated: checks } = last ?? {};
+  if (continues === undefined || !hops.some(({ kind }) => kind === continues.kind))
+    return undefined;
+  return { kind: "replacement", replaces: undefined, precedes: undefined, checks, continues };
+}
+
+function findReplacement(facts: RepairFacts): Repair | undefined {
   const [next, ...later] = facts.hops;
   if (next === undefined) return undefined;
   const replacesOther = reconfiguredNodes([next]).length > 0 || replacesAddOn(facts);
@@ -111,7 +131,7 @@ function replacesAddOn({ hops, unresolved }: RepairFacts): boolean {
 export function isFailureOfHop(facts: RepairFacts): boolean {
   const { last, hops } = facts;
   if (last === undefined) return false;
-  const repair = findRepair({ ...facts, last: { ...last, failure: {} } });
+  const repair = findReplacement({ ...facts, last: { ...last, failure: {} } });
   return repair === undefined || ifSameHop(last, hops[0])?.isRepair === true;
 }
 

@@ -8,8 +8,7 @@ import {
   stagedDigests,
 } from "../model/configuration-rollout";
 import type { NodesOf } from "../model/snapshot";
-import { validItems } from "./lenient-schemas";
-import { flag } from "./recorded-hop";
+import { flag, validItems } from "./lenient-schemas";
 
 const maxActivations = 16;
 const maxDigests = 1_000;

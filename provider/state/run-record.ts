@@ -1,17 +1,18 @@
 import { z } from "zod";
 import { withoutSecretValues } from "../errors/redact";
+import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { type Diagnosis, maxCauseLength } from "../model/diagnosis";
+import type { Rejection } from "../model/fallback";
 import { parseJson } from "../model/fields";
 import type { TargetVersions } from "../model/gate";
+import type { Holder } from "../model/holder";
 import { boundedLine } from "../model/text";
 import type { BackupPoint, BegunHop, WorkWait } from "../model/unresolved";
 import type { Version } from "../model/version";
-import { orAbsent, validItems } from "./lenient-schemas";
-import { fitHop, flag, hopSchema, readHop, targetSchema, version } from "./recorded-hop";
-import type { Holder } from "../model/holder";
-import type { ConfigurationRollout } from "../model/configuration-rollout";
-import type { Rejection } from "../model/fallback";
 import type { AnnotatedNode } from "./fallbacks";
+import { fitHop } from "./fit-hop";
+import { flag, orAbsent, validItems, version } from "./lenient-schemas";
+import { hopSchema, readHop, targetSchema } from "./recorded-hop";
 import { fitRejections, rejectionsSchema } from "./rejections";
 import { fitRollouts, rolloutsSchema } from "./rollouts";
 

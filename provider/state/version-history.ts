@@ -94,7 +94,8 @@ export function historyAfterRun(
     unresolved: { ...unresolved, hopAtStart: hop },
   };
   const { result, code = "" } = lastRun;
-  history = result === "stopped" ? withStop(history, code, now) : { ...history, lastRun };
+  history =
+    result === "stopped" ? withStop(history, code, now, lastRun.wayBack) : { ...history, lastRun };
   history = { ...history, restartsAfter: now };
   if (result === "failed") history = withFailure(history, after, started);
   return withVersions(history, after, { at: started, isVerified: result === "succeeded" });

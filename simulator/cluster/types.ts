@@ -248,6 +248,8 @@ export interface SimulatedStaticPod {
   isRestarting?: boolean;
   /** Its new container runs and has no readiness probe, so its mirror pod is Ready although `isReady` is false. */
   isReportedEarly?: boolean;
+  /** For an API server: it has not served for so long that Talos reports the node's scheduler as unready. */
+  isStarvingScheduler?: boolean;
   /** Present while it is in a crash loop. */
   runs?: ContainerRuns;
 }

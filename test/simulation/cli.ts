@@ -1,25 +1,4 @@
 import { parseArgs } from "node:util";
-import { runLateFaultSeed } from "./bad-changes/run-late-fault-seed";
-import { generateFleet } from "./fleet/generate-fleet";
-import { runFleet } from "./fleet/run-fleet";
-import { failingSeeds, tallyFleets, tallyLines } from "./fleet/tally";
-import { tallySeeds } from "./reference-clusters/tally";
-import { runUntidy } from "./reference-clusters/untidy/run-untidy";
-import { drawUntidyScenario } from "./reference-clusters/untidy/scenario";
-import { scoreUntidySeeds } from "./reference-clusters/untidy/score";
-import { groupFailures } from "./search/group-failures";
-import { commandFor, shrink } from "./search/shrink";
-import { type SeedResult, searchSeeds } from "./search/search";
-import { histogram, tallyOf } from "./search/tally";
-import { runCell } from "./interrupts/cell";
-import { interruptionNamed } from "./interrupts/interruptions";
-import { rowNamed } from "./interrupts/rows";
-import { runRow, tableLines } from "./interrupts/table";
-import { runScenario, tryScenario } from "./runner/run-scenario";
-import { timelineOf, type TraceEvent } from "./runner/timeline";
-import { generateScenario } from "./scenario/generate-scenario";
-import type { Scenario } from "./scenario/scenario";
-import { runDrawnSeed } from "./bad-changes/run-drawn-seed";
 import { replayRow, scoreSeeds } from "./bad-changes/promises/report";
 import {
   drawRow,
@@ -28,6 +7,28 @@ import {
   type Row,
   writeRow,
 } from "./bad-changes/promises/row";
+import { runDrawnSeed } from "./bad-changes/run-drawn-seed";
+import { runLateFaultSeed } from "./bad-changes/run-late-fault-seed";
+import { compareRows, compareUntidy } from "./cuts/compare-seeds";
+import { generateFleet } from "./fleet/generate-fleet";
+import { runFleet } from "./fleet/run-fleet";
+import { failingSeeds, tallyFleets, tallyLines } from "./fleet/tally";
+import { runCell } from "./interrupts/cell";
+import { interruptionNamed } from "./interrupts/interruptions";
+import { rowNamed } from "./interrupts/rows";
+import { runRow, tableLines } from "./interrupts/table";
+import { tallySeeds } from "./reference-clusters/tally";
+import { runUntidy } from "./reference-clusters/untidy/run-untidy";
+import { drawUntidyScenario } from "./reference-clusters/untidy/scenario";
+import { scoreUntidySeeds } from "./reference-clusters/untidy/score";
+import { runScenario, tryScenario } from "./runner/run-scenario";
+import { timelineOf, type TraceEvent } from "./runner/timeline";
+import { generateScenario } from "./scenario/generate-scenario";
+import type { Scenario } from "./scenario/scenario";
+import { groupFailures } from "./search/group-failures";
+import { searchSeeds, type SeedResult } from "./search/search";
+import { commandFor, shrink } from "./search/shrink";
+import { histogram, tallyOf } from "./search/tally";
 
 const usage = `Simulates cluster upgrades, generated from seeds.
 
@@ -52,6 +53,7 @@ const usage = `Simulates cluster upgrades, generated from seeds.
   npm run simulate -- --promises N --with condition
                                                also draw an imperfect connection or clock, here or for --untidy
 
+  npm run simulate -- --promises N --cut       run each seed whole and cut into jobs, here or for --untidy, and compare the outcomes
   npm run simulate -- --interrupt "3+2 legacy both one hop" --by "kill -9" [--event N]
                                                interrupt this run at every event, or print the timeline for one
 `;
@@ -66,6 +68,7 @@ const options = {
   story: { type: "string" },
   reference: { type: "string" },
   surge: { type: "boolean" },
+  cut: { type: "boolean" },
   untidy: { type: "string" },
   "untidy-seed": { type: "string" },
   fleet: { type: "string" },
@@ -109,6 +112,7 @@ async function main(): Promise<number> {
   if (values.interrupt !== undefined) return interrupt(values.interrupt, values.by, values.event);
   if (values.reference !== undefined)
     return reference(Number(values.from), Number(values.reference), values.surge);
+  if (values.cut === true) return compareCuts(Number(values.from), values);
   const optional = parseOptionalDimensions(values.with ?? []);
   const hasCondition = optional.includes("condition");
   if (values.untidy !== undefined)
@@ -276,6 +280,18 @@ async function promises(
 ): Promise<number> {
   const seeds = Array.from({ length: count }, (_, index) => first + index);
   return (await scoreSeeds(seeds, print, optional)) ? 0 : 1;
+}
+
+async function compareCuts(
+  first: number,
+  counts: { untidy?: string; promises?: string },
+): Promise<number> {
+  const seeds = Array.from(
+    { length: Number(counts.untidy ?? counts.promises ?? 0) },
+    (_, index) => first + index,
+  );
+  const compare = counts.untidy === undefined ? compareRows : compareUntidy;
+  return (await compare(seeds, print)) ? 0 : 1;
 }
 
 async function replayPromises(row: Row): Promise<number> {

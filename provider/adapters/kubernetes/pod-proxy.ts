@@ -13,6 +13,7 @@ import { nameOf } from "../../model/text";
 /** Added to the probe's own timeout, for the way to the API server. */
 const marginMs = 2_000;
 const maxTimeoutMs = 10_000;
+const serverTimeoutMs = 5_000;
 /** Enough for a Status object. The response is the pod's, and can have any size. */
 const maxBytes = 4_096;
 
@@ -24,6 +25,11 @@ export function podProxy(
     probePod: async (pod, address) => {
       const client = await (address === undefined ? endpoint() : nodeClient?.(address));
       return client === undefined ? "unknown" : probe(client, pod, clock);
+    },
+    probeApiServer: async (address) => {
+      const client = await nodeClient?.(address);
+      if (client !== undefined) await requireResponse(client, address);
+      return client !== undefined;
     },
     queryPod: async (pod, port, path) =>
       request(await endpoint(), pod, { scheme: "http", port, path, timeoutMs: marginMs }, clock),
@@ -38,6 +44,17 @@ async function probe(client: KubernetesClient, pod: PodFacts, clock: Clock): Pro
   // The caller's copy of the pod may be stale.
   const live = await readPod(client, pod);
   return live?.uid === pod.uid && isServing(live) ? "unreachable" : "unknown";
+}
+
+/** A refusal is a response too. */
+async function requireResponse(client: KubernetesClient, address: string): Promise<void> {
+  try {
+    await client.getText("/version", { timeoutMs: serverTimeoutMs, maxBytes });
+  } catch (error) {
+    if (error instanceof HttpFailure) return;
+    const message = `the API server at ${address}: ${readFailure(error).message}`;
+    throw new PortError({ kind: "unreachable", message }, { cause: error });
+  }
 }
 
 function classify(response: PodResponse | undefined): Reachability {

@@ -66,8 +66,8 @@ export const leaseErrors = {
     title: "The run lost its connection to the cluster.",
     why: ({ silence = "", after = "", reboot = optional() }) =>
       `For ${after}, ${silence}.${reboot === "" ? "" : ` That began during ${reboot}, whose outcome is unknown.`} The run has blamed no release, and has started no rollback for it.`,
-    next: ({ node = optional() }) =>
-      msg`Restore the network between this machine and the cluster.${node === "" ? "" : ` If this machine reaches the cluster only through ${node}, check its console.`} Then run ${pulumiUp} again: it first verifies what this run has changed.`,
+    next: ({ node = optional(), cause = optional() }) =>
+      msg`${cause === "quorum" ? "Check the power, the network and the consoles of the control-plane nodes." : "Restore the network between this machine and the cluster."}${node === "" ? "" : ` If this machine reaches the cluster only through ${node}, check its console.`} Then run ${pulumiUp} again: it first verifies what this run has changed.`,
   },
   LEASE_UNPROVEN: {
     title: "Cannot rule out that another run is upgrading this cluster.",

@@ -1,33 +1,35 @@
-import type { UpgradeError } from "../../errors/upgrade-error";
 import { toWire } from "../../adapters/system/to-wire";
+import { withoutSecretValues } from "../../errors/redact";
+import { render } from "../../errors/render";
+import type { UpgradeError } from "../../errors/upgrade-error";
 import { type Gate, type LastRun, openOutage, type VersionHistory } from "../../model/gate";
+import { mayHaveReboots } from "../../model/reboot-request";
 import type { Request } from "../../model/request";
+import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
+import { compareVersions, highestVersion } from "../../model/version";
 import { type Clock, type Reporter, timeOfDay } from "../../ports";
 import type { Stopping } from "../../ports/external";
-import type { Dependencies, OpenCluster } from "../dependencies";
-import { isUnreachable } from "./failures";
-import { confirmProblem, describeDownNodes, describeOutage } from "./observe-health";
-import { outputsFor } from "./outputs";
-import type { Properties } from "./properties";
-import { differsFromState } from "./state-differences";
-import type { StoredState } from "./stored-state";
-import type { InitialPlan } from "./plan-when-idle";
-import { isStop } from "../../run/stopping";
+import { causesOf, hasKind, isOfHealth } from "../../run/failure/error-kinds";
 import type { RunResult } from "../../run/run-result";
+import { isStop } from "../../run/stopping";
 import { fallbacksToStore } from "../../state/fallbacks";
 import { withHealth, withObservation, withStop } from "../../state/outages";
 import { withRestarts } from "../../state/read-history";
+import { pendingLines } from "../../state/unresolved";
 import {
   hasRolledBack,
   historyAfterObservation,
   historyAfterRun,
   type Observation,
 } from "../../state/version-history";
-import { pendingLines } from "../../state/unresolved";
-import { mayHaveReboots } from "../../model/reboot-request";
-import { causesOf, hasKind, isOfHealth } from "../../run/failure/error-kinds";
-import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
-import { compareVersions, highestVersion } from "../../model/version";
+import type { Dependencies, OpenCluster } from "../dependencies";
+import { isUnreachable } from "./failures";
+import { confirmProblem, describeDownNodes, describeOutage } from "./observe-health";
+import { outputsFor } from "./outputs";
+import type { InitialPlan } from "./plan-when-idle";
+import type { Properties } from "./properties";
+import { differsFromState } from "./state-differences";
+import type { StoredState } from "./stored-state";
 
 export interface IdleUpdate extends InitialPlan {
   readonly inputs: Properties;
@@ -95,7 +97,7 @@ function toObservation(
 export function recordRun(
   initial: InitialPlan & { readonly request: Request; readonly startedAt: number },
   result: RunResult,
-  clock: Clock,
+  { clock, stack }: Pick<Dependencies, "clock" | "stack">,
 ): VersionHistory {
   const { state, stored, startedAt } = initial;
   const { before, snapshot, hop } = result;
@@ -105,6 +107,9 @@ export function recordRun(
     ...classify(result, state.unresolved.hasBegun),
     time: observation.now,
     ...(isRollback(result, initial.history) && { rolledBack: true as const }),
+    ...(result.silentChange && {
+      wayBack: withoutSecretValues(render(result.silentChange, stack)),
+    }),
   };
   const run = { before, hop, lastRun, started: new Date(startedAt).toISOString() };
   // A node that recovers during the run leaves no restart, and may have been down since the previous observation.

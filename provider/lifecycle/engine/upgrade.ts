@@ -1,48 +1,48 @@
-import { openScreen } from "../../errors/screen";
-import { messageOf } from "../../errors/message-of";
-import { UpgradeError } from "../../errors/upgrade-error";
-import { parseRequest } from "../../inputs/parse-request";
-import { describeGate, describePause, type Gate } from "../../model/gate";
-import { type Refusal, hasClusterChanges } from "../../model/plan";
-import type { Request } from "../../model/request";
-import { defaultDurations } from "../../plan/lines/estimate";
-import { unusedRetryWarnings } from "../../plan/fallbacks";
-import { refusalError } from "../../plan/refusal";
-import { timeOfDay } from "../../ports";
-import type { Stopping } from "../../ports/external";
-import { stopError, withinWindows } from "../../run/stopping";
 import { engineText } from "../../adapters/system/engine-log";
 import { requirePersistentBackup } from "../../backup/directory/persistent-directory";
-import { readDurations, writeDurations } from "../connect/durations-file";
-import { type ActivityTracker, trackActivity } from "../../report/activity";
-import { readRecords } from "../../state/read-state";
+import { messageOf } from "../../errors/message-of";
+import { openScreen } from "../../errors/screen";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { parseRequest } from "../../inputs/parse-request";
+import { withNodesAtStart } from "../../model/desired-system";
+import { describeGate, describePause, type Gate } from "../../model/gate";
+import { hasClusterChanges, type Refusal } from "../../model/plan";
+import type { Request } from "../../model/request";
 import { nodeIdReader } from "../../observe/node-ids";
-import { withLastBackup } from "./add-last-backup";
+import { unusedRetryWarnings } from "../../plan/fallbacks";
+import { defaultDurations } from "../../plan/lines/estimate";
+import { refusalError } from "../../plan/refusal";
+import { keptKubernetesFindings } from "../../plan/way-back";
+import { timeOfDay } from "../../ports";
+import type { Stopping } from "../../ports/external";
+import { type ActivityTracker, trackActivity } from "../../report/activity";
+import { stopError, withinWindows } from "../../run/stopping";
+import { readRecords } from "../../state/read-state";
+import { readDurations, writeDurations } from "../connect/durations-file";
 import type { Dependencies, OpenCluster, Progress } from "../dependencies";
+import { withLastBackup } from "./add-last-backup";
+import { describeLastFailure, isUnreachable, requireRequest } from "./failures";
+import { type GateCheck, openGateCheck } from "./gate-check";
 import { readLastFailure } from "./last-failure";
+import { findLastingRegression } from "./lasting-regression";
+import { logFindings } from "./log-findings";
+import { notifyError } from "./notify-refusal";
 import { outputsAfterRun } from "./outputs";
 import { failureAfter } from "./partial-failure";
+import { clearDeadLease, type InitialPlan, planWhenIdle } from "./plan-when-idle";
 import { type Properties, withoutComputed } from "./properties";
-import type { StoredState } from "./stored-state";
-import { type GateCheck, openGateCheck } from "./gate-check";
 import { pausedGate, windowGate } from "./read-gate";
 import {
+  type IdleUpdate,
   outputsAfterUnreachable,
   outputsWhileUnreachable,
   outputsWithoutRun,
   recordRun,
-  type IdleUpdate,
 } from "./record-observation";
-import { describeSuccess } from "./summary";
-import { type InitialPlan, planWhenIdle, clearDeadLease } from "./plan-when-idle";
-import { withNodesAtStart } from "../../model/desired-system";
-import { describeLastFailure, requireRequest } from "./failures";
-import { notifyError } from "./notify-refusal";
 import { releaseFirst } from "./release-first";
 import { runUnderLease } from "./run-under-lease";
-import { keptKubernetesFindings } from "../../plan/way-back";
-import { logFindings } from "./log-findings";
-import { findLastingRegression } from "./lasting-regression";
+import type { StoredState } from "./stored-state";
+import { describeSuccess } from "./summary";
 
 export interface UpgradeCall {
   readonly inputs: Properties;
@@ -103,7 +103,11 @@ export async function upgrade(call: UpgradeCall, dependencies: Dependencies): Pr
     const outputs = outputsWhileUnreachable(error, { ...call, request }, dependencies);
     if (outputs !== undefined && call.id !== undefined) return { id: call.id, outputs };
     const clusterUid = call.stored?.clusterUid;
-    const cause = await withLastBackup(error, { request, clusterUid }, dependencies);
+    const cause = await withLastBackup(
+      withLastChange(error, call.stored),
+      { request, clusterUid },
+      dependencies,
+    );
     let recorded = outputsAfterUnreachable(error, call, dependencies);
     if (!attempt.hasRun)
       recorded = await notifyError({ inputs, outputs: recorded }, cause, dependencies);
@@ -113,6 +117,15 @@ export async function upgrade(call: UpgradeCall, dependencies: Dependencies): Pr
     await progress.end();
     stopping.end();
   }
+}
+
+/** Repeats the advice of a run after which the cluster has stayed silent. */
+function withLastChange(error: UpgradeError, stored: StoredState | undefined): UpgradeError {
+  const { wayBack } = stored?.versionHistory?.lastRun ?? {};
+  if (wayBack === undefined || !isUnreachable(error)) return error;
+  return error.withAdvice(
+    `The cluster did not respond when the last run ended, either. ${wayBack}`,
+  );
 }
 
 function failWithState(
@@ -237,7 +250,7 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
       `Cannot store the durations of this run for later estimates: ${messageOf(error)}`,
     );
   });
-  const versionHistory = recordRun({ ...open, startedAt }, result, clock);
+  const versionHistory = recordRun({ ...open, startedAt }, result, dependencies);
   const error = result.kind === "failed" ? result.error : undefined;
   const cause = error?.code === "RUN_STOPPED" ? error.values["cause"] : undefined;
   // The command `pause` stops a run too, and later stacks must learn of it.

@@ -1,4 +1,4 @@
-import type { LossSignal } from "../../model/unresolved";
+import type { LossSignal, SignalName } from "../../model/regression";
 import { counted, listed } from "../../model/text";
 import { isCleared, isConfirmed, type ObservedRegression } from "../failure/judge";
 import type { RollbackOutcome } from "../rollback/outcomes";
@@ -48,7 +48,7 @@ function blame(change: string, regression: ObservedRegression): string {
 }
 
 /** By signal. Each is followed by the nodes. */
-const partsOfNode: Readonly<Record<string, string>> = {
+const partsOfNode: Readonly<Partial<Record<SignalName, string>>> = {
   ...({
     "pod-network": "the pod network of",
     link: "a network link of",
@@ -58,6 +58,7 @@ const partsOfNode: Readonly<Record<string, string>> = {
     "extension-service": "an extension service of",
   } satisfies Record<LossSignal, string>),
   "data-path": "the pod network of",
+  "api-server": "the API server of",
   kubelet: "the kubelet of",
   workloads: "workloads on",
   recovery: "a workload on",
@@ -65,8 +66,9 @@ const partsOfNode: Readonly<Record<string, string>> = {
 };
 
 /** By signal, for what no node accounts for. */
-const partsOfCluster: Readonly<Record<string, string>> = {
+const partsOfCluster: Readonly<Partial<Record<SignalName, string>>> = {
   "data-path": "the pod network",
+  "api-server": "an API server",
   endpoint: "the Kubernetes endpoint",
   "health-check": "a health check",
   "control-plane": "the control plane",

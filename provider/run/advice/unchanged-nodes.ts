@@ -2,10 +2,11 @@ import { unlessPortError } from "../../ports";
 import { isPullFailing, isStalled } from "../../workloads/failing-pods";
 import { isActive, needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadKey, workloadOf } from "../../workloads/workload";
-import type { RunState } from "../run-state";
 import { clusterNow } from "../cluster-time";
 import { lastSeenReplacements } from "../drain/await-replacements";
 import { concludedRegressions } from "../failure/regressions";
+import { nodesRunningChange } from "../observation/changed-nodes";
+import type { RunState } from "../run-state";
 
 /** A pod that has been unready for less time may only be starting. */
 const startMs = 120_000;
@@ -25,7 +26,9 @@ export async function failsOnUnchangedNodes(run: RunState): Promise<boolean> {
   );
   if (hasFailedTest) return true;
 
+  const changed = isFirstDrain ? new Set() : nodesRunningChange(run);
   const unchanged = run.snapshot.nodes
+    .filter(({ name }) => !changed.has(name))
     .filter(
       ({ name, kubernetesReady }) =>
         kubernetesReady && hop.nodes.every(({ node }) => node !== name),

@@ -3,8 +3,8 @@ import { succeeds } from "../../ports/waiting";
 
 export type Api = "talos" | "kubernetes";
 
-/** Which APIs are out of this machine's reach. */
-export type Silence = Api | "both";
+/** Which APIs are out of this machine's reach. `quorum`: Kubernetes is, because control-plane nodes are down. */
+export type Silence = Api | "both" | "quorum";
 
 /** A control-plane node, with what the run knows of it. */
 export interface ControlPlaneNode {
@@ -29,10 +29,11 @@ export function controlRequest(
   context: ControlContext,
 ): (api: Api) => Promise<Silence | undefined> {
   const talosResponds = talosControl(context);
+  const down = new Set<string>();
   return async (api) => {
     if (api === "talos") return (await talosResponds()) ? undefined : explainTalos(context);
-    if (await responds(context.kubernetes.clusterUid())) return undefined;
-    return (await talosResponds()) ? explainKubernetes(context) : "both";
+    if (await responds(context.kubernetes.clusterUid())) return void down.clear();
+    return (await talosResponds()) ? explainKubernetes(context, down) : "both";
   };
 }
 
@@ -72,15 +73,31 @@ async function explainTalos(context: ControlContext): Promise<Silence | undefine
   return context.controlPlane().some(isMissing) ? undefined : "talos";
 }
 
-async function explainKubernetes({
-  talos,
-  controlPlane,
-}: ControlContext): Promise<Silence | undefined> {
-  const read = async (node: ControlPlaneNode): Promise<ApiServerFacts> => {
+/** `down` has the nodes that went down by themselves. They stay in it until the API responds again. */
+async function explainKubernetes(
+  { talos, controlPlane }: ControlContext,
+  down: Set<string>,
+): Promise<Silence | undefined> {
+  const read = async (node: ControlPlaneNode): Promise<ApiServerFacts & MemberFacts> => {
     const status = await talos.machineStatus(node.address).catch(() => undefined);
-    return { ...node, isReady: status?.stage === "running" && status.ready };
+    if (status === undefined && !node.isAwaited) down.add(node.name);
+    const isReady = status?.stage === "running" && status.ready;
+    return { ...node, isReady, isDown: down.has(node.name) && !isReady };
   };
-  return mayHaveLostApi(await Promise.all(controlPlane().map(read))) ? undefined : "kubernetes";
+  const nodes = await Promise.all(controlPlane().map(read));
+  if (isOutageOfQuorum(nodes)) return "quorum";
+  return mayHaveLostApi(nodes) ? undefined : "kubernetes";
+}
+
+interface MemberFacts extends Pick<ControlPlaneNode, "isAwaited"> {
+  /** It went down without the run's doing, and is not ready yet. */
+  readonly isDown: boolean;
+}
+
+/** Whether nodes that the run has not taken down are missing from etcd's quorum. That is no evidence against any change. */
+export function isOutageOfQuorum(nodes: readonly MemberFacts[]): boolean {
+  const left = nodes.filter(({ isDown, isAwaited }) => !isDown && !isAwaited);
+  return nodes.some(({ isDown }) => isDown) && left.length <= nodes.length / 2;
 }
 
 interface ApiServerFacts extends Pick<ControlPlaneNode, "isAwaited" | "hasServed"> {

@@ -88,7 +88,7 @@ export function guardPort<Port extends object>(
 /** A Talos call goes to a node, and the probe of a pod to one of the API servers. */
 function targetOf(api: Api, name: string, [first, second]: readonly unknown[]): string {
   if (name === "probePod" && typeof second === "string") return second;
-  return api === "talos" && typeof first === "string" ? first : "";
+  return (api === "talos" || name === "probeApiServer") && typeof first === "string" ? first : "";
 }
 
 async function sendOnce<T>(

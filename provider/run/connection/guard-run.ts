@@ -90,6 +90,8 @@ export function guardRun(direct: RunState, decorate: (run: RunState) => RunState
 
 const silences: Readonly<Record<Silence, string>> = {
   both: "neither a Talos endpoint nor the Kubernetes API responds",
+  quorum:
+    "the Kubernetes API does not respond, because control-plane nodes are down that this run has not rebooted",
   talos: "no Talos endpoint responds, although the Kubernetes API does",
   kubernetes:
     "the Kubernetes API does not respond, although Talos reports control-plane nodes as ready",
@@ -132,6 +134,7 @@ function lostError(run: RunState, outage: Outage): UpgradeError {
   const values = {
     silence: silences[outage.silence],
     after: describeDuration(outage.elapsedMs),
+    ...(outage.silence === "quorum" && { cause: "quorum" }),
     reboot: listed(rebooting.map(({ description }) => description)),
     node: listed(rebooting.map(({ node }) => node)),
   };

@@ -7,9 +7,7 @@ import type { PodFacts } from "../../workloads/pod";
 import { workloadOf } from "../../workloads/workload";
 import { checkIntervalMs, checkPasses, checksFailedError } from "../checks";
 import { failsWithChange } from "../damage";
-import { perRun, type RunState } from "../run-state";
-
-const excused = perRun(() => new Set<string>());
+import type { RunState } from "../run-state";
 
 function isViolated({ currentHealthy, desiredHealthy }: PdbFacts): boolean {
   return currentHealthy < desiredHealthy;
@@ -23,12 +21,12 @@ export function recordExcusedPdbs(run: RunState, pdbs: readonly PdbFacts[]): voi
     !isSelected(request.brokenPods, pod.labels) &&
     !isLossAccepted(request, workloadOf(pod));
   for (const pdb of pdbs.filter(isViolated))
-    if (pdb.unreadyPods?.some(mustRecover)) excused(run).add(nameOf(pdb));
+    if (pdb.unreadyPods?.some(mustRecover)) run.progress.excusedPdbs.add(nameOf(pdb));
 }
 
 /** Waits until those PDBs have their ready pods again. Throws UpgradeError CHECKS_FAILED. */
 export async function requireExcusedPdbs(run: RunState): Promise<void> {
-  if (excused(run).size === 0) return;
+  if (run.progress.excusedPdbs.size === 0) return;
   const what = "the failing workloads to recover after the repair";
   const result = await waitFor(run.ports, {
     what,
@@ -37,7 +35,7 @@ export async function requireExcusedPdbs(run: RunState): Promise<void> {
     consecutivePasses: checkPasses,
     poll: async () => {
       const violated = (await run.ports.kubernetes.pdbs()).filter(isViolated).map(nameOf);
-      const names = violated.filter((name) => excused(run).has(name));
+      const names = violated.filter((name) => run.progress.excusedPdbs.has(name));
       if (names.length === 0) return { kind: "passed", value: undefined };
       return {
         kind: "waiting",

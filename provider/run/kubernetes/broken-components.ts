@@ -24,7 +24,11 @@ export async function findBroken(
     if (live !== undefined)
       return changed.filter((each) => isCrashed(each.containers) || isUnready(live, each, version));
     // Without an API server, none of the node's components can be shown to work.
-    return changed.some(isFailedApiServer) ? changed : [];
+    const hasNewApiServer = changed.some(({ component }) => component === "kube-apiserver");
+    const hasFailed =
+      changed.some(isFailedApiServer) ||
+      (hasNewApiServer && (await lacksOnlyControlPlane(run, node)));
+    return hasFailed ? changed : [];
   });
   return (await Promise.all(byNode)).flat();
 }
@@ -54,7 +58,20 @@ async function readChanged(
   return Promise.all(reads);
 }
 
-/** If the API server has run since its start, an outage of the API has another cause. */
+/**
+ * Whether Talos reports unready static pods on a node whose services, including etcd, are healthy. An API server that runs
+ * without serving is ready before Talos 1.14, but the scheduler is not. That uses its own node's API server, so a dead load
+ * balancer does not affect it (v1.13.0 controllers/secrets/kubernetes.go, controllers/k8s/control_plane_static_pod.go).
+ */
+async function lacksOnlyControlPlane({ ports }: RunState, { address }: Node): Promise<boolean> {
+  const { unmetConditions = [] } =
+    (await unlessPortError(ports.talos.machineStatus(address))) ?? {};
+  const isUnmet = (name: string): boolean =>
+    unmetConditions.some((each) => each.startsWith(`${name}:`));
+  return isUnmet("staticPods") && !isUnmet("services");
+}
+
+/** A container that has run since its start does not explain an outage of the API. */
 function isFailedApiServer({ component, containers }: ObservedComponent): boolean {
   if (component !== "kube-apiserver" || containers === undefined) return false;
   return containers.length === 0 || containers.some(({ state }) => state === "exited");

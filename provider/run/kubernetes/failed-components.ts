@@ -1,15 +1,16 @@
 // A wait for a slow node takes as long as its timeout allows. One for a component that keeps exiting does not.
-import { type Node, controlPlaneNames } from "../../model/node";
-import { perRun, type RunState } from "../run-state";
-import { openRollbacks } from "../../state/rollbacks";
-import { concludedRegressions } from "../failure/regressions";
-import { unlessPortError, type ServiceFacts } from "../../ports";
-import { describeDuration } from "../../model/text";
-import { type Wait, type Waiting, type Failed, asWaiting } from "../../verify/wait-for";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { isCrashed, isContainerOf } from "./component-containers";
-import { checkApiServer } from "./serving-api-servers";
+import { controlPlaneNames, type Node } from "../../model/node";
+import { describeDuration } from "../../model/text";
+import { type ServiceFacts, unlessPortError } from "../../ports";
+import { openRollbacks } from "../../state/rollbacks";
+import { asWaiting, type Failed, type Wait, type Waiting } from "../../verify/wait-for";
 import { nodesAwaitingRepair } from "../damage";
+import { concludedRegressions } from "../failure/regressions";
+import { addressOf } from "../follow-node";
+import { perRun, type RunState } from "../run-state";
+import { isContainerOf, isCrashed } from "./component-containers";
+import { checkApiServer } from "./serving-api-servers";
 
 /** Kubernetes evicts the pods of a node that has not been Ready for five minutes. A rollback must come before that. */
 export const failedComponentMs = 120_000;
@@ -107,7 +108,9 @@ function suspectNodes(run: RunState): readonly Node[] {
   const names = run.progress.begun
     .flatMap((change) => ("node" in change ? change.node : []))
     .slice(-maxNodes);
-  return run.snapshot.nodes.filter(({ name }) => names.includes(name) && !unrepaired.has(name));
+  return run.snapshot.nodes
+    .filter(({ name }) => names.includes(name) && !unrepaired.has(name))
+    .map((node) => ({ ...node, address: addressOf(run, node) }));
 }
 
 /** Talos restarts a kubelet forever, and reports it as waiting in between (v1.13.0 system/runner/restart). */

@@ -3,9 +3,9 @@
 // pkg/controlplane/controller/kubernetesservice/controller.go). Reading that needs no access to the node's port 6443.
 import { listOf } from "../../model/fields";
 import type { Node } from "../../model/node";
-import { unlessPortError, type Ports } from "../../ports";
+import { type Ports, unlessPortError } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
+import type { RunState } from "../run-state";
 
 type Target = Pick<Node, "name" | "address" | "role">;
 
@@ -16,9 +16,6 @@ export interface ServingContext extends Pick<RunState, "progress"> {
   };
   readonly snapshot: { readonly nodes: readonly Pick<Node, "role">[] };
 }
-
-/** The most endpoints that the Service has had before a restart. */
-const baseline = perRun(() => ({ count: 0 }));
 
 /** Call before a change that may restart the node's API server. */
 export async function countServingApiServers(
@@ -34,11 +31,11 @@ export async function countServingApiServers(
     intervalMs: 2_000,
     poll: async () => {
       const addresses = (await readAddresses(run)) ?? [];
-      baseline(run).count = Math.max(baseline(run).count, addresses.length);
+      run.progress.apiServers.noteEndpoints(addresses.length);
       return { kind: "passed", value: undefined };
     },
   });
-  if (result.kind !== "passed" && baseline(run).count === 0)
+  if (result.kind !== "passed" && run.progress.apiServers.endpointCount === 0)
     run.ports.reporter.warn(
       `The run cannot check when kube-apiserver on ${name} serves again, and waits only for its pod: ${result.lastReason}`,
     );
@@ -50,7 +47,9 @@ export async function checkApiServer(
   { name, address, role }: Target,
 ): Promise<PollResult<undefined>> {
   const expected =
-    role === "controlplane" ? Math.min(baseline(run).count, countControlPlane(run)) : 0;
+    role === "controlplane"
+      ? Math.min(run.progress.apiServers.endpointCount, countControlPlane(run))
+      : 0;
   const addresses = expected > 1 ? await readAddresses(run) : undefined;
   // An API server may advertise another address than the one that reaches Talos.
   if (addresses === undefined || addresses.includes(address) || addresses.length >= expected)

@@ -11,8 +11,9 @@ import type { PodFacts } from "../../workloads/pod";
 import { isSystemTemplate, templateKey } from "../../workloads/workload";
 import { hasChangedKubernetes } from "../begun-hop";
 import { hasKind, isOfHealth, kindOfCode } from "../failure/error-kinds";
-import { type ObservedRegression, isRollbackDue } from "../failure/judge";
-import { concludeRegression, concludedRegressions } from "../failure/regressions";
+import { isRollbackDue, type ObservedRegression } from "../failure/judge";
+import { concludedRegressions, concludeRegression } from "../failure/regressions";
+import { addressOf, readFromNode } from "../follow-node";
 import { patchEffects } from "../kubernetes/patch-effects";
 import { concludeRollout, observeRollouts } from "../manifests/verify-rollouts";
 import { runsChange } from "../observation/changed-nodes";
@@ -20,8 +21,8 @@ import { pollPods } from "../observation/pod-regressions";
 import { wasHealthy } from "../observation/working-templates";
 import type { RunState } from "../run-state";
 import { isTestablePod } from "../workloads/earlier-problems";
-import { findLosses } from "../workloads/workload-baseline";
 import { mayBeSlow } from "../workloads/start-times";
+import { findLosses } from "../workloads/workload-baseline";
 import { healthCheckRegression } from "./blame-health-checks";
 
 /** `nodes` are those whose kubelet is the likeliest cause. Without any, it concerns the whole cluster. */
@@ -95,7 +96,10 @@ async function blameComponents(run: RunState, changed: ChangedNode, to: Version)
   if (live === undefined || part === undefined) return;
   if (!(await patchEffects[part.kind].isDown(run, live, to))) return;
   // A component also restarts when the owner of the machine configurations sets another version.
-  const active = await unlessPortError(talos.machineConfiguration(live.address));
+  const target = { node: live.name, address: addressOf(run, live) };
+  const active = await unlessPortError(
+    readFromNode(run.ports, target, (address) => talos.machineConfiguration(address)),
+  );
   if (active !== undefined && patchStateOn(part, configurationReader(talos)(active)) !== "applied")
     return;
   const nodes = part.kind === "kubelet" ? [live.name] : [];

@@ -69,6 +69,7 @@ async function rebootWithRetries(turn: NodeTurn): Promise<void> {
     const reboot = await whileRebooting(run, describeReboot(turn), () => rebootOnce(turn));
     if (reboot.kind === "booted") {
       turn.change = { ...turn.change, address: reboot.address };
+      run.progress.addresses.noteFound(node, reboot.address);
       return;
     }
     if (tries === maxAttempts) throw notBootedError(turn, reboot);

@@ -2,15 +2,16 @@ import { basename, isAbsolute } from "node:path";
 import { listStored } from "../../backup/archive/read-backups";
 import { storeEvidence } from "../../backup/archive/store-evidence";
 import { backupName, baseOfSnapshot, evidenceName, isEncrypted } from "../../backup/file-names";
-import { storesOf } from "../../model/backup-settings";
 import { cliCommand, placeholder } from "../../errors/commands";
 import { joinMessages, type Message, msg } from "../../errors/message";
 import type { Placeholder } from "../../errors/message-parts";
 import { reasonOf, type UpgradeError } from "../../errors/upgrade-error";
+import { storesOf } from "../../model/backup-settings";
 import { getOrCreate } from "../../model/memoize";
 import type { Node } from "../../model/node";
 import { timeOfDay } from "../../ports";
 import { withinDeadline } from "../../ports/waiting";
+import { addressOf } from "../follow-node";
 import { perRun, type RunState } from "../run-state";
 import { collectEvidence } from "./collect-evidence";
 
@@ -27,8 +28,9 @@ export async function saveEvidence(run: RunState, node: string): Promise<void> {
   const { talos, clock, reporter } = run.ports;
   try {
     const known = [...run.snapshot.nodes, ...run.snapshot.unreadable, ...run.before.nodes];
-    const target = known.find(({ name }) => name === node);
-    if (target === undefined) return;
+    const found = known.find(({ name }) => name === node);
+    if (found === undefined) return;
+    const target = { name: node, address: addressOf(run, found) };
     const boot = await withinDeadline(clock, lookupMs, talos.bootId(target.address)).then(
       (id) => id.slice(0, 8),
       () => "unreachable",

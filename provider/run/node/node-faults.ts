@@ -1,17 +1,7 @@
+import { UpgradeError } from "../../errors/upgrade-error";
+import { controlPlaneNames } from "../../model/node";
 import { unlessPortError } from "../../ports";
 import { failuresOf, runChecks } from "../../verify/check";
-import { asWaiting } from "../../verify/wait-for";
-import { isServing, needsEviction } from "../../workloads/pod";
-import { isSystemTemplate, templateKey } from "../../workloads/workload";
-import { expectationOf } from "../checks";
-import { unchangedNodes } from "../observation/changed-nodes";
-import type { RunState } from "../run-state";
-import { isTestablePod } from "../workloads/earlier-problems";
-import { findLosses, probeRecovery } from "../workloads/workload-baseline";
-import type { Shortfall } from "../workloads/workload-recovery";
-import type { NodeTurn } from "./node-turn";
-import { awaitNodeReady, checkReady } from "./verify-node";
-import { isPullFailing } from "../../workloads/failing-pods";
 import {
   controlPlaneComponents,
   diagnostics,
@@ -21,14 +11,24 @@ import {
   schematicsKept,
   servicesHealthy,
 } from "../../verify/checks";
-import { UpgradeError } from "../../errors/upgrade-error";
+import { asWaiting } from "../../verify/wait-for";
+import { isPullFailing } from "../../workloads/failing-pods";
+import { isServing, needsEviction } from "../../workloads/pod";
+import { isSystemTemplate, templateKey } from "../../workloads/workload";
+import { expectationOf } from "../checks";
 import { followNode } from "../follow-node";
+import { hasFailedOn } from "../kubernetes/failed-components";
+import { checkApiServer } from "../kubernetes/serving-api-servers";
+import { nodesRunningChange, unchangedNodes } from "../observation/changed-nodes";
 import { wasHealthy } from "../observation/working-templates";
+import type { RunState } from "../run-state";
+import { isTestablePod } from "../workloads/earlier-problems";
 import { awaitOwnPods } from "../workloads/own-pods";
 import { mayBeSlow } from "../workloads/start-times";
-import { checkApiServer } from "../kubernetes/serving-api-servers";
-import { hasFailedOn } from "../kubernetes/failed-components";
-import { controlPlaneNames } from "../../model/node";
+import { findLosses, probeRecovery } from "../workloads/workload-baseline";
+import type { Shortfall } from "../workloads/workload-recovery";
+import type { NodeTurn } from "./node-turn";
+import { awaitNodeReady, checkReady } from "./verify-node";
 
 /** What was seen to fail on the node itself, as the name of a signal. A request that fails counts for nothing. */
 export async function findFault(turn: NodeTurn): Promise<"node" | "workloads" | undefined> {
@@ -70,12 +70,13 @@ async function hasFailingPods({ run, change: { node } }: NodeTurn): Promise<bool
   for (const shortfall of own?.workloads ?? [])
     if (await failsOnlyHere(run, shortfall)) return true;
   const [all] = await findLosses(run, [node], {});
+  const changed = new Set([...nodesRunningChange(run), ...run.progress.upgraded.keys()]);
   return (all?.workloads ?? []).some(({ unreadyPods }) => {
     const failing = unreadyPods.filter(
       (pod) => pod.node !== "" && !mayBeSlow(run, pod) && !isPullFailing(pod),
     );
     // A workload that also fails on a node without the change has another cause.
-    if (!failing.every((pod) => run.progress.upgraded.has(pod.node))) return false;
+    if (!failing.every((pod) => changed.has(pod.node))) return false;
     return failing.some(
       (pod) =>
         pod.node === node && needsEviction(pod) && wasHealthy(run, pod) && isTestablePod(run, pod),

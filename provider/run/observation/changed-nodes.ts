@@ -1,14 +1,18 @@
-import { type ChangedNode, ifSameHop, type Verified } from "../../model/unresolved";
-import { continuedHop } from "../begun-hop";
-import { pendingNodeNames } from "../progress";
-import { type RunState, isReverting, isRolledBack } from "../run-state";
-import { isSameMachine, type Node } from "../../model/node";
-import { isOlder } from "../../model/version";
-import { type NodeChange, recordedParts } from "../../model/changes/parts";
-import { describeParts, isRunningOn } from "../../model/changes/part-traits";
-import { rebootedNames } from "../../model/plan";
+import { hasChangeOf, type HopChange } from "../../model/changes/has-change";
 import { clusterWideChange } from "../../model/changes/kubernetes-change";
+import { describeParts, isRunningOn } from "../../model/changes/part-traits";
+import { type NodeChange, recordedParts } from "../../model/changes/parts";
+import { isSameMachine, type Node } from "../../model/node";
+import { type Hop, rebootedNames } from "../../model/plan";
+import { listed } from "../../model/text";
+import { type ChangedNode, ifSameHop, type Verified } from "../../model/unresolved";
+import { isOlder } from "../../model/version";
+import { unlessPortError } from "../../ports";
+import { isRollback } from "../../state/repair";
+import { continuedHop } from "../begun-hop";
 import { hopPolicy, isBrokenVersion } from "../hop-policy";
+import { pendingHop, pendingNodeNames } from "../progress";
+import { isReverting, isRolledBack, type RunState } from "../run-state";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
@@ -154,4 +158,71 @@ export function describeChange(run: RunState, changed: ChangedNode): string {
 /** What the current hop has changed on the node. */
 function partsOf({ progress }: RunState, changed: ChangedNode): NodeChange {
   return recordedParts(changed, progress.recordedHop?.to ?? changed.from);
+}
+
+/** The nodes that run what the current hop installs, whether or not a run has recorded that. None is a control. */
+export function nodesRunningChange(run: RunState): ReadonlySet<string> {
+  const { recordedHop } = run.progress;
+  const next = pendingHop(run.planned.plan);
+  const hop = recordedHop ?? (next && describePending(next));
+  // The version that a downgrade returns to has worked.
+  const isWayBack = recordedHop
+    ? isOlder(recordedHop.to, recordedHop.from ?? recordedHop.to)
+    : isRollback(next);
+  const derived = run.snapshot.nodes.filter(
+    (node) =>
+      hop !== undefined && !isWayBack && !isRolledBack(run, node.name) && hasChangeOf(hop, node),
+  );
+  return new Set([...nodesWithChange(run), ...derived.map(({ name }) => name)]);
+}
+
+function describePending({ kind, to, changes }: Hop): HopChange {
+  const isUpgrade = changes.some(({ from }) => isOlder(from, to));
+  return {
+    kind,
+    to,
+    isUpgrade,
+    nodes: changes.flatMap((each) => ("image" in each ? { image: each.image } : [])),
+  };
+}
+
+/**
+ * The nodes that have got this hop's Talos during the upgrade, and whose entry is lost. Their pods are observed, but no
+ * run can roll them back. Throws PortError.
+ */
+export async function unrecordedNodes(run: RunState): Promise<readonly string[]> {
+  const { recordedHop: hop } = run.progress;
+  if (hop?.kind !== "talos" || hop.upgradeBeganAt === undefined || isReverting(run)) return [];
+  const { upgradeBeganAt } = hop;
+  const recorded = new Set(hop.nodes.map(({ node }) => node));
+  // A machine that joins during this run has the version without having been upgraded.
+  const names = run.before.nodes
+    .filter((node) => !recorded.has(node.name) && hasChangeOf(hop, node))
+    .map(({ name }) => name);
+  if (names.length === 0 || ifSameHop(run.unresolved.hopAtStart, hop) === undefined) return [];
+  return (await run.ports.kubernetes.nodes(undefined, "watch"))
+    .filter(
+      ({ name, times }) => names.includes(name) && (times?.readyChanged ?? 0) > upgradeBeganAt,
+    )
+    .map(({ name }) => name);
+}
+
+/** Says what this run cannot do, because the record of the upgrade lacks something. */
+export async function announceLostFacts(run: RunState): Promise<void> {
+  const { reporter } = run.ports;
+  const hop = continuedHop(run);
+  if (hop === undefined) return;
+  const nodes = (await unlessPortError(unrecordedNodes(run))) ?? [];
+  const withoutBaseline = hop.nodes.filter(
+    ({ image, before }) => image !== "" && before === undefined,
+  );
+  const names = [...nodes, ...withoutBaseline.map(({ node }) => node)];
+  if (names.length > 0)
+    reporter.warn(
+      `No record says what these nodes had before Talos ${hop.to}: ${listed(names)}. A failing pod on one of them stops the upgrade, but the run cannot compare its network or roll it back.`,
+    );
+  if (hop.isIncomplete)
+    reporter.warn(
+      "The run record had no room for all workloads that were failing before the upgrade. One of them may stop this run, and one that has begun to fail since the last run may not be rolled back.",
+    );
 }

@@ -1,31 +1,33 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
 import type { Regression } from "../../model/regression";
+import { changedNodes } from "../../model/unresolved";
 import { createQueue } from "../../ports/waiting";
 import { withRetry } from "../../verify/wait-for";
 import { continuedHop, updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
 import { isCleared, isConfirmed, judge } from "../failure/judge";
 import { concludeRegression, reportRegression } from "../failure/regressions";
+import { hopPolicy } from "../hop-policy";
+import { listPodsWithRetry } from "../retried-reads";
 import { isReverting, perRun, type RunState } from "../run-state";
+import { apiServerSignal, observeApiServer } from "./api-server-signal";
+import { bootSignal } from "./boot-signal";
 import { observedNodes, unobservedNodes } from "./changed-nodes";
+import { endpointSignal } from "./endpoint-signal";
+import { lossSignal, observeLoss } from "./loss-signal";
 import { steerPodsAway } from "./move-pods";
 import { reportUnchecked } from "./node-losses";
-import { bootSignal } from "./boot-signal";
-import { lossSignal, observeLoss } from "./loss-signal";
-import { findKnownFaults, podSignal } from "./pod-signal";
 import { acceptPods } from "./pod-faults";
-import { toReports } from "./pod-regressions";
-import type { Selection, Signal, SignalReport } from "./signal";
-import { endpointSignal } from "./endpoint-signal";
-import { pressureSignal } from "./pressure-signal";
 import { acceptRestarts } from "./pod-history";
-import { changedNodes } from "../../model/unresolved";
-import { listPodsWithRetry } from "../retried-reads";
-import { hopPolicy } from "../hop-policy";
+import { toReports } from "./pod-regressions";
+import { findKnownFaults, podSignal } from "./pod-signal";
+import { pressureSignal } from "./pressure-signal";
+import type { Selection, Signal, SignalReport } from "./signal";
 
 /** A signal whose failure would also fail another is listed before it. */
 const signals: readonly Signal[] = [
   bootSignal,
+  apiServerSignal,
   lossSignal,
   pressureSignal,
   podSignal,
@@ -104,7 +106,13 @@ export async function endObservation(run: RunState): Promise<void> {
  * @throws UpgradeError CHANGE_BREAKS_NODE, CHANGED_NODE_DEGRADED, RUN_STOPPED.
  */
 export async function requireNoLoss(run: RunState, node: string, address?: string): Promise<void> {
+  await requireApiServer(run, node);
   await requireCleared(run, await observeLoss(run, node, address));
+}
+
+/** Requires that a node's API server responds as it did before its change. Throws as `requireNoLoss`. */
+export async function requireApiServer(run: RunState, node: string): Promise<void> {
+  await requireCleared(run, await observeApiServer(run, node));
 }
 
 /**
@@ -147,7 +155,9 @@ function observeSignals(
     for (const node of unobservedNodes(run)) await startObservation(run, node);
     // A kubelet changes neither the boot nor the devices of its node.
     const relevant =
-      run.progress.recordedHop?.kind === "kubernetes" ? [pressureSignal, podSignal] : signals;
+      run.progress.recordedHop?.kind === "kubernetes"
+        ? [apiServerSignal, pressureSignal, podSignal]
+        : signals;
     for (const signal of relevant)
       if (isDue(signal)) await requireCleared(run, await signal.observe(run, selection));
   });

@@ -1,9 +1,16 @@
+import { getOrCreate } from "../../model/memoize";
 import { isSameMachine } from "../../model/node";
-import { type ChangedNode, lossSignals, type NodeBaseline } from "../../model/unresolved";
+import { type Evidence, lossSignals, type Regression } from "../../model/regression";
+import type { ChangedNode, NodeBaseline } from "../../model/unresolved";
+import { PortError, unlessPortError } from "../../ports";
 import { requestLimiter } from "../../ports/requests";
-import { type PollResult, waitFor, withRetry, type NoAnswer } from "../../verify/wait-for";
+import { type NoAnswer, type PollResult, waitFor, withRetry } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
+import { clusterNow } from "../cluster-time";
 import { findNode } from "../drain/cordon";
+import { isCleared, isConfirmed } from "../failure/judge";
+import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
+import { addressOf } from "../follow-node";
 import { isReverting, isRolledBack, perRun, type RunState } from "../run-state";
 import { abortError } from "../stopping";
 import {
@@ -13,24 +20,18 @@ import {
   observedNodes,
   runsChange,
 } from "./changed-nodes";
+import { readLossControl } from "./loss-controls";
+import { lossError } from "./loss-error";
+import { listKnownTargets } from "./network-paths";
 import {
-  type Comparison,
   compareNode,
+  type Comparison,
   isLossAllowed,
   isNetworkUnproven,
   type NodeLoss,
   recordedLoss,
 } from "./node-losses";
-import { unlessPortError, PortError } from "../../ports";
-import { listKnownTargets } from "./network-paths";
-import type { Evidence, Regression } from "../../model/regression";
-import { isCleared, isConfirmed } from "../failure/judge";
-import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
-import { readLossControl } from "./loss-controls";
 import type { Selection, Signal, SignalReport } from "./signal";
-import { getOrCreate } from "../../model/memoize";
-import { lossError } from "./loss-error";
-import { clusterNow } from "../cluster-time";
 
 /** A changed node must keep its pod network and its inventory. */
 export const lossSignal: Signal = { observe };
@@ -121,7 +122,7 @@ function subjectsOf(run: RunState, changed: readonly ChangedNode[]): readonly Su
     if (before === undefined || live === undefined) return [];
     if (isDowngraded(run, each)) return [];
     if (!run.progress.upgraded.has(each.node) && isReplaced(each, live)) return [];
-    return { ...each, before, address: live.address };
+    return { ...each, before, address: addressOf(run, live) };
   });
 }
 

@@ -2,15 +2,15 @@ import type { Node } from "../../model/node";
 import { controlPlaneOf } from "../../model/snapshot";
 import { groupBy } from "../../model/text";
 import type { NetworkBaseline } from "../../model/unresolved";
+import { unlessPortError } from "../../ports";
 import type { Direction, NetworkPath, Probe } from "../../verify/pod-network";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
+import { findRegression } from "../failure/regressions";
+import { addressOf, locateNode } from "../follow-node";
 import { perRun, type RunState } from "../run-state";
 import { unchangedNodes } from "./changed-nodes";
 import { isExempt } from "./pod-faults";
-import { findRegression } from "../failure/regressions";
-import { unlessPortError } from "../../ports";
-import { respondingServers } from "../connection/known-nodes";
 
 // These bound the requests for one node, in a cluster of any size.
 const maxPods = 4;
@@ -175,11 +175,18 @@ function sendProbes(run: RunState, paths: readonly NetworkPath[]): Promise<Probe
     // The endpoint leads to the only control-plane node, even through a tunnel.
     const server =
       servers.length > 1 ? servers.find(({ name }) => name === path.server) : undefined;
-    const result = await unlessPortError(run.ports.kubernetes.probePod(path.pod, server?.address));
-    const responders = respondingServers(run);
-    if (result !== undefined && result !== "unknown") responders.add(path.server);
+    const { kubernetes, clock } = run.ports;
+    const { apiServers } = run.progress;
+    const result = await unlessPortError(
+      kubernetes.probePod(path.pod, server && addressOf(run, server)),
+    );
+    if (result !== undefined && result !== "unknown" && path.server !== "")
+      apiServers.noteResponse(path.server, clock.now());
+    // The caller repeats a probe that got no response.
+    if (result === undefined && server !== undefined && apiServers.hasResponded(server.name))
+      await locateNode(run, server);
     // This machine may have no route to the nodes' API servers. One that has never responded does not apply.
-    const isExpected = server === undefined || responders.has(path.server);
+    const isExpected = server === undefined || apiServers.hasResponded(path.server);
     return { ...path, result: result ?? (isExpected ? "no-answer" : "unknown") };
   });
   return Promise.all(probes);

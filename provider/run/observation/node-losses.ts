@@ -1,28 +1,22 @@
 import { acceptLossEntry } from "../../model/allow";
 import type { Node } from "../../model/node";
+import { type LossSignal, lossSignals, type Regression } from "../../model/regression";
 import { listed, nameOf } from "../../model/text";
-import {
-  type AcceptableLoss,
-  type ChangedNode,
-  type LossSignal,
-  lossSignals,
-  type NodeBaseline,
-} from "../../model/unresolved";
-import { unlessPortError, isPortError } from "../../ports";
+import type { AcceptableLoss, ChangedNode, NodeBaseline } from "../../model/unresolved";
+import { isPortError, unlessPortError } from "../../ports";
 import { compareInventory, describeLoss, type Loss } from "../../verify/compare-inventory";
 import {
   type Direction,
   type Probe,
-  summarizeProbes,
   requireAnswer,
+  summarizeProbes,
 } from "../../verify/pod-network";
-import { perRun, type RunState } from "../run-state";
-import { isProxyForbidden, measureNetwork, probeNetwork } from "./network-paths";
-import type { Regression } from "../../model/regression";
+import { withRetry } from "../../verify/wait-for";
+import { clusterNow } from "../cluster-time";
 import { findRegression } from "../failure/regressions";
 import { isOverruled } from "../overruling";
-import { clusterNow } from "../cluster-time";
-import { withRetry } from "../../verify/wait-for";
+import { perRun, type RunState } from "../run-state";
+import { isProxyForbidden, measureNetwork, probeNetwork } from "./network-paths";
 import { readInventory } from "./read-inventory";
 
 /** Something that a node had before its change, and lacks now. */

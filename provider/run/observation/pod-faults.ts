@@ -1,10 +1,13 @@
 import { knownAddOns } from "../../add-ons/catalogue";
 import { willFinish } from "../../add-ons/match";
 import { isLossAccepted } from "../../disruption/startup/exemptions";
+import { clusterWideChange } from "../../model/changes/kubernetes-change";
+import { installerContents } from "../../model/images";
 import { isSelected } from "../../model/kubernetes-objects";
 import { getOrCreate } from "../../model/memoize";
 import { hasClusterChanges } from "../../model/plan";
 import { groupBy, nameOf } from "../../model/text";
+import { minorDistance } from "../../model/version";
 import { isRollback } from "../../state/repair";
 import { describeUnreadyPod, isStalled } from "../../workloads/failing-pods";
 import { isActive, lastRunMsOf, type PodFacts, restartCount } from "../../workloads/pod";
@@ -15,7 +18,13 @@ import {
   workloadKey,
   workloadOf,
 } from "../../workloads/workload";
+import { continuedHop } from "../begun-hop";
+import { clusterNow } from "../cluster-time";
+import { pendingDamage } from "../damage";
 import { findPodRegression, isTestable } from "../failure/regressions";
+import { whyPatchStays } from "../kubernetes/patch-images";
+import { hasPodExpired } from "../late-failures";
+import { pendingKubernetes } from "../progress";
 import { perRun, type RunState } from "../run-state";
 import {
   extraPatienceMs,
@@ -24,14 +33,19 @@ import {
   unsteadinessOf,
 } from "../workloads/earlier-problems";
 import { expectedStartMs, needsOperator } from "../workloads/start-times";
-import { awaitingRepair, type ObservedNode, isClusterObserved } from "./changed-nodes";
 import {
+  awaitingRepair,
+  isClusterObserved,
+  type ObservedNode,
+  unrecordedNodes,
+} from "./changed-nodes";
+import {
+  hasTemplateRestarted,
   historyOf,
+  restartClock,
   restartHistory,
   trackPods,
   workingMs,
-  hasTemplateRestarted,
-  restartClock,
 } from "./pod-history";
 import { minSteadyMs, type Symptom, symptomOf } from "./pod-symptoms";
 import {
@@ -41,15 +55,6 @@ import {
   unhealthyTemplates,
   wasHealthy,
 } from "./working-templates";
-import { whyPatchStays } from "../kubernetes/patch-images";
-import { minorDistance } from "../../model/version";
-import { pendingKubernetes } from "../progress";
-import { pendingDamage } from "../damage";
-import { clusterNow } from "../cluster-time";
-import { hasPodExpired } from "../late-failures";
-import { installerContents } from "../../model/images";
-import { continuedHop } from "../begun-hop";
-import { clusterWideChange } from "../../model/changes/kubernetes-change";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
@@ -79,7 +84,8 @@ export async function observePods(
   run: RunState,
   changed: readonly ObservedNode[],
 ): Promise<PodObservation> {
-  const hosts = new Set(changed.map(({ node }) => node));
+  const unrecorded = changed.length > 0 ? await unrecordedNodes(run) : [];
+  const hosts = new Set([...changed.map(({ node }) => node), ...unrecorded]);
   for (const template of changed.flatMap(({ verified }) => verified.unhealthy))
     recordUnhealthy(run, template);
   const testedSince = controlPlaneTestStart(run);
@@ -237,7 +243,7 @@ export function isTestedByRevert(run: RunState, { pod, symptom }: PodFault): boo
 }
 
 export function hasRevertibleKubelet(run: RunState, pod: PodFacts): boolean {
-  const key = { signal: "pods", subject: templateKey(pod) };
+  const key = { signal: "pods", subject: templateKey(pod) } as const;
   if (!run.request.rollbackOnFailure || !isTestable(run, key)) return false;
   if (extraPatienceMs(run, pod) > 0) return false;
   const changed = run.progress.recordedHop?.nodes.find(({ node }) => node === pod.node);

@@ -1,23 +1,23 @@
-import { fieldsOf } from "../../model/fields";
-import { groupBy } from "../../model/text";
-import { failureReason, isCrashLooping } from "../../workloads/failing-pods";
-import { isServing, lastStartedAt, needsEviction, type PodFacts } from "../../workloads/pod";
-import { controllerOf, templateKey, workloadOf } from "../../workloads/workload";
-import { findPodRegression } from "../failure/regressions";
-import { perRun, type RunState } from "../run-state";
-import { newCachedReads } from "../workloads/cached-reads";
-import { predatesUpgrade, recordTemplate, unsteadinessOf } from "../workloads/earlier-problems";
-import { recordStartTime } from "../workloads/start-times";
-import { nodesWithChange, unchangedNodes } from "./changed-nodes";
-import { minSteadyMs } from "./pod-symptoms";
 import {
   begunRollouts,
   clusterWideChange,
   isSameWorkload,
 } from "../../model/changes/kubernetes-change";
+import { fieldsOf } from "../../model/fields";
+import { groupBy } from "../../model/text";
+import { failureReason, isCrashLooping } from "../../workloads/failing-pods";
+import { isServing, lastStartedAt, needsEviction, type PodFacts } from "../../workloads/pod";
+import { controllerOf, templateKey, workloadOf } from "../../workloads/workload";
 import { hasChangedKubernetes } from "../begun-hop";
 import { clusterNow } from "../cluster-time";
+import { findPodRegression } from "../failure/regressions";
 import { hasFailedLate, hasTemplateExpired } from "../late-failures";
+import { perRun, type RunState } from "../run-state";
+import { newCachedReads } from "../workloads/cached-reads";
+import { predatesUpgrade, recordTemplate, unsteadinessOf } from "../workloads/earlier-problems";
+import { recordStartTime } from "../workloads/start-times";
+import { nodesRunningChange, nodesWithChange, unchangedNodes } from "./changed-nodes";
+import { minSteadyMs } from "./pod-symptoms";
 
 /** By `templateKey`. */
 const memory = perRun(() => ({
@@ -48,6 +48,7 @@ export async function trackTemplates(
     clusterWideChange(progress.recordedHop) !== undefined
   )
     for (const { name } of run.snapshot.nodes) changed.add(name);
+  const noControls = progress.begun.length === 0 ? nodesRunningChange(run) : changed;
   const notWorking: string[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
     if (!hasChangedKubernetes(run)) initial.add(template);
@@ -59,7 +60,8 @@ export async function trackTemplates(
     // Later, a pod may also fail because a node that it needs is down.
     if (progress.begun.length === 0) {
       const isControl = (pod: PodFacts): boolean =>
-        pod.node !== "" && (!changed.has(pod.node) || predatesUpgrade(run, pod));
+        pod.node !== "" &&
+        (changed.has(pod.node) ? predatesUpgrade(run, pod) : !noControls.has(pod.node));
       if (siblings.filter(isControl).some((pod) => failureReason(pod, now) !== undefined)) {
         unhealthy.add(template);
         if (progress.recordedHop === undefined)

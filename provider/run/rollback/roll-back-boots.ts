@@ -1,30 +1,47 @@
 import type { Message } from "../../errors/message";
 import { UpgradeError } from "../../errors/upgrade-error";
+import { findPart, hasPart } from "../../model/changes/parts";
 import { isContained, runsWrongSystem } from "../../model/containment";
 import { attemptAnnotation, fallbackAnnotation } from "../../model/fallback";
 import type { Node } from "../../model/node";
-import type { OpenRollback } from "../../model/unresolved";
 import { listed } from "../../model/text";
+import type { OpenRollback } from "../../model/unresolved";
 import { nextRollbackStep } from "../../state/rollbacks";
 import { asWaiting, callFailedError } from "../../verify/wait-for";
+import { needsEviction } from "../../workloads/pod";
 import {
   recordActivation,
+  recordClearedChange,
   recordRollback,
   updateChangedNode,
-  recordClearedChange,
 } from "../begun-hop";
 import { requireHealthChecks } from "../checks";
-import { containOrWarn, settleService, hasFailingPinnedPod } from "../node/containment";
+import { findEtcdObstacle } from "../etcd/minor-rollback";
+import { isConfirmedOfPods, judge, type ObservedRegression } from "../failure/judge";
+import { concludedRegressions, judgedNodes, recordedRegressions } from "../failure/regressions";
+import { hasOldSystem } from "../follow-node";
+import { isBrokenVersion } from "../hop-policy";
+import { confirmSideBySide } from "../node/blame-nodes";
+import { outcomeOf } from "../node/changed-turns";
+import { containOrWarn, hasFailingPinnedPod, settleService } from "../node/containment";
+import { evacuateIsolatedNodes } from "../node/evacuate";
 import { saveEvidence } from "../node/evidence";
 import { annotate, recordAttempt } from "../node/fallback";
+import { copyEntriesToNodes } from "../node/node-copies";
+import { findFault, isHealthyNow } from "../node/node-faults";
 import type { NodeTurn } from "../node/node-turn";
-import { confirmSideBySide } from "../node/blame-nodes";
+import { releaseNodes } from "../node/release";
 import { closeHooks, returnToService, successOutcome, verify } from "../node/return-to-service";
-import { nodesWithChange } from "../observation/changed-nodes";
+import { nodesRunningChange, nodesWithChange } from "../observation/changed-nodes";
+import { requireNoLoss } from "../observation/detect-regressions";
+import { moveFailingPods, setTaints } from "../observation/move-pods";
 import { listTemplate } from "../observation/pod-signal";
-import { baselinePatch, releaseBaseline } from "../workloads/stored-baselines";
-import { requireRecovery } from "../workloads/workload-baseline";
 import type { RunState } from "../run-state";
+import { baselinePatch, releaseBaseline } from "../workloads/stored-baselines";
+import { removeTerminatedPods } from "../workloads/terminated-pods";
+import { requireRecovery } from "../workloads/workload-baseline";
+import type { UndoneChange } from "./end-rollback";
+import { noteRefusal, problemOf, summarize } from "./outcomes";
 import {
   describeTarget,
   newRollback,
@@ -33,30 +50,14 @@ import {
   revertNode,
   stagePrevious,
 } from "./roll-back-node";
-import { hasOldSystem } from "../follow-node";
-import { releaseNodes } from "../node/release";
-import { evacuateIsolatedNodes } from "../node/evacuate";
-import { requireNoLoss } from "../observation/detect-regressions";
-import { judge, isConfirmedOfPods, type ObservedRegression } from "../failure/judge";
-import { recordedRegressions, concludedRegressions } from "../failure/regressions";
-import { setTaints, moveFailingPods } from "../observation/move-pods";
-import { listSuspects, type Suspect } from "./suspects";
-import { outcomeOf } from "../node/changed-turns";
-import { noteRefusal, problemOf, summarize } from "./outcomes";
 import {
   concludeTests,
   retestHealthChecks,
   retestSignals,
   testedRegressions,
 } from "./rollback-test";
-import type { UndoneChange } from "./end-rollback";
-import { findFault, isHealthyNow } from "../node/node-faults";
+import { listSuspects, type Suspect } from "./suspects";
 import { tryRestoredNodes } from "./try-restored-nodes";
-import { needsEviction } from "../../workloads/pod";
-import { findPart, hasPart } from "../../model/changes/parts";
-import { findEtcdObstacle } from "../etcd/minor-rollback";
-import { removeTerminatedPods } from "../workloads/terminated-pods";
-import { isBrokenVersion } from "../hop-policy";
 
 /** Saves the logs of the suspected nodes, and contains each or records its rollback. */
 export async function applyRemedies(
@@ -67,6 +68,7 @@ export async function applyRemedies(
   if (run.progress.backup === undefined) return [];
   const suspects = listSuspects(run);
   const rollbacks: NodeRollback[] = [];
+  if (run.request.rollbackOnFailure) noteUnrecordedSuspects(run, suspects);
   for (const suspect of suspects) {
     const { name } = suspect.turn.node;
     await saveEvidence(run, name);
@@ -76,12 +78,21 @@ export async function applyRemedies(
     if (typeof rollback === "object") rollbacks.push(rollback);
     else await leave(suspect);
   }
+  if (!rollbacks.some(({ isOffline }) => isOffline)) await copyEntriesToNodes(run);
   await evacuateIsolatedNodes(run);
   if (rollbacks.length === 0) return [];
   // A node that cannot be rolled back must not hold up the others.
   const excused = suspects.map(({ turn }) => turn.node).filter(({ role }) => role === "worker");
   for (const { name } of excused) run.progress.nodes.excuse(name);
   return rollbacks;
+}
+
+function noteUnrecordedSuspects(run: RunState, suspects: readonly Suspect[]): void {
+  const changed = nodesRunningChange(run);
+  const names = judgedNodes(run, "reverted").filter(
+    (node) => changed.has(node) && suspects.every(({ turn }) => turn.node.name !== node),
+  );
+  for (const name of names) noteRefusal(run, name, "no record says what it had before");
 }
 
 /** A node that breaks after its verification, such as during a soak, is contained too. */

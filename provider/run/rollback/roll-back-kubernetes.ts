@@ -180,7 +180,7 @@ async function testRound(
     concludeTests(run, testedRegressions(run), "keeps-failing");
     return { problem: ofDataPath };
   }
-  for (const signal of ["data-path", "rollout"])
+  for (const signal of ["data-path", "rollout"] as const)
     concludeTests(run, testedRegressions(run, signal), "works");
 
   // Until the rollouts were complete, the restarted pods may have crashed again.
@@ -196,7 +196,7 @@ async function testRound(
     concludeTests(run, testedRegressions(run), "keeps-failing");
     return { confirmed, problem };
   }
-  for (const signal of ["workloads", "system"])
+  for (const signal of ["workloads", "system"] as const)
     concludeTests(run, testedRegressions(run, signal), "works");
   return { confirmed, problem: await retestHealthChecks(run) };
 }

@@ -1,9 +1,12 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { updateEvidence } from "../../model/regression";
+import { type SignalName, updateEvidence } from "../../model/regression";
+import { describeDuration, nameOf } from "../../model/text";
 import { unlessPortError } from "../../ports";
+import { waitFor } from "../../verify/wait-for";
 import { stallReason } from "../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../workloads/pod";
-import { requireHealthChecks, checksFailedError } from "../checks";
+import { templateKey } from "../../workloads/workload";
+import { checksFailedError, requireHealthChecks } from "../checks";
 import { isConfirmed, needsRollbackTest, type ObservedRegression } from "../failure/judge";
 import {
   concludedRegressions,
@@ -12,17 +15,15 @@ import {
   reportRegression,
 } from "../failure/regressions";
 import { failsHealthCheck } from "../node/blame-health-checks";
-import { moveFailingPods } from "../observation/move-pods";
 import { retestRegression } from "../observation/detect-regressions";
+import { moveFailingPods } from "../observation/move-pods";
+import { isExempt } from "../observation/pod-faults";
+import { workingMs } from "../observation/pod-history";
+import { steadyMsFor } from "../observation/pod-symptoms";
 import { wasHealthy } from "../observation/working-templates";
 import type { RunState } from "../run-state";
 import { isAsUnsteadyAsBefore } from "../workloads/earlier-problems";
 import { problemOf } from "./outcomes";
-import { waitFor } from "../../verify/wait-for";
-import { templateKey } from "../../workloads/workload";
-import { steadyMsFor } from "../observation/pod-symptoms";
-import { workingMs } from "../observation/pod-history";
-import { describeDuration, nameOf } from "../../model/text";
 
 const restartMs = 120_000;
 const maxSteadyMs = 300_000;
@@ -37,7 +38,10 @@ export interface Retest {
 }
 
 /** The open regressions for which a rollback is the counter-test. */
-export function testedRegressions(run: RunState, signal?: string): readonly ObservedRegression[] {
+export function testedRegressions(
+  run: RunState,
+  signal?: SignalName,
+): readonly ObservedRegression[] {
   return concludedRegressions(run)
     .filter(needsRollbackTest)
     .filter((each) => signal === undefined || each.signal === signal);
@@ -86,7 +90,9 @@ export async function restartCrashedPods(run: RunState): Promise<readonly PodFac
   const pods = (await unlessPortError(run.ports.kubernetes.listPods({}))) ?? [];
   const isReplaced = (pod: PodFacts): boolean => pod.controller !== undefined && !pod.isMirror;
   const crashed = pods
-    .filter((pod) => isActive(pod) && isReplaced(pod) && wasHealthy(run, pod))
+    .filter(
+      (pod) => isActive(pod) && isReplaced(pod) && wasHealthy(run, pod) && !isExempt(run, pod),
+    )
     .filter((pod) => stallReason(pod) === "CrashLoopBackOff" && !isAsUnsteadyAsBefore(run, pod));
   if (crashed.length > 0) await moveFailingPods(run, crashed);
   return crashed;

@@ -1,21 +1,26 @@
+import { kubeletDrainNames } from "../../model/changes/node-patches";
+import { isHealthyNode } from "../../model/damage";
 import { rebootedNames } from "../../model/plan";
+import { isFailing } from "../../model/regression";
 import { nameOf } from "../../model/text";
 import { withRetry } from "../../verify/wait-for";
-import { requireConditions } from "../require-conditions";
+import { isCrashLooping } from "../../workloads/failing-pods";
+import { isActive, type PodFacts } from "../../workloads/pod";
+import { workloadKey, workloadOf } from "../../workloads/workload";
+import { clusterNow } from "../cluster-time";
+import { pressureHasEnded } from "../conditions/node-pressure";
+import { pendingDamage } from "../damage";
 import { drainIsUnblocked } from "../drain/await-drainable";
-import { awaitRebuilds } from "../workloads/protect-storage";
-import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
+import { recordExcusedPdbs } from "../drain/excused-pdbs";
+import { leavingStrandedPods } from "../drain/stranded-pods";
+import { recordedRegressions } from "../failure/regressions";
+import { hopPolicy } from "../hop-policy";
+import { requireNoKnownFault } from "../observation/detect-regressions";
+import { requireConditions } from "../require-conditions";
 import { requireNothing, type RunState, type Step } from "../run-state";
 import { recordCrashingPods } from "../workloads/crashing-pods";
-import { requireNoKnownFault } from "../observation/detect-regressions";
-import { pressureHasEnded } from "../conditions/node-pressure";
-import { kubeletDrainNames } from "../../model/changes/node-patches";
-import { leavingStrandedPods } from "../drain/stranded-pods";
-import { isFailing } from "../../model/regression";
-import { recordedRegressions } from "../failure/regressions";
-import { pendingDamage } from "../damage";
-import { recordExcusedPdbs } from "../drain/excused-pdbs";
-import { hopPolicy } from "../hop-policy";
+import { awaitRebuilds } from "../workloads/protect-storage";
+import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
 export const checkDrains: Step = {
@@ -86,6 +91,7 @@ export async function recordEarlierProblems(
       const pods = await kubernetes.listPods({});
       recordCrashingPods(run, pods);
       recordExcusedPdbs(run, blocking);
+      recordDeclaredRepair(run, pods);
       const unready = hasLeftoverCordon ? [] : pods.filter(({ ready }) => !ready);
       return {
         blockingPdbs: new Set(blocking.map(nameOf)),
@@ -93,4 +99,19 @@ export async function recordEarlierProblems(
       };
     },
   });
+}
+
+/** The repair's first job decides. A later one would also excuse what the repair itself has broken. */
+function recordDeclaredRepair(run: RunState, pods: readonly PodFacts[]): void {
+  const { progress, planned, before } = run;
+  const { kind } = planned.plan.hops.find(({ repairs }) => repairs !== undefined) ?? {};
+  if (kind === undefined || progress.recordedHop?.declaredRepair !== undefined) return;
+  const failing = pods.filter(
+    (pod) => isActive(pod) && (!pod.ready || isCrashLooping(pod, clusterNow(run))),
+  );
+  progress.declaredRepair = {
+    kind,
+    nodes: before.nodes.filter((node) => !isHealthyNode(node)).map(({ name }) => name),
+    workloads: [...new Set(failing.map((pod) => workloadKey(workloadOf(pod))))],
+  };
 }

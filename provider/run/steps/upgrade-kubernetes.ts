@@ -1,39 +1,44 @@
+import type { Node } from "../../model/node";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../model/snapshot";
 import { minorDistance, type Version } from "../../model/version";
 import {
-  recordChange,
   continuedHop,
   forgetChangedNodes,
+  recordChange,
   recordCheckedControlPlane,
 } from "../begun-hop";
-import { merge, storeBaselines } from "../workloads/stored-baselines";
+import { awaitNodeConditions } from "../conditions/node-conditions";
 import { renewBackup } from "../etcd/backup";
-import { guardEtcd, awaitEtcdHealth } from "../etcd/quorum";
-import { pendingKubernetes, pendingKubelets } from "../progress";
+import { awaitEtcdHealth, guardEtcd } from "../etcd/quorum";
+import { hopPolicy, noteEarlierFailures } from "../hop-policy";
+import { pullAll } from "../images/pull-image";
+import { patchControlPlane } from "../kubernetes/patch-control-plane";
+import { applyManifests, prepareManifests, warnOfManifests } from "../manifests/apply-manifests";
+import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
+import { requireNoPodDown } from "../manifests/pods-down";
+import { recordedRollouts } from "../manifests/record-rollouts";
+import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
+import { recordApiServer } from "../observation/api-server-signal";
+import { runsChange } from "../observation/changed-nodes";
+import {
+  acceptStaticPods,
+  requireApiServer,
+  requireChangedNodesHealthy,
+} from "../observation/detect-regressions";
+import { pendingKubelets, pendingKubernetes } from "../progress";
 import {
   requireBackup,
   requireControlPlaneNode,
+  requireNothing,
   type RunState,
   type Step,
-  requireNothing,
 } from "../run-state";
 import { throwIfStopped } from "../stopping";
-import { patchControlPlane } from "../kubernetes/patch-control-plane";
-import { recordEarlierProblems } from "./check-drains";
-import { recordBaseline, listMissingKeys } from "../workloads/workload-baseline";
+import { merge, storeBaselines } from "../workloads/stored-baselines";
+import { listMissingKeys, recordBaseline } from "../workloads/workload-baseline";
 import { backUpEtcd } from "./back-up";
-import { requireChangedNodesHealthy, acceptStaticPods } from "../observation/detect-regressions";
-import { runsChange } from "../observation/changed-nodes";
-import { applyManifests, warnOfManifests, prepareManifests } from "../manifests/apply-manifests";
-import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
-import { awaitNodeConditions } from "../conditions/node-conditions";
-import type { Node } from "../../model/node";
+import { recordEarlierProblems } from "./check-drains";
 import { repairFailedKubelets } from "./upgrade-kubelets";
-import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
-import { recordedRollouts } from "../manifests/record-rollouts";
-import { pullAll } from "../images/pull-image";
-import { requireNoPodDown } from "../manifests/pods-down";
-import { hopPolicy, noteEarlierFailures } from "../hop-policy";
 
 // talosctl waits for kube-proxy and the network plugin, which are replaced one node at a time.
 const minTimeoutMs = 3_600_000;
@@ -75,8 +80,14 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   if (components.some(({ version }) => minorDistance(version, change.to) > 0))
     await requireUpgradeChecks(run, change);
   await patchControlPlane(run, change.to, {
-    before: (node) => checkBeforeChange(run, node),
-    after: ({ name }) => acceptStaticPods(run, name),
+    before: async (node) => {
+      await checkBeforeChange(run, node);
+      await recordApiServer(run, node);
+    },
+    after: async ({ name }) => {
+      await requireApiServer(run, name);
+      await acceptStaticPods(run, name);
+    },
   });
   await awaitEtcdHealth(run);
   await checkBeforeChange(run, requireControlPlaneNode(run));

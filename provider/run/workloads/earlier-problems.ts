@@ -11,13 +11,16 @@ import { isActive, type PodFacts } from "../../workloads/pod";
 import { isSystemTemplate, templateKey } from "../../workloads/workload";
 import { recordHopFacts } from "../begun-hop";
 import { clusterNow } from "../cluster-time";
+import { nodesRunningChange } from "../observation/changed-nodes";
 import type { RunState } from "../run-state";
 
 /** Call with the pods of all nodes. Once an upgrade has changed something, that may be what their status shows. */
 export function noteUnsteadyPods(run: RunState, pods: readonly PodFacts[]): void {
   if (run.progress.recordedHop !== undefined) return;
   run.progress.upgradeBeganAt = Math.round(clusterNow(run));
-  for (const neighbours of groupBy(pods.filter(isActive), ({ node }) => node).values()) {
+  const changed = nodesRunningChange(run);
+  const controls = pods.filter((pod) => isActive(pod) && !changed.has(pod.node));
+  for (const neighbours of groupBy(controls, ({ node }) => node).values()) {
     for (const pod of neighbours) {
       const unsteadiness = findUnsteadiness(pod, neighbours, clusterNow(run));
       if (unsteadiness !== undefined && !isSystemTemplate(templateKey(pod)))

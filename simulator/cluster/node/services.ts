@@ -191,8 +191,10 @@ function serviceProblems(node: SimulatedNode): string {
 function staticPodProblems(node: SimulatedNode): string {
   const problems: string[] = [];
   if (!node.reportsStaticPods) return "";
+  const isStarved = node.staticPods.get("kube-apiserver")?.isStarvingScheduler === true;
   for (const [name, pod] of node.staticPods)
-    if (!isReportedReady(pod)) problems.push(`kube-system/${name}-${node.name} not ready`);
+    if (!isReportedReady(pod) || (isStarved && name === "kube-scheduler"))
+      problems.push(`kube-system/${name}-${node.name} not ready`);
   return problems.join(", ");
 }
 

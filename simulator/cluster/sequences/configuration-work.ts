@@ -161,6 +161,9 @@ export function runStaticPods(sim: SimulatedCluster, node: SimulatedNode): void 
   notifyListeners(sim, { kind: "node", node: node.name });
 }
 
+/** By then, a scheduler without its API server has lost its lease or has failed to fill its caches. */
+const schedulerPatienceMs = 120_000;
+
 /** Replaces a static pod and waits until it is Ready. A newer configuration supersedes the restart. */
 export function* restartStaticPod(
   sim: SimulatedCluster,
@@ -174,6 +177,7 @@ export function* restartStaticPod(
   if (stopped !== undefined) {
     stopped.isRestarting = true;
     delete stopped.isReportedEarly;
+    delete stopped.isStarvingScheduler;
   }
   setReady(sim, node, component, false);
   yield (staticPodRestart * 2) / 3;
@@ -184,8 +188,14 @@ export function* restartStaticPod(
   if (component === "kube-apiserver" && apiServerStart > 0) {
     pod.isReportedEarly = !isAtLeastMinor(node.running.talosVersion, 14);
     setReady(sim, node, component, false);
-    yield apiServerStart;
+    yield Math.min(apiServerStart, schedulerPatienceMs);
+    if (apiServerStart > schedulerPatienceMs && node.componentVersions[component] === version) {
+      pod.isStarvingScheduler = true;
+      setReady(sim, node, component, false);
+      yield apiServerStart - schedulerPatienceMs;
+    }
     if (node.componentVersions[component] !== version) return;
+    delete pod.isStarvingScheduler;
   }
   delete pod.isRestarting;
   setReady(sim, node, component, startContainer(sim, node, component));

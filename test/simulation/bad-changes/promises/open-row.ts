@@ -1,9 +1,11 @@
 import { createHash } from "node:crypto";
 import type { Properties } from "../../../../provider/lifecycle/engine/properties";
+import { disableKubeProxy } from "../../../../simulator/cluster/add-ons/disabled-components";
 import { pauseImage } from "../../../../simulator/cluster/add-ons/install-objects";
 import { isActive, isPodReady } from "../../../../simulator/cluster/kubernetes/read-objects";
 import { connectionOf } from "../../../../simulator/in-process/connection";
 import { taintedNodes } from "../../../../simulator/invariants/conduct";
+import { imposeCondition } from "../../connection/conditions";
 import type { JobResult } from "../../simulated-stack";
 import {
   type ApplicationStack,
@@ -14,13 +16,11 @@ import {
 import { cordonedNodes } from "../breakages";
 import { breakRunningVersion } from "./broken-versions";
 import { culprits } from "./culprits";
+import { type Exposure, trackExposure } from "./exposure";
 import { changedImages, type Image, readImages } from "./images";
 import { initialVersions, settingsOf } from "./requests";
 import type { Row } from "./row";
 import { type IsShowing, type Scene, symptoms } from "./symptoms";
-import { type Exposure, trackExposure } from "./exposure";
-import { disableKubeProxy } from "../../../../simulator/cluster/add-ons/disabled-components";
-import { imposeCondition } from "../../connection/conditions";
 
 /** A preview and its update, with what the simulator saw of them. */
 export interface Job extends JobResult {
@@ -52,12 +52,13 @@ export interface OpenRow extends Scene {
 export type Log = (line: string) => void;
 
 /** A healthy cluster with its stack, whose next upgrade has the row's fault. */
-export async function openRow(row: Row, log?: Log): Promise<OpenRow> {
+export async function openRow(row: Row, log?: Log, { isCut = false } = {}): Promise<OpenRow> {
   let failsCheck = (): boolean => false;
   const talosctl: OpenRow["talosctl"] = { fails: () => false };
   const failedCommands: string[] = [];
   const stack = await stackWithApplications(row.shape, settingsOf(row), 1, {
     running: initialVersions(row),
+    isCut,
     onLine: ({ at, text }) => log?.(`${Math.round(at / 1_000)}s ${text}`),
     commandFails: () => failsCheck(),
     talosctlFails: (command) => {

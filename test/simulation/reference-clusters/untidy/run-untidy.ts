@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import semver from "semver";
+import { hourMs, minuteMs, requests, running, type UntidyScenario } from "./scenario";
 import { imageVersion } from "../../../../simulator/cluster/compatibility";
 import { addOperator } from "../../../../simulator/cluster/reconcile";
 import type { SimulatedCluster, SimulatedNode } from "../../../../simulator/cluster/types";
 import { existingStack } from "../../cases/existing-stack";
+import { imposeCondition } from "../../connection/conditions";
 import { referenceClusters } from "../clusters";
 import { disturbCluster, healthChecksFor } from "./disturb-cluster";
-import { hourMs, minuteMs, requests, running, type UntidyScenario } from "./scenario";
 import { leadMs, longAgoMs } from "./schedule";
-import { imposeCondition } from "../../connection/conditions";
 
 export const templateSettings = {
   rollbackOnFailure: true,
@@ -28,8 +28,9 @@ export interface UntidyResult {
 export async function runUntidy(
   scenario: UntidyScenario,
   log?: (line: string) => void,
+  { isCut = false } = {},
 ): Promise<UntidyResult> {
-  const stack = await openCluster(scenario, log);
+  const stack = await openCluster(scenario, log, isCut);
   const { sim, clock } = stack;
   const { disturbances, connection } = scenario;
   if (connection) imposeCondition(sim, connection.condition, connection.seed);
@@ -79,11 +80,16 @@ export async function runUntidy(
   return { codes, reverts, errors };
 }
 
-async function openCluster({ cluster }: UntidyScenario, log?: (line: string) => void) {
+async function openCluster(
+  { cluster }: UntidyScenario,
+  log: ((line: string) => void) | undefined,
+  isCut: boolean,
+) {
   const reference = referenceClusters.find(({ name }) => name === cluster);
   const [controlPlanes, workers] = cluster.split("+").map(Number);
   const options = reference?.options ?? { controlPlanes, workers };
   const stack = await existingStack({ ...options, ...running }, running, {
+    isCut,
     onLine: ({ at, text }) => log?.(`${Math.round(at / 1_000)}s ${text}`),
   });
   reference?.install(stack.sim, (...choices) => (choices[0] ?? assert.fail())[1]);

@@ -4,11 +4,12 @@ import { kubeletPatches } from "../../../../provider/model/changes/node-patches"
 import type { KubernetesImages, Node } from "../../../../provider/model/node";
 import type { BegunHop, ChangedNode } from "../../../../provider/model/unresolved";
 import { kubeletForNewNodes } from "../../../../provider/plan/running-versions";
+import { fitHop } from "../../../../provider/state/fit-hop";
 import { findOperatorRejection } from "../../../../provider/state/held-kubernetes";
-import { fitHop, hopSchema, readHop } from "../../../../provider/state/recorded-hop";
+import { hopSchema, readHop } from "../../../../provider/state/recorded-hop";
+import { findRejections } from "../../../../provider/state/rejections";
 import { rowsOf } from "../../../support/rows-of";
 import { buildNode, snapshotOf } from "../../../support/snapshot-builder";
-import { findRejections } from "../../../../provider/state/rejections";
 
 const repository = "registry.example.org:5000/kubelet";
 const patched = { kind: "kubelet", previousTags: { kubelet: "v1.34.1" } } as const;

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
-import { parseRecord, recordText } from "../../../../provider/state/run-record";
 import type { BegunHop } from "../../../../provider/model/unresolved";
-import { buildRecord } from "./build-record";
-import { convertVerdicts } from "../../../../provider/state/recorded-regressions";
+import { parseRecord, recordText } from "../../../../provider/state/run-record";
 import { findWayBack } from "../../../../provider/state/way-back";
+import { buildRecord } from "./build-record";
 
 const node = {
   node: "worker-1",
@@ -47,24 +46,6 @@ describe("the hop in a run record", () => {
     assert.deepEqual(parseRecord(recordText(record)), record);
   });
 
-  const keys = Array.from({ length: 500 }, (_, index) => `Deployment default/app-${index}`);
-  const fit = (facts: Partial<BegunHop>) =>
-    parseRecord(recordText(buildRecord({ hop: { ...hop, ...facts } })))?.hop;
-
-  it("stores no part of the workloads that had failed before a repair, if they are too many", () => {
-    const others = { nodes: ["worker-1"], regressions: [] };
-    const stored = fit({ earlierFailures: { ...others, workloads: keys } });
-    assert.deepEqual(stored?.earlierFailures, others);
-  });
-
-  it("keeps a late failure, however many templates were broken before", () => {
-    const late = { template: "late", hasFailedLate: true } as const;
-    const broken = keys.map((template) => ({ template, wasBroken: true as const }));
-    const { unsteadyTemplates = [] } = fit({ unsteadyTemplates: [...broken, late] }) ?? {};
-    assert.deepEqual(unsteadyTemplates[0], late);
-    assert.ok(unsteadyTemplates.length < broken.length);
-  });
-
   it("keeps the way back of a rollback that 0.6.0 has begun", () => {
     const nodes = [{ node: "worker-1", from: "1.13.2", systemUuid: "ab" }];
     const reverts = { kind: "talos", failed: "1.13.9", from: "1.13.4", nodes };
@@ -73,18 +54,6 @@ describe("the hop in a run record", () => {
       { kind: "talos", from: "1.13.4", to: "1.13.9" },
       { kind: "talos", from: "1.13.2", to: "1.13.9" },
     ]);
-  });
-
-  it("drops the baselines of old healthy nodes before it drops a node", () => {
-    const network = { servers: ["cp-1"], peers: [], templates: ["x".repeat(1_000)] };
-    const healthy = { ...node, before: { at: 1, bootId: "boot", network } };
-    const broken = { ...healthy, node: "broken" };
-    const regressions = convertVerdicts({ ...broken, loss: { signal: "link", isGuilty: true } });
-    const nodes = [broken, ...Array.from({ length: 40 }, () => healthy)];
-    const kept =
-      parseRecord(recordText(buildRecord({ hop: { ...hop, nodes, regressions } })))?.hop?.nodes ??
-      [];
-    assert.deepEqual([kept.length, kept[0], kept[1], kept.at(-1)], [41, broken, node, healthy]);
   });
 
   const { failure: _, ...withoutFailure } = hop;
@@ -98,17 +67,6 @@ describe("the hop in a run record", () => {
   it("does not get a failure that did not count for it", () => {
     const record = buildRecord({ hop: withoutFailure, failure: "HEALTH_CHECK_CLOSED" });
     assert.deepEqual(parseRecord(recordText(record)), record);
-  });
-
-  it("keeps its newest nodes in a large cluster", () => {
-    const image = "x".repeat(500);
-    const nodes = Array.from({ length: 500 }, (_, index) => ({
-      ...node,
-      node: `w${index}`,
-      image,
-    }));
-    const parsed = parseRecord(recordText(buildRecord({ hop: { ...hop, nodes } })));
-    assert.equal(parsed?.hop?.nodes.at(-1)?.node, "w499");
   });
 
   for (const [what, change, expected] of [

@@ -5,6 +5,7 @@ import {
   convertVerdicts,
   fitRegressions,
   regressionsSchema,
+  storableRegression,
 } from "../../../../provider/state/recorded-regressions";
 
 describe("the regressions in a run record", () => {
@@ -20,7 +21,7 @@ describe("the regressions in a run record", () => {
     const others = Array.from({ length: 500 }, (_, index) =>
       withoutEvidence({ ...confirmed, subject: `${index}` }),
     );
-    const text = JSON.stringify(fitRegressions([...others, confirmed]));
+    const text = JSON.stringify(fitRegressions([...others, confirmed].map(storableRegression)));
     assert.ok(text.length < 6_200);
     assert.equal(regressionsSchema.parse(JSON.parse(text))[0]?.subject, "last");
   });

@@ -8,12 +8,17 @@ function seen(
   more: Partial<ObservedRegression> = {},
 ): readonly ObservedRegression[] {
   const evidence = { withChange: "keeps-failing", withoutChange } as const;
-  const regression = { signal: "pod-network", subject: "w-1", nodes: ["w-1"], symptom: "" };
+  const regression = {
+    signal: "pod-network",
+    subject: "w-1",
+    nodes: ["w-1"],
+    symptom: "",
+  } as const;
   return [{ ...regression, impact: "node", evidence, ...more }];
 }
 
 const held = { hasHelped: true, isHeld: true, isPartial: false };
-const web = { signal: "pods", workload: "Deployment shop/web" };
+const web = { signal: "pods", workload: "Deployment shop/web" } as const;
 
 const cases: readonly (readonly [Partial<HeadlineFacts>, string | undefined])[] = [
   [{}, "Talos 1.13.14 cut the pod network of w-1. That node was rolled back."],

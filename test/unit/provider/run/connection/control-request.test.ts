@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { type KubernetesApi, PortError, type TalosApi } from "../../../../../provider/ports";
 import {
   controlRequest,
+  isOutageOfQuorum,
   mayHaveLostApi,
 } from "../../../../../provider/run/connection/control-request";
 
@@ -68,5 +69,25 @@ describe("mayHaveLostApi", () => {
         hasServed: state.includes("reached"),
       }));
       assert.equal(mayHaveLostApi(nodes), expected);
+    });
+});
+
+describe("isOutageOfQuorum", () => {
+  const states = {
+    up: { isDown: false, isAwaited: false },
+    off: { isDown: true, isAwaited: false },
+    ours: { isDown: false, isAwaited: true },
+  };
+  for (const [members, expected] of [
+    [["up", "off", "off"], true],
+    [["up", "off", "ours"], true],
+    [["up", "up", "off"], false],
+    [["up", "ours", "ours"], false],
+    [["ours"], false],
+    [["up", "up", "up", "off", "off"], false],
+    [["up", "up", "ours", "off", "off"], true],
+  ] as const)
+    it(`is ${expected} for ${members.join(", ")}`, () => {
+      assert.equal(isOutageOfQuorum(members.map((each) => states[each])), expected);
     });
 });

@@ -8,7 +8,7 @@ const subjects = {
   "a workload": { signal: "pods", subject: "ReplicaSet default/web-5d7" },
   "one old pod": { signal: "pods", subject: "ReplicaSet default/web-5d7", mayBeTransient: true },
   "a health check": { signal: "health-check", subject: "w-1" },
-};
+} as const;
 
 function regression(name: keyof typeof subjects, withoutChange: Evidence["withoutChange"]) {
   const evidence = { withChange: "keeps-failing", withoutChange } as const;
