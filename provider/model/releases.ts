@@ -142,6 +142,8 @@ export interface Advisory {
   readonly hazard?: Hazard;
   /** `<from>` and `<to>` are replaced by the minors before and after the change. */
   readonly message: string;
+  /** One sentence with the consequence, for a crowded screen. */
+  readonly summary?: string | undefined;
   /** `<addresses>` is replaced by the addresses of the affected nodes, separated by spaces. */
   readonly remedy: string;
   /** `remove-fields`: the finding ends with the commands that delete the fields that met the condition. */

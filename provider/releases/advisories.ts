@@ -136,10 +136,9 @@ function moveOf(
 function withMinors(advisory: Advisory, moves: readonly Move[]): Advisory {
   const from = minorOf(lowestVersion(moves.map((move) => move.from)) ?? "");
   const to = minorOf(highestVersion(moves.map((move) => move.to)) ?? "");
-  return {
-    ...advisory,
-    message: advisory.message.replaceAll("<from>", from).replaceAll("<to>", to),
-  };
+  const fillIn = (text: string): string => text.replaceAll("<from>", from).replaceAll("<to>", to);
+  const { message, summary } = advisory;
+  return { ...advisory, message: fillIn(message), ...(summary && { summary: fillIn(summary) }) };
 }
 
 interface AffectedNode {
@@ -195,7 +194,7 @@ function withDeletion(patch: Patch, [key, ...rest]: readonly string[]): Patch {
 /** One finding for all nodes. */
 export function advisoryFinding(match: AdvisoryMatch): Finding {
   const { advisory, remedy = advisory.remedy, commands = [], fixedTalos } = match;
-  const { code, severity, hazard, message, source } = advisory;
+  const { code, severity, hazard, message, summary, source } = advisory;
   const sentences = [
     remedy,
     ...(hazard !== undefined && severity === "blocker" ? [msg`Then ${addToAllow(hazard)}.`] : []),
@@ -210,6 +209,9 @@ export function advisoryFinding(match: AdvisoryMatch): Finding {
     severity,
     message: `${message}${describeNodes(match)}`,
     remedy: joinMessages(sentences, " "),
+    // What could not be checked must not read as certain.
+    ...(summary !== undefined && match.isCertain && { summary }),
+    ...(severity !== "blocker" && commands.length === 0 && { shortRemedy: remedy }),
     ...(advisory.when && { objects: match.nodes.map((name) => ({ kind: "Node", name })) }),
   };
 }

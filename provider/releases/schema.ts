@@ -232,6 +232,7 @@ const advisory = object(
     severity: oneOf(["blocker", "warning", "note"]),
     hazard: oneOf(hazards).optional(),
     message: text,
+    summary: text.optional(),
     remedy: text,
     fix: z.literal("remove-fields", { error: "must be remove-fields" }).optional(),
     source: z.url({ protocol: /^https?$/, error: "must be an http or https URL" }),
