@@ -45,21 +45,33 @@ export function explain(
   values: object,
 ): { readonly title: string; readonly why: Message; readonly next: Message } {
   const { title, why, next, accept } = catalogue[code] as ErrorEntry<object>;
-  const { headline, wayBack = "", moreAdvice = "", allowed, allowedFor } = values as ErrorValues;
+  const { headline, otherCauses, allowed, allowedFor } = values as ErrorValues;
+  const { firstAdvice = "", wayBack = "", moreAdvice = "" } = values as ErrorValues;
   // After `withAllowed`, advice that names a hazard ends with the command that allows it.
   const own =
     typeof allowed === "string"
       ? withAllowCommand(next(values), wordsOf(allowed), wordsOf(allowedFor))
       : next(values);
-  const advice = [msg`${wayBack}`, own, msg`${moreAdvice}`, accept?.(values) ?? ""];
+  const advice = [
+    msg`${firstAdvice}`,
+    msg`${wayBack}`,
+    own,
+    msg`${moreAdvice}`,
+    accept?.(values) ?? "",
+  ];
   return {
     title: typeof headline === "string" ? headline : title,
-    why: why(values),
+    why: otherCauses === undefined ? why(values) : msg`${why(values)} ${otherCauses}`,
     next: joinMessages(
       advice.filter((each) => each !== ""),
       "\n",
     ),
   };
+}
+
+/** The remedy of the error itself, without a way back and without the offer to accept the damage. */
+export function remedyOf(code: ErrorCode, values: object): Message {
+  return (catalogue[code] as ErrorEntry<object>).next(values);
 }
 
 function wordsOf(value: unknown): readonly string[] {

@@ -80,6 +80,16 @@ export class UpgradeError extends Error {
     return copy(this, { values: wayBack ? { wayBack } : {} });
   }
 
+  /** A copy whose advice starts with this text, even before the way back. @internal */
+  withFirstAdvice(firstAdvice: Message): UpgradeError {
+    return copy(this, { values: { firstAdvice } });
+  }
+
+  /** A copy that stands for all these errors, and whose explanation continues with this text. @internal */
+  withOtherCauses(otherCauses: Message, all: readonly UpgradeError[]): UpgradeError {
+    return copy(this, { values: { otherCauses }, cause: new AggregateError(all) });
+  }
+
   /** A copy whose advice continues with this text, if there is any. */
   withAdvice(moreAdvice: Message | undefined): UpgradeError {
     return copy(this, { values: moreAdvice ? { moreAdvice } : {} });
@@ -150,7 +160,18 @@ export function adviceOf(code: ErrorCode, values: ErrorValues): Message {
   return withToolCommands(explain(code, values).next);
 }
 
-/** The message without "Changed so far", for warnings: the changes are known only when the run ends. */
+/** What happened and why, for a warning or another error. It has no code, because a failure prints only one. */
+export function quoteError({ code, values, explanation }: UpgradeError): Message {
+  return shorten(msg`${explain(code, values).title} ${explanation}`);
+}
+
+/** `quoteError` with the remedy, where no other message gives it. */
+export function quoteWithAdvice(error: UpgradeError): Message {
+  const advice = adviceOf(error.code, redactValues(error.values));
+  return shorten(withAddresses(msg`${quoteError(error)} ${advice}`, error.nodes));
+}
+
+/** The message without "Changed so far", which is known only when a run ends. */
 export function withoutChanges(error: UpgradeError): Message {
   const { code, values, nodes } = error;
   return shorten(withAddresses(describeError(code, redactValues(values), undefined), nodes));

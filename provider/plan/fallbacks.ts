@@ -22,7 +22,13 @@ import {
 import { refuse, allowLine } from "./refusal";
 import { byName } from "../model/text";
 import { parseVersion } from "../model/version";
-import { acceptingNames, type AllowFields, isReleased, releasingEntries } from "../model/allow";
+import {
+  acceptingNames,
+  type AllowFields,
+  commandToAllow,
+  isReleased,
+  releasingEntries,
+} from "../model/allow";
 import { describeEntries } from "../errors/allow-entries";
 
 /** The rejections, and the fallbacks that they do not cover, sorted by node name. */
@@ -117,12 +123,20 @@ export function fallbackRefusals(
         how: clauses[kind],
         ...(rejection.part && { part: rejection.part }),
         image: describeImage(rejection),
+        ...describePrevious(rejection),
         line,
+        command: commandToAllow(request, [...missing, ...entries]),
         effect: describeEntries(releasingEntries(rejection, request)),
       },
       ...(rejection.acceptedBy === undefined && { retry: acceptingNames(rejection)[0] }),
     });
   });
+}
+
+/** Nothing for a failure that came with another image or configuration of the same version. */
+function describePrevious({ image, part, from }: Rejection): { readonly previous?: string } {
+  if (from === undefined || installerContents(image).version === from) return {};
+  return { previous: `${part === undefined ? "Talos" : "Kubernetes"} ${from}` };
 }
 
 function describeImage({ image, part, kind, from }: Rejection): string {

@@ -1,6 +1,6 @@
 import { describeCrash } from "../errors/crash";
 import { msg, joinMessages, type Message } from "../errors/message";
-import { UpgradeError, withoutChanges } from "../errors/upgrade-error";
+import { UpgradeError } from "../errors/upgrade-error";
 import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
 import { diagnose, factsOfFailure, recordDiagnosis } from "./advice/diagnose";
 import { explainFailure } from "./advice/explain-failure";
@@ -57,6 +57,7 @@ import { measureClusterTime } from "./cluster-time";
 import { withAllowScope } from "../plan/allow-scope";
 import { allowEntries } from "../model/allow";
 import { describeEffects, rememberStart } from "./allow-effects";
+import { warnOfError } from "./warn-of-error";
 import { guardRun } from "./connection/guard-run";
 
 /**
@@ -123,7 +124,7 @@ async function upgradeOrRollBack(
     const failure = blameOtherWriter(run, await verifyBeforeStop(run, toUpgradeError(error)));
     rememberAcceptingEntries(run, failure);
     return rollBackAfter(run, failure).catch((reason: unknown) => {
-      run.ports.reporter.warn(msg`The rollback failed: ${withoutChanges(toUpgradeError(reason))}`);
+      warnOfError(run, "The rollback failed:", toUpgradeError(reason));
       return failure;
     });
   }
@@ -296,11 +297,11 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
 }
 
 /** A clean-up that fails must not replace the error that explains the run's failure. */
-async function cleanUp({ ports }: RunState, problem: string, work: Promise<void>): Promise<void> {
+async function cleanUp(run: RunState, problem: string, work: Promise<void>): Promise<void> {
   try {
     await work;
   } catch (error) {
-    ports.reporter.warn(msg`${problem}: ${withoutChanges(toUpgradeError(error))}`);
+    warnOfError(run, `${problem}:`, toUpgradeError(error));
   }
 }
 

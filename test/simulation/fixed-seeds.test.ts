@@ -388,6 +388,20 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
       shows: /VERSIONS_CHANGED[^]*NODE_FELL_BACK_BEFORE/,
     },
   ],
+  [
+    "workers whose kubelets an older machine configuration had reverted were to be repaired",
+    "702439026 3+4 1.13.0/1.34.1 1.13.0/1.34.3",
+    {
+      request: { workers: { parallel: "100%" } },
+      actions: [
+        {
+          action: { kind: "stored-configuration" },
+          begins: { kind: "log", action: "apply-configuration", times: 11 },
+        },
+      ],
+      shows: /Code: VERSIONS_CHANGED/,
+    },
+  ],
 ];
 
 /** A fault that begins at once and lasts until all faults are cleared, unless `when` overrides that. */

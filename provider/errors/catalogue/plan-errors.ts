@@ -1,5 +1,6 @@
 import {
   allowCommand,
+  cliCommand,
   configRemoveCommand,
   configSetCommand,
   placeholder,
@@ -277,13 +278,14 @@ export const planErrors = {
     next: ({
       address = "<address>",
       kind = optional(),
+      command = allowCommand([], "retry-fallback:<node>@<version>"),
+      previous = optional("the previous version"),
       line = msg`allow: ["retry-fallback:<node>@<version>"]`,
       effect = optional(describeEntries(["retry-fallback:<node>@<version>"])),
     }) => {
-      const accept = msg`to ${effect}, set: ${line}`;
-      if (kind === "removed") return msg`Request another version or image. Or, ${accept}`;
-      if (kind === "rolled-back") return msg`Request another version. Or, ${accept}`;
-      return msg`Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or fix the cause or replace the machine, and then, ${accept}\n${bootMenuAdvice(`-n ${address}`)}`;
+      if (kind === "removed" || kind === "rolled-back")
+        return msg`Request ${previous} again, or a fixed release or image. To list the releases: ${cliCommand("versions")}\nTo ${effect}: ${command}`;
+      return msg`Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or fix the cause or replace the machine, and then, to ${effect}, set: ${line}\n${bootMenuAdvice(`-n ${address}`)}`;
     },
   },
   ETCD_TWO_MEMBERS: {

@@ -17,7 +17,7 @@ export const rollbackErrors = {
     next: ({ released = optional() }) =>
       released
         ? msg`The recovery does not show that the change was the cause, so the next ${pulumiUp} tries it once more.`
-        : msg`The change is held: ${pulumiUp} refuses it for as long as it is requested or staged.`,
+        : "The change is held: every later run refuses it, also after you have gone back.",
     accept: acceptAdvice,
   },
   ROLLBACK_DID_NOT_HELP: {

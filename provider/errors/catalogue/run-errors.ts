@@ -94,11 +94,15 @@ export const runErrors = {
     why: ({ from = "", to = "", outcome = "", missing = "" }) =>
       `From ${from} to ${to}: ${outcome}. Missing: ${missing}.`,
     // siderolabs/talos#13109
-    next: ({ wayBack = optionalMessage(), remedy = optionalMessage() }) => {
+    next: ({
+      wayBack = optionalMessage(),
+      remedy = optionalMessage(),
+      address = optional("<node>"),
+    }) => {
       if (remedy !== "") return msg`${remedy} Then ${again}`;
       return wayBack !== ""
         ? "To continue instead, fix the cause. A kubelet that hangs after its restart may need a reboot of its node."
-        : msg`Fix the cause. A kubelet that hangs after its restart may need a reboot of its node; reboot one node at a time, and only while etcd is healthy: talosctl reboot -n <node>. Then ${again}`;
+        : msg`Fix the cause. A kubelet that hangs after its restart may need a reboot of its node; reboot one node at a time, and only while etcd is healthy: talosctl reboot -n ${address}. Then ${again}`;
     },
   },
   COMPONENT_NOT_READY: {

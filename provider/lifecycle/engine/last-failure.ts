@@ -7,6 +7,7 @@ import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { describeTarget } from "../../model/target-versions";
 import type { Unresolved } from "../../model/unresolved";
+import { isOlder } from "../../model/version";
 import type { KubernetesApi } from "../../ports";
 import { explainFailure } from "../../run/advice/explain-failure";
 import { describeFailure, regressionLines } from "../../state/describe-run";
@@ -27,9 +28,10 @@ export interface LastFailure extends Finding {
 
 /** The explanation of an earlier run's failure, for previews, refusals and commands. Undefined if there is none. */
 export async function readLastFailure(
-  { request, snapshot, planned, unresolved }: LaterJob,
+  job: LaterJob,
   kubernetes: Pick<KubernetesApi, "objects">,
 ): Promise<LastFailure | undefined> {
+  const { request, snapshot, planned, unresolved } = job;
   const { hopAtStart: hop, failure } = unresolved;
   // A killed run and earlier releases have stored none.
   const diagnosis = unresolved.diagnosis ?? {
@@ -48,8 +50,8 @@ export async function readLastFailure(
     errorCode: diagnosis.code || undefined,
     headline: diagnosis.headline,
     message: describeEnding(diagnosis, unresolved),
-    remedy: !mayRun && next !== undefined ? next : remedyFor(unresolved, plan, next),
-    remedyInRetry: remedyFor(unresolved, plan, undefined),
+    remedy: !mayRun && next !== undefined ? next : remedyFor(job, plan, next),
+    remedyInRetry: remedyFor(job, plan, undefined),
   };
 }
 
@@ -66,7 +68,7 @@ function describeEnding(
 
 /** The request may already be the way back, or a fix. */
 function remedyFor(
-  unresolved: Unresolved,
+  { request, planned, unresolved }: LaterJob,
   { hops }: Pick<Plan, "hops">,
   next: Message | undefined,
 ): Message {
@@ -75,9 +77,28 @@ function remedyFor(
   if (retried !== undefined)
     return next ? msg`${retryAdvice(retried)} ${next}` : retryAdvice(retried);
   const repair = findRepair(facts);
-  if (repair !== undefined)
-    return `This ${repair.kind} does not wait for the pods that the failed upgrade broke. They must recover by its end.`;
-  return next ?? "Retries fail for as long as the cause persists.";
+  const tolerance =
+    "does not wait for the pods that the failed upgrade broke. They must recover by its end.";
+  if (repair?.kind === "rollback") return `This update is the way back. It ${tolerance}`;
+  if (repair !== undefined) return `This replacement ${tolerance}`;
+  if (next !== undefined) return next;
+  const change = planned?.kind === "plan" ? compareRequest(request, unresolved) : undefined;
+  if (change === "newer") return "This update requests a newer version instead.";
+  if (change === "older")
+    return "This update is the way back. It verifies the cluster, and clears the failure.";
+  return "Unless the cause is gone, another attempt fails too.";
+}
+
+/** How the request differs from the one that failed, in the component of its last hop. Undefined if it does not. */
+function compareRequest(
+  request: Request,
+  { hopAtStart: hop }: Unresolved,
+): "older" | "newer" | undefined {
+  if (hop === undefined || hop.kind === "reboot" || !hop.isUpgrade) return undefined;
+  const [requested, failed = hop.to] = [request[`${hop.kind}Version`], hop.goal[hop.kind]];
+  if (requested === undefined) return undefined;
+  if (isOlder(requested, hop.to)) return "older";
+  return isOlder(failed, requested) ? "newer" : undefined;
 }
 
 function retryAdvice(versions: TargetVersions): Message {

@@ -1,4 +1,5 @@
-import { UpgradeError, hasCode } from "../../errors/upgrade-error";
+import { msg } from "../../errors/message";
+import { quoteError, UpgradeError, hasCode } from "../../errors/upgrade-error";
 import type { VersionHistory } from "../../model/gate";
 import type { Planned } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
@@ -163,7 +164,9 @@ export async function clearDeadLease(idle: WaitingRun, clocks: Clocks): Promise<
     return true;
   } catch (error) {
     if (!isIgnorable(error))
-      idle.progress.info(`Cannot clean up after an earlier run: ${toUpgradeError(error).message}`);
+      idle.progress.info(
+        msg`Cannot clean up after an earlier run: ${quoteError(toUpgradeError(error))}`,
+      );
     return false;
   }
 }

@@ -42,10 +42,13 @@ export function recordingAcceptingEntries(
   };
 }
 
-/** Adds those entries to an error that only quotes the failure. */
+/** Adds those entries to an error that only quotes the failure, or stands for several. */
 export function withAcceptingEntries(run: RunState, error: UpgradeError): UpgradeError {
   const { entries } = memory(run);
   if (entries === undefined) return error;
-  if (!hasCode(error, "ROLLED_BACK", "ROLLBACK_DID_NOT_HELP", "WORKERS_FAILED")) return error;
-  return withValues(error, { accept: allowCommand(allowEntries(run.request), ...entries) });
+  const isQuoting = hasCode(error, "ROLLED_BACK", "ROLLBACK_DID_NOT_HELP", "WORKERS_FAILED");
+  if (!isQuoting && causesOf(error).length === 1) return error;
+  return withValues(error as UpgradeError & { code: "WORKERS_FAILED" }, {
+    accept: allowCommand(allowEntries(run.request), ...entries),
+  });
 }

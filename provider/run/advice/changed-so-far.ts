@@ -1,5 +1,4 @@
-import { msg } from "../../errors/message";
-import { withoutChanges } from "../../errors/upgrade-error";
+import { warnOfError } from "../warn-of-error";
 import { begunRollouts, describeRollout, isKubeProxy } from "../../model/changes/kubernetes-change";
 import { isPatch } from "../../model/changes/parts";
 import type { Node } from "../../model/node";
@@ -65,9 +64,7 @@ export async function observeAfterFailure(run: RunState): Promise<boolean> {
     run.progress.notes.push(...describeUnfinished(run));
     return true;
   } catch (error) {
-    run.ports.reporter.warn(
-      msg`Cannot read the final state of the cluster: ${withoutChanges(toUpgradeError(error))}`,
-    );
+    warnOfError(run, "Cannot read the final state of the cluster:", toUpgradeError(error));
     run.snapshot = { ...run.snapshot, nodes: await readPatchedNodes(run) };
     run.progress.notes.push(...describeUnseen(run));
     return false;

@@ -1,6 +1,6 @@
 import { isServingReplica, leaveInTurn } from "../../disruption/surge/plan-surge";
-import { msg } from "../../errors/message";
-import { UpgradeError, withoutChanges, hasCode } from "../../errors/upgrade-error";
+import { UpgradeError, hasCode } from "../../errors/upgrade-error";
+import { warnOfError } from "../warn-of-error";
 import { isSelected } from "../../model/kubernetes-objects";
 import { surgeObstacles } from "../../model/surge";
 import { groupBy, listed } from "../../model/text";
@@ -54,8 +54,10 @@ export async function withReplacements<Result>(
     if (hasCode(error, "CHANGED_NODE_UNHEALTHY")) throw error;
     await reattachPods(ports, node).catch((failure: unknown) => {
       if (!(failure instanceof UpgradeError)) throw failure;
-      ports.reporter.warn(
-        msg`${node}: a pod of ${listed(workloads)} may still run outside its ReplicaSet. The next run cleans that up. ${withoutChanges(failure)}`,
+      warnOfError(
+        run,
+        `${node}: a pod of ${listed(workloads)} may still run outside its ReplicaSet. The next run cleans that up.`,
+        failure,
       );
     });
     throw error;

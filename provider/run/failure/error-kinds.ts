@@ -1,5 +1,5 @@
 import type { ErrorCode } from "../../errors/catalogue";
-import { hasCode, UpgradeError } from "../../errors/upgrade-error";
+import { UpgradeError } from "../../errors/upgrade-error";
 
 /**
  * What the wait that ended with an error has observed. It says where to look for evidence, and blames nothing.
@@ -61,9 +61,11 @@ export function kindOfCode(code: string): ErrorKind | undefined {
 
 /** The failures of parallel workers share one error. */
 export function causesOf(error: unknown): readonly UpgradeError[] {
-  if (hasCode(error, "WORKERS_FAILED") && error.cause instanceof AggregateError)
-    return error.cause.errors.flatMap(causesOf);
-  return error instanceof UpgradeError ? [error] : [];
+  if (!(error instanceof UpgradeError)) return [];
+  const isShared = error.code === "WORKERS_FAILED" || "otherCauses" in error.values;
+  return isShared && error.cause instanceof AggregateError
+    ? error.cause.errors.flatMap(causesOf)
+    : [error];
 }
 
 export function hasKind(error: unknown, ...wanted: readonly ErrorKind[]): boolean {

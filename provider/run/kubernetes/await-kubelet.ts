@@ -1,3 +1,4 @@
+import { lineOf } from "../../model/text";
 import type { UpgradeNode } from "../../model/plan";
 import type { Ports } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
@@ -54,7 +55,10 @@ export async function findKubeletProblem(
 ): Promise<string | undefined> {
   const { node, to, address } = await followNode(ports, target);
   const service = (await ports.talos.services(address)).find(({ id }) => id === "kubelet");
-  if (service?.running !== true || !service.healthy) return `kubelet on ${node} is not healthy`;
+  if (service?.running !== true || !service.healthy) {
+    const event = service?.lastEvent ? ` (${service.state}: ${lineOf(service.lastEvent)})` : "";
+    return `kubelet on ${node} is not healthy${event}`;
+  }
   const facts = await findNode(ports.kubernetes, node);
   if (facts === undefined) return `${node} has left the cluster`;
   if (facts.kubeletVersion !== to) return `${node} runs kubelet ${facts.kubeletVersion}, not ${to}`;

@@ -35,7 +35,7 @@ export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise
   if (missing === undefined) return startedAt;
   await requirePatchKept(run, node, change);
   const outcome = `the machine configuration of ${node.name} was patched`;
-  const values = { from: change.from, to: change.to, outcome, missing };
+  const values = { from: change.from, to: change.to, outcome, missing, address: node.address };
   throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values });
 }
 

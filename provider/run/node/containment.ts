@@ -1,6 +1,7 @@
 import { pulumiUp } from "../../errors/commands";
 import { joinMessages, type Message, msg } from "../../errors/message";
-import { UpgradeError, withoutChanges } from "../../errors/upgrade-error";
+import { quoteWithAdvice, UpgradeError } from "../../errors/upgrade-error";
+import { warnOfError } from "../warn-of-error";
 import { listed } from "../../model/text";
 import { cordon } from "../drain/cordon";
 import { withdrawTraffic } from "../drain/withdraw-traffic";
@@ -26,7 +27,7 @@ export async function settleService(turn: NodeTurn, isBroken: boolean): Promise<
     if (isBroken) neededNodes(run).add(node.name);
   } catch (failure) {
     if (!(failure instanceof UpgradeError)) throw failure;
-    run.ports.reporter.warn(msg`${node.name}: ${withoutChanges(failure)}`);
+    warnOfError(run, `${node.name}:`, failure, quoteWithAdvice);
   } finally {
     run.progress.nodes.endTurn(node.name);
     if (turn.cordon === undefined && !turn.wasContained)
@@ -40,7 +41,7 @@ export async function containOrWarn(turn: NodeTurn): Promise<void> {
     await contain(turn);
   } catch (failure) {
     if (!(failure instanceof UpgradeError)) throw failure;
-    turn.run.ports.reporter.warn(msg`${turn.node.name}: ${withoutChanges(failure)}`);
+    warnOfError(turn.run, `${turn.node.name}:`, failure, quoteWithAdvice);
   }
 }
 

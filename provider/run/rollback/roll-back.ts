@@ -1,3 +1,4 @@
+import { remedyOf } from "../../errors/catalogue";
 import type { Message } from "../../errors/message";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { patchStateOn } from "../../model/changes/kubernetes-images";
@@ -12,6 +13,7 @@ import type { RunState } from "../run-state";
 import { backUpEtcd } from "../steps/back-up";
 import type { NodeRollback } from "./roll-back-node";
 import { removeTaints } from "../drain/taints";
+import { isOfBoot } from "../failure/error-kinds";
 import { isConfirmed, isRollbackDue, type ObservedRegression, originOf } from "../failure/judge";
 import {
   concludeRegression,
@@ -51,7 +53,13 @@ const maxSavedLogs = 3;
 
 /** Applies what the judge has decided for the change. Returns the error with which the run ends. */
 export async function rollBackAfter(failed: RunState, error: UpgradeError): Promise<UpgradeError> {
-  const run = withoutDeadlines(failed);
+  const result = await undoFailedChange(withoutDeadlines(failed), error);
+  // The advice on a boot is outdated after another one, and may include a second `talosctl rollback`.
+  if (result === error || result.code !== "ROLLBACK_DID_NOT_HELP" || isOfBoot(error)) return result;
+  return result.withFirstAdvice(remedyOf(error.code, error.values));
+}
+
+async function undoFailedChange(run: RunState, error: UpgradeError): Promise<UpgradeError> {
   // `finishRollbacks` has done all of this.
   if (run.planned.plan.changes.some(({ kind }) => kind === "roll-back")) return error;
   // talosctl may have applied the manifests just before it was interrupted.

@@ -1,4 +1,4 @@
-import { UpgradeError } from "../../errors/upgrade-error";
+import { quoteWithAdvice, UpgradeError } from "../../errors/upgrade-error";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { highestVersion, minorDistance, minorOf, type Version } from "../../model/version";
 import { requireBackup, requireNothing, type RunState, type Step } from "../run-state";
@@ -29,7 +29,7 @@ async function compare(run: RunState): Promise<void> {
     if (advice !== "") reporter.warn(advice);
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
-    reporter.warn(error.text);
+    reporter.warn(quoteWithAdvice(error));
   }
 }
 

@@ -1,7 +1,8 @@
 import { render } from "../../errors/render";
 import type { UpgradeNode } from "../../model/plan";
-import { explain } from "../../errors/catalogue";
-import { collapseFullStops, reasonOf, UpgradeError } from "../../errors/upgrade-error";
+import { remedyOf } from "../../errors/catalogue";
+import { listed, withoutNode } from "../../model/text";
+import { quoteError, reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import { chooseControlPlaneNode } from "../etcd/leadership";
 import { leavesFailedVersion, pendingNodes, pendingHop } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
@@ -94,7 +95,7 @@ export const upgradeWorkers: Step = {
   verify: () => Promise.resolve(),
 };
 
-/** Throws the failure of a worker, or WORKERS_FAILED if there are several. */
+/** Throws the failure of a worker, or WORKERS_FAILED if there are several with different causes. */
 export async function upgradeAllWorkers(run: RunState, deadlineMs: number): Promise<void> {
   const results = await rollWorkers(run, deadlineMs);
   // After a stop, every worker that had not gone down yet reports it. A failure matters more.
@@ -111,21 +112,43 @@ function byNode({ node: left = "" }: RollFailure, { node: right = "" }: RollFail
 }
 
 function workersFailedError(failures: readonly RollFailure[]): UpgradeError {
+  const errors = failures.flatMap(({ error }) => (error instanceof UpgradeError ? error : []));
+  const [first] = errors;
+  const causes = new Set(failures.map(remedyKey));
+  if (first !== undefined && errors.length === failures.length && causes.size === 1)
+    return first.withOtherCauses(describeOthers(failures), errors);
   return new UpgradeError("WORKERS_FAILED", {
     values: {
       nodes: failures.flatMap(({ node }) => node ?? []).join(", "),
-      reasons: failures.map(describeFailure).join("; "),
+      reasons: failures.map(describeFailure).join(" "),
     },
     cause: new AggregateError(failures.map(({ error }) => error)),
   });
 }
 
-function describeFailure({ node, error }: RollFailure): string {
-  const text = error instanceof UpgradeError ? describeCause(error) : reasonOf(error);
-  return node === undefined ? text : `${node}: ${text}`;
+/** Failures have one cause if they have the same code, and the same advice apart from their node. */
+function remedyKey({ node, error }: RollFailure): string {
+  if (!(error instanceof UpgradeError)) return "";
+  return `${error.code} ${withoutNode(render(remedyOf(error.code, error.values)), node ?? "")}`;
 }
 
-function describeCause({ code, values }: UpgradeError): string {
-  const { title, why } = explain(code, values);
-  return `${title} ${collapseFullStops(render(why))}`;
+/** The advice names the first worker. A cause that differs only in its node is not repeated. */
+function describeOthers([first, ...others]: readonly RollFailure[]): string {
+  const causeOf = ({ error }: RollFailure): string =>
+    error instanceof UpgradeError ? render(error.explanation) : reasonOf(error);
+  const isRepeated = (each: RollFailure): boolean =>
+    first !== undefined &&
+    withoutNode(causeOf(each), each.node) === withoutNode(causeOf(first), first.node);
+  const names = others.filter(isRepeated).flatMap(({ node }) => node ?? []);
+  return [
+    ...(names.length === 0 ? [] : [`The same applies to ${listed(names, 10)}.`]),
+    ...others
+      .filter((each) => !isRepeated(each))
+      .map((each) => `Also${each.node ? ` on ${each.node}` : ""}: ${causeOf(each)}`),
+  ].join(" ");
+}
+
+function describeFailure({ node, error }: RollFailure): string {
+  const text = error instanceof UpgradeError ? render(quoteError(error)) : `${reasonOf(error)}.`;
+  return node === undefined ? text : `${node}: ${text}`;
 }

@@ -1,9 +1,10 @@
 import type { Regression } from "../../model/regression";
+import { listed, nameOf } from "../../model/text";
 import { isPullFailing } from "../../workloads/failing-pods";
 import { concludeRegression, reportRegression, reportWorking } from "../failure/regressions";
 import type { RunState } from "../run-state";
 import { isOnSchedule } from "./start-times";
-import { describeMissing, type Loss, type Shortfall } from "./workload-recovery";
+import { type Loss, type Shortfall } from "./workload-recovery";
 
 const signal = "recovery";
 
@@ -37,7 +38,9 @@ export function reportUnrecovered(run: RunState, losses: readonly Loss[]): void 
     const regression = toRegression(run, loss, "keeps-failing");
     if (regression === undefined) continue;
     reportRegression(run, regression);
-    concludeRegression(run, regression);
+    const owners = [...loss.workloads, ...loss.unhealthy].map(({ owner }) => nameOf(owner));
+    const workload = listed([...new Set(owners)], 2) || undefined;
+    concludeRegression(run, { ...regression, workload });
   }
 }
 
@@ -54,7 +57,9 @@ function toRegression(
       (changed.has(node) || hop?.kind === "kubernetes") && !upgraded.get(node)?.isRolledBack,
   );
   if (nodes.length === 0) return undefined;
-  const symptom = describeMissing(loss);
+  // The record and the warning have room for one line. The error lists everything.
+  const missing = [...loss.workloads, ...loss.unhealthy, ...loss.resources].map(({ text }) => text);
+  const symptom = listed(missing, 1);
   const evidence = { withChange, withoutChange: "untested" } as const;
   return { signal, subject: loss.node, nodes, symptom, impact: "workload", evidence };
 }

@@ -99,7 +99,7 @@ describe("the commands in the error of a node that came back badly", () => {
     const failed = await cluster.up(request);
     assert.ok(failed.kind === "failed");
     const [reason] = failed.reasons;
-    assert.equal(reason?.code, "WORKERS_FAILED");
+    assert.equal(reason?.code, "NODE_HAS_LESS");
     const rollback = withConfigCommands(request, reason.text);
     assert.equal(await settle(cluster, rollback), "1.13.0 1.13.0 1.13.0 1.13.0");
   });

@@ -102,6 +102,11 @@ describe("a runner that loses its connection", () => {
     const { code, text } = await stack.nextJob();
     assert.equal(code, "CONNECTION_LOST");
     assert.match(text, /^Changed so far: .*control plane to 1\.35\.5 .*demo-control-plane-\d/m);
+    assert.ok(stack.lines.some((line) => line.includes("final state")));
+    assert.deepEqual(
+      stack.lines.filter((line) => /^(?:Code|Do next):/m.test(line)),
+      [],
+    );
   });
 
   for (const delayed of ["etcdStatus", "bootId"])

@@ -169,7 +169,7 @@ describe("a run that fails on a healthy canary", () => {
     for (const node of [worker, "demo-worker-3"])
       armFault(canary.sim, { kind: "installer-fails", node });
     canary.request["workers"] = { parallel: 2 };
-    assert.equal(await canary.up({ talosVersion: wanted }), "WORKERS_FAILED");
+    assert.equal(await canary.up({ talosVersion: wanted }), "NODE_NOT_UPGRADED");
     assert.equal(canary.history().outages, undefined);
   });
 });

@@ -137,6 +137,15 @@ describe("a kubelet under which running pods fail", () => {
     assert.ok(![text, ...stack.lines].join().includes(secret));
   });
 
+  it("keeps the advice to reboot if the old kubelet hangs too", async () => {
+    const stack = await kubeletStack({ workers: 1 });
+    stack.onApplied("kubelet", patch, 1, (node) =>
+      armFault(stack.sim, { kind: "kubelet-not-ready", node }),
+    );
+    const text = await assertEnds(stack, guarded, "ROLLBACK_DID_NOT_HELP");
+    assert.ok(text.includes(`talosctl reboot -n ${stack.node("demo-worker-1").address}`), text);
+  });
+
   it("is not held if the pods fail under the old kubelet too", async () => {
     const stack = await kubeletStack({ workers: 1 });
     const fixes = [patch, old].map((kubernetesVersion) => stack.breakPods({ kubernetesVersion }));

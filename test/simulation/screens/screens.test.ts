@@ -60,6 +60,9 @@ describe("the screens that users read most", () => {
     assert.ok((await stack.status(request)).startsWith(headline));
     for (const screen of [failure, nextJob])
       assert.equal(screen.match(/\b[A-Z]+(?:_[A-Z]+)+\b/g)?.length, 1, screen);
+    assertRecorded("way-back", await stack.preview({ ...request, talosVersion: "1.13.4" }));
+    await stack.up({ ...request, talosVersion: "1.13.4" });
+    assertRecorded("held-release", await stack.preview(request));
   });
 
   it("a failed check that only guards, whose first advice is to wait in every job", async () => {

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { causesOf } from "../../../../../provider/run/failure/error-kinds";
 import { replan } from "../../../../../provider/run/replan";
 import {
   upgradeControlPlaneNodes,
@@ -121,16 +123,32 @@ describe("step upgrade-workers", () => {
     );
   });
 
-  it("reports every worker that failed", async () => {
+  it("reports workers that fail for one cause with its code and its advice, once", async () => {
     const simulation = simulateWorkers(2);
     armFault(simulation.sim, { kind: "boot-fallback", node: "demo-worker-2" });
     armFault(simulation.sim, { kind: "boot-fallback", node: "demo-worker-3" });
+    const run = await simulation.start().begin();
+    run.progress.backup = backup;
+    await assert.rejects(perform(simulation, run, upgradeWorkers), (error: UpgradeError) => {
+      assert.deepEqual(
+        causesOf(error).map(({ values }) => values["node"]),
+        ["demo-worker-2", "demo-worker-3"],
+      );
+      assert.match(error.message, /demo-worker-2[^]*demo-worker-3[^]*Code: NODE_FELL_BACK$/);
+      return error.message.match(/Do next:/g)?.length === 1;
+    });
+    assert.deepEqual([...run.progress.fallbacks.keys()], ["demo-worker-2", "demo-worker-3"]);
+  });
+
+  it("reports every worker that failed for a cause of its own", async () => {
+    const simulation = simulateWorkers(2);
+    armFault(simulation.sim, { kind: "boot-fallback", node: "demo-worker-2" });
+    armFault(simulation.sim, { kind: "installer-fails", node: "demo-worker-3" });
     const run = await simulation.start().begin();
     run.progress.backup = backup;
     await assert.rejects(
       perform(simulation, run, upgradeWorkers),
       /demo-worker-2: [^]*demo-worker-3: [^]*Code: WORKERS_FAILED$/,
     );
-    assert.deepEqual([...run.progress.fallbacks.keys()], ["demo-worker-2", "demo-worker-3"]);
   });
 });
