@@ -44,6 +44,18 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   BACKUP_UNTRIED: [
     "The test restore failed because of this machine, such as a full disk or a timeout.",
   ],
+  CHANGED_NODE_DEGRADED: [
+    "Something that worked on the node before its change fails now, and no counter-test has shown why.",
+  ],
+  CHANGED_NODE_UNHEALTHY: [
+    "The pod keeps failing, and the run could not try it without the change.",
+  ],
+  CHANGE_BREAKS_NODE: [
+    "Something that worked on the node fails with the change, and [the evidence](regressions.md) points at the change.",
+  ],
+  CHANGE_BREAKS_PODS: [
+    "The pod keeps failing on a changed node, and its replacement works on an unchanged one.",
+  ],
   CHECKS_FAILED: [
     "One of the [built-in checks](#checks) kept failing until its timeout. The message names the check and the node.",
   ],
@@ -238,12 +250,22 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     "This machine has lost its network or its VPN, or the only node through which it reaches the cluster has not come back.",
   ],
   LEASE_UNPROVEN: ["The Kubernetes API was unreachable for so long that the Lease expired."],
+  MANIFEST_EDITS_AT_RISK: [
+    "`talosctl upgrade-k8s` resets your edits of the object, and the run [cannot restore them](rules.md#edits-of-bootstrap-manifests).",
+  ],
+  MANIFEST_IMAGE_UNUSABLE: [
+    "The manifest's new image does not exist, or is not built for a node's architecture.",
+  ],
   NODE_FELL_BACK: [
     "The new installation did not boot.",
     ["The installer failed, and the node rebooted into its old system.", { cause: "install" }],
   ],
   NODE_FELL_BACK_BEFORE: [
     "The node did not come back with this image in an earlier run, and has only one working installation left.",
+    [
+      "An earlier run has rolled the change back. See [Recovery](operations.md#a-release-is-held).",
+      { kind: "rolled-back" },
+    ],
   ],
   NODE_HAS_LESS: [
     [
@@ -379,6 +401,6 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     "A node that `runningVersions` or the command `patch` must read does not respond, or the talosconfig lacks the role `os:admin`.",
   ],
   WORKERS_FAILED: [
-    "Several workers that were upgraded in parallel failed. The message has the error of each.",
+    "Several workers that were upgraded in parallel failed for different reasons. The message has the error of each.",
   ],
 };

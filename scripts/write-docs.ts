@@ -16,11 +16,10 @@ import { drawTerminal, wrapLine } from "./demo/draw-terminal";
 import { errorCauses } from "./error-causes";
 import { catalogue, explain, type ErrorCode } from "../provider/errors/catalogue";
 import { type CurrentStack, render } from "../provider/errors/render";
-import type { ErrorValues } from "../provider/errors/error-entry";
+import type { ErrorEntry, ErrorValues } from "../provider/errors/error-entry";
 import { safetyArguments } from "../provider/inputs/argument-traits";
 import { hazards } from "../provider/model/request";
 import { builtInMatrix } from "../provider/releases/matrix";
-import { steps } from "../provider/run/steps";
 import { checks } from "../provider/verify/checks";
 import { type VerificationLevel, verificationLevels } from "../provider/model/backup-settings";
 import { pluginSchema, pluginSchemaPath } from "./plugin-schema";
@@ -328,11 +327,19 @@ function describeMember({ name, type, isRequired, documentation }: Member): stri
 /** Only types are code, not the words between them. */
 function code(type: string): string {
   const file = choices[type];
-  const spelled = file === undefined ? type : readChoices(readSource(file), type).join(" or ");
+  const spelled =
+    file === undefined ? plainType(type) : readChoices(readSource(file), type).join(" or ");
   return spelled
     .split(/(list of | or )/)
     .map((part, index) => (index % 2 === 1 || part === "" ? part : `\`${part}\``))
     .join("");
+}
+
+/** Without Pulumi's wrappers. The description of a string says more than a union of its patterns. */
+function plainType(type: string): string {
+  if (type.startsWith("list of ") && type.includes("${")) return "list of string";
+  const unwrapped = type.replace(/pulumi\.Input<\s*((?:[^<>]|Record<[^<>]*>)*?)\s*>/g, "$1");
+  return unwrapped === type ? type : plainType(unwrapped);
 }
 
 function read(source: Source, name: string): ReturnType<typeof readDeclaration> {
@@ -358,17 +365,11 @@ function describeOverruling(definitions: Readonly<Record<string, Overruling>>): 
     .toSorted();
 }
 
-/** The page docs/reference.md: all steps, checks, hazards and errors, from the code. */
+/** The page docs/reference.md: all checks, entries of `allow` and errors, from the code. */
 function referencePage(): string {
   return [
-    "# Steps, checks, hazards and errors",
+    "# Checks, entries of allow and errors",
     "Generated from the code by `npm run docs`; `npm test` checks that it is current. Codes in lower case that a preview prints are [findings](findings.md).",
-    "## Steps\n\nA run executes these steps in order, and skips those that do not apply. First:",
-    numbered(steps.first.map(titled)),
-    "Then, for each hop of the plan:",
-    numbered(steps.eachHop.map(titled)),
-    "Finally:",
-    numbered(steps.last.map(titled)),
     "## Checks\n\nA check passes, fails with a reason, or is skipped with a reason.",
     bulleted(checks.map(titled)),
     "## Overruling\n\nThe entry `overrule:<name>@<requested version>` in `allow` turns a [blocker](findings.md), a check or a signal into a warning. It applies to the whole upgrade that installs this version, and to later reboots on it. If a check is overruled, the built-in checks replace `talosctl health`. The signals `pod-network`, `endpoint` and `node-pressure` are not observed while they are overruled.",
@@ -384,7 +385,7 @@ function referencePage(): string {
       "| --- | --- | --- | --- |",
       ...Object.entries(entryKinds).map(describeEntry),
     ].join("\n"),
-    "## Hazards\n\nA step with a hazard runs only if the argument `allow` lists that hazard. Allow it only if you have:",
+    "### Hazards\n\nA plan names these entries as the hazards of its steps. Allow one only if you have:",
     bulleted(hazards.map((name) => `\`${name}\`: ${entryKinds[name].needs}.`)),
     "## Errors\n\nError codes are stable. A message has the actual names for placeholders such as `<node>`, says what has changed so far, and often gives a more specific remedy than this page. Prefer the commands of the message, which keep your settings. Those below are for a stack `prod` with the template's defaults. After a remedy for a failed `pulumi up`, run it again: it skips what is done. See also [Recovery](operations.md).",
     ...(Object.keys(catalogue) as ErrorCode[]).toSorted().map(describeError),
@@ -418,15 +419,17 @@ const finalRetry =
   /(?:, then|\. Then) run pulumi up --stack prod again(?:: it skips what is done)?\.$/;
 
 function describeError(code: ErrorCode): string {
-  const { title, why } = explain(code, placeholders);
-  const causes = errorCauses[code] ?? [escapeMarkdown(render(why))];
+  const { title, why } = catalogue[code] as ErrorEntry;
+  const causes = errorCauses[code] ?? [escapeMarkdown(render(why(placeholders)))];
   const items = causes.map((item) => {
     const [cause, values] = typeof item === "string" ? [item, {}] : item;
     const advice = render(
       explain(code, { ...commandPlaceholders, ...values }).next,
       templateStack(),
     );
-    const remedy = escapeMarkdown(advice.replace(finalRetry, ".")).replace(/\n */g, "<br>");
+    const remedy = escapeMarkdown(
+      advice.replace(finalRetry, ".").replaceAll(": it skips what is done", ""),
+    ).replace(/\n */g, "<br>");
     return `**Cause:** ${cause}\\\n  **Remedy:** ${remedy}`;
   });
   return [`### ${code}`, title, bulleted(items)].join("\n\n");
@@ -443,10 +446,6 @@ function describeEntry([name, kind]: [string, EntryKind]): string {
 
 function titled({ name, title }: { readonly name: string; readonly title: string }): string {
   return `**${name}**: ${title}.`;
-}
-
-function numbered(lines: readonly string[]): string {
-  return lines.map((line, index) => `${index + 1}. ${line}`).join("\n");
 }
 
 function bulleted(lines: readonly string[]): string {

@@ -12,6 +12,39 @@ describe("the generated pages", () => {
     }
   });
 
+  it("describe each error with a sentence of its own", () => {
+    const page = readFileSync(join(projectRoot(), "docs/reference.md"), "utf8");
+    const descriptions = [...page.matchAll(/^### [A-Z_]+\n\n(.*)$/gm)].map(([, text = ""]) => text);
+    assert.equal(descriptions.length, Object.keys(catalogue).length);
+    assert.deepEqual(
+      descriptions.filter((text) => !/^\w\S* [^<]*\.$/.test(text)),
+      [],
+    );
+    assert.deepEqual(
+      descriptions.filter((text, index) => descriptions.indexOf(text) < index),
+      [],
+    );
+  });
+
+  it("have no placeholder where a sentence belongs", async () => {
+    // Alone in a paragraph, a list item, a table cell or after a label, or between two sentences.
+    const lone = /(?:^|^- |\| |:\*\* |[a-z]\. )\\?<\w+>\.?(?:$|\\$| +\|| [A-Z][a-z]| \\?<)/;
+    for (const [path, text] of await generatedPages())
+      if (path.endsWith(".md"))
+        assert.deepEqual(
+          text.split("\n").filter((line) => lone.test(line)),
+          [],
+          path,
+        );
+  });
+
+  it("spell the types of arguments as a stack file has them", () => {
+    assert.doesNotMatch(
+      readFileSync(join(projectRoot(), "docs/arguments.md"), "utf8"),
+      /Input<|\$\{/,
+    );
+  });
+
   it("give every error a cause and a remedy without a gap", () => {
     const sections = readFileSync(join(projectRoot(), "docs/reference.md"), "utf8").split("\n### ");
     for (const code of Object.keys(catalogue)) {
