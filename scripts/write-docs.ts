@@ -430,9 +430,12 @@ function describeError(code: ErrorCode): string {
     const remedy = escapeMarkdown(
       advice.replace(finalRetry, ".").replaceAll(": it skips what is done", ""),
     ).replace(/\n */g, "<br>");
-    return `**Cause:** ${cause}\\\n  **Remedy:** ${remedy}`;
+    return { cause, remedy };
   });
-  return [`### ${code}`, title, bulleted(items)].join("\n\n");
+  const lines = [...groupBy(items, ({ remedy }) => remedy)].map(
+    ([remedy, group]) => `**Cause:** ${group.map(({ cause }) => cause).join(" Or: ")}\\\n  **Remedy:** ${remedy}`,
+  );
+  return [`### ${code}`, title, bulleted(lines)].join("\n\n");
 }
 
 function describeEntry([name, kind]: [string, EntryKind]): string {

@@ -18,7 +18,8 @@ export interface HeadlineFacts {
  * Undefined if the run has concluded nothing that the title of its error does not say.
  */
 export function headlineOf(facts: HeadlineFacts): string | undefined {
-  const { change, regressions, rollback } = facts;
+  const { change, rollback } = facts;
+  const regressions = facts.regressions.map((each) => withWorkload(each, facts.regressions));
   const confirmed = regressions.find(isConfirmed);
   if (rollback === undefined) return confirmed && blame(change, confirmed);
   const regression = confirmed ?? regressions.find((each) => !isCleared(each)) ?? regressions[0];
@@ -28,6 +29,12 @@ export function headlineOf(facts: HeadlineFacts): string | undefined {
   else if (regression !== undefined) cause = `With ${change}, ${victimOf(regression)} failed.`;
   const action = describeRollback(facts, rollback, regression?.nodes ?? []);
   return `${cause} ${action}${rollback.hasHelped ? "" : ", which did not help"}.`;
+}
+
+/** A wait that has timed out knows only that workloads fail. Another regression may have their names. */
+function withWorkload(regression: ObservedRegression, all: readonly ObservedRegression[]): ObservedRegression {
+  if (regression.signal !== "workloads") return regression;
+  return { ...regression, workload: all.find((each) => each.workload && !isCleared(each))?.workload };
 }
 
 function describeRollback(
@@ -71,6 +78,7 @@ const partsOfCluster: Readonly<Partial<Record<SignalName, string>>> = {
   "api-server": "an API server",
   endpoint: "the Kubernetes endpoint",
   "health-check": "a health check",
+  kubelet: "a kubelet",
   "control-plane": "the control plane",
   workloads: "workloads",
   recovery: "a workload",
@@ -80,7 +88,7 @@ const partsOfCluster: Readonly<Partial<Record<SignalName, string>>> = {
 function victimOf({ signal, subject, workload, nodes }: ObservedRegression): string {
   const where = listed(nodes, 2);
   if (signal === "rollout") return subject;
-  if (signal === "pods") return [workload ?? "a workload", where].filter(Boolean).join(" on ");
+  if (signal === "pods" || workload !== undefined) return [workload ?? "a workload", where].filter(Boolean).join(" on ");
   const ofNode = partsOfNode[signal];
   if (ofNode !== undefined && nodes.length > 0) return `${ofNode} ${where}`;
   return partsOfCluster[signal] ?? (where || "the cluster");
