@@ -78,20 +78,27 @@ function upgradePicture(): string {
   return drawTerminal(readText("scripts/demo/upgrade-screen.txt").trimEnd().split("\n"), 100);
 }
 
-/** The recorded preview of a simulated cluster with 190 workloads. */
+/** The recorded preview of two minors, on a simulated cluster with 190 workloads. */
 function previewPicture(): string {
-  const screen = readText("test/simulation/screens/large-preview.txt").trimEnd();
+  const screen = readText("test/simulation/screens/large-minors.txt").trimEnd();
   const lines = screen.split("\n").flatMap((line) => wrapLine(line, 100));
   return drawTerminal(["$ pulumi preview  # on a simulated cluster", ...lines], 100);
 }
 
-/** The recorded screen of a simulated run, up to its advice. */
+/** The recorded screens of a simulated run, up to its first advice, and of the preview that this leads to. */
 function rollbackPicture(): string {
-  const [screen = ""] = readText("test/simulation/screens/automatic-rollback.txt").split(
-    "\nDo next:",
+  const failure = readText("test/simulation/screens/automatic-rollback.txt");
+  const lines = [
+    "$ pulumi up  # on a simulated cluster",
+    ...failure.slice(0, failure.indexOf("\nThe change is held")).split("\n"),
+    "",
+    "$ pulumi config set talosVersion 1.13.4 && pulumi up",
+    readText("test/simulation/screens/way-back.txt").trimEnd(),
+  ];
+  return drawTerminal(
+    lines.flatMap((line) => wrapLine(line, 100)),
+    100,
   );
-  const lines = screen.split("\n").flatMap((line) => wrapLine(line, 100));
-  return drawTerminal(["$ pulumi up  # on a simulated cluster", ...lines], 100);
 }
 
 /** Only the commands are generated, from the definitions that `--help` prints. */
@@ -433,7 +440,8 @@ function describeError(code: ErrorCode): string {
     return { cause, remedy };
   });
   const lines = [...groupBy(items, ({ remedy }) => remedy)].map(
-    ([remedy, group]) => `**Cause:** ${group.map(({ cause }) => cause).join(" Or: ")}\\\n  **Remedy:** ${remedy}`,
+    ([remedy, group]) =>
+      `**Cause:** ${group.map(({ cause }) => cause).join(" Or: ")}\\\n  **Remedy:** ${remedy}`,
   );
   return [`### ${code}`, title, bulleted(lines)].join("\n\n");
 }

@@ -32,9 +32,15 @@ export function headlineOf(facts: HeadlineFacts): string | undefined {
 }
 
 /** A wait that has timed out knows only that workloads fail. Another regression may have their names. */
-function withWorkload(regression: ObservedRegression, all: readonly ObservedRegression[]): ObservedRegression {
+function withWorkload(
+  regression: ObservedRegression,
+  all: readonly ObservedRegression[],
+): ObservedRegression {
   if (regression.signal !== "workloads") return regression;
-  return { ...regression, workload: all.find((each) => each.workload && !isCleared(each))?.workload };
+  return {
+    ...regression,
+    workload: all.find((each) => each.workload && !isCleared(each))?.workload,
+  };
 }
 
 function describeRollback(
@@ -88,7 +94,8 @@ const partsOfCluster: Readonly<Partial<Record<SignalName, string>>> = {
 function victimOf({ signal, subject, workload, nodes }: ObservedRegression): string {
   const where = listed(nodes, 2);
   if (signal === "rollout") return subject;
-  if (signal === "pods" || workload !== undefined) return [workload ?? "a workload", where].filter(Boolean).join(" on ");
+  if (signal === "pods" || workload !== undefined)
+    return [workload ?? "a workload", where].filter(Boolean).join(" on ");
   const ofNode = partsOfNode[signal];
   if (ofNode !== undefined && nodes.length > 0) return `${ofNode} ${where}`;
   return partsOfCluster[signal] ?? (where || "the cluster");

@@ -4,7 +4,7 @@ import { blamedVersions } from "../../../provider/model/gate";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { crashingPlugin } from "../../../simulator/cluster/defects/passive-defects";
 import { programContainers } from "../../../simulator/cluster/kubernetes/container-programs";
-import { crash } from "../bad-changes/applications";
+import { crash, onNewTalos, stackWithApplications } from "../bad-changes/applications";
 import { cordonedNodes } from "../node-objects";
 import { simulatedStack } from "../simulated-stack";
 import { printPullRequest, printStatus } from "./commands";
@@ -51,6 +51,16 @@ describe("the explanation of a failure", () => {
     );
     // Later stacks must still wait for both.
     assert.equal(versionHistory?.rejected?.length, 2);
+  });
+
+  it("names the workload that has not recovered in the headline of each try", async () => {
+    const stack = await stackWithApplications("1+2", { rollbackOnFailure: true });
+    stack.add("StatefulSet", "db", 1, stack.volumeOn(stack.host(0)));
+    stack.program("db", { behave: onNewTalos({ readyAfter: Infinity }) });
+    for (const { code, text } of [await stack.nextJob(), await stack.nextJob()]) {
+      assert.equal(code, "ROLLED_BACK");
+      assert.match(text, /^.*default\/db/);
+    }
   });
 
   it("offers no way back once the failure has outlasted a rollback, also in later jobs", async () => {

@@ -13,8 +13,8 @@ import { installGuardedApps } from "./home-lab";
 
 const scriptPath = "stacks/template/ci/up.mjs";
 
-/** Release 0.8.0. */
-const earlierCommit = "128d5eae";
+/** Releases 0.8.0 and 0.9.0. */
+const earlierCommits = ["128d5eae", "59c4bc26"];
 
 /** Runs the script with a pulumi that prints these diagnostics, as the real one frames them. */
 async function runJob(script: string, screen: string) {
@@ -71,15 +71,17 @@ describe("the template's ci/up.mjs on the provider's output", () => {
     ["blocked", 1, /^\*\*Failed(?=[^]*\(bare-pod\))(?=[^]*\(drain-blocked-by-budget\))/],
   ] as const;
   for (const [name, exitCode, summary] of cases)
-    it(`exits with ${exitCode} and writes the summary of 0.8.0's script: ${name}`, async function () {
+    it(`exits with ${exitCode} and writes the summary of earlier releases' scripts: ${name}`, async function () {
       const job = await runJob(current, screens[name]);
       assert.equal(job.exitCode, exitCode);
       assert.match(job.summary, summary);
       const options = { cwd: projectRoot(), reject: false };
-      const earlier = execaSync("git", ["show", `${earlierCommit}:${scriptPath}`], options);
-      if (earlier.failed) skipBecause(this, "this clone lacks the commit of 0.8.0");
-      const copy = await runJob(earlier.stdout, screens[name]);
-      assert.deepEqual([copy.exitCode, copy.summary], [job.exitCode, job.summary]);
+      for (const earlierCommit of earlierCommits) {
+        const earlier = execaSync("git", ["show", `${earlierCommit}:${scriptPath}`], options);
+        if (earlier.failed) skipBecause(this, `this clone lacks the commit ${earlierCommit}`);
+        const copy = await runJob(earlier.stdout, screens[name]);
+        assert.deepEqual([copy.exitCode, copy.summary], [job.exitCode, job.summary]);
+      }
     });
 
   it("puts the warning of an expiring talosconfig into the summary of a job that succeeds", async () => {

@@ -31,9 +31,13 @@ describe("the screens of a cluster with 190 workloads", () => {
     plan = await stack.plan(patch);
   });
 
-  // docs/preview.svg shows this screen.
   it("the preview of a patch", async () => {
     assertRecorded("large-preview", await stack.preview(patch));
+  });
+
+  // docs/preview.svg shows this screen.
+  it("the preview of two minors", async () => {
+    assertRecorded("large-minors", await stack.preview(minors));
   });
 
   it("the plan of a patch", () => {

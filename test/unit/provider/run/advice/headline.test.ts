@@ -46,7 +46,12 @@ const cases: readonly (readonly [Partial<HeadlineFacts>, string | undefined])[] 
     "Kubernetes 1.36.8 cut the pod network. A part of the change was rolled back.",
   ],
   [
-    { regressions: [...seen("works", { signal: "workloads" }), ...seen("untested", { signal: "recovery", workload: "shop/db" })] },
+    {
+      regressions: [
+        ...seen("works", { signal: "workloads" }),
+        ...seen("untested", { signal: "recovery", workload: "shop/db" }),
+      ],
+    },
     "Talos 1.13.14 broke shop/db on w-1. That node was rolled back.",
   ],
   [{ regressions: [] }, "The change to Talos 1.13.14 failed. w-1 was rolled back."],
