@@ -1,18 +1,19 @@
 import { type Assessment, assessNode, hasRemainingPeer } from "../disruption/assess-node";
-import { groupBy, nameOf } from "../model/text";
-import { duringBackoff } from "../disruption/pdb-outlook";
-import { type PlacedPodFacts, isCoveredBy } from "../ports/inspection";
-import { clusterNodes, type Facts, rebootedNodes, isSingleNode, drainedNodes } from "./facts";
-import { strandedPodFinder } from "./placement";
-import { getOrCreate } from "../model/memoize";
-import { plannedSurge } from "./surge";
-import { leaveInTurn, remainingPdbs } from "../disruption/surge/plan-surge";
-import { workloadName } from "../workloads/workload";
-import { isServing, type PodFacts } from "../workloads/pod";
 import { isNeverEvicted, podsThatStay } from "../disruption/kubelet-drain";
+import { duringBackoff } from "../disruption/pdb-outlook";
+import { leaveInTurn, remainingPdbs } from "../disruption/surge/plan-surge";
 import { kubeletDrainNames } from "../model/changes/node-patches";
+import { getOrCreate } from "../model/memoize";
+import { groupBy, nameOf } from "../model/text";
+import { isCoveredBy, type PlacedPodFacts } from "../ports/inspection";
 import { volumesByClaim } from "../ports/scheduling";
+import { includesPod } from "../workloads/damaged-pods";
 import { isCrashLooping } from "../workloads/failing-pods";
+import { isServing, type PodFacts } from "../workloads/pod";
+import { workloadName } from "../workloads/workload";
+import { clusterNodes, drainedNodes, type Facts, isSingleNode, rebootedNodes } from "./facts";
+import { strandedPodFinder } from "./placement";
+import { plannedSurge } from "./surge";
 
 export type NodeAssessment = Assessment<PlacedPodFacts>;
 
@@ -47,7 +48,7 @@ function findStayingPods(facts: Facts): ReadonlySet<PodFacts> {
 
 /** Whether the pod fails on a node that the plan repairs. Without a probe, it is ready between two crashes. */
 export function awaitsRepair(pod: PodFacts, { damage, now }: Facts): boolean {
-  if (damage?.includesPodsOn(pod.node) !== true || pod.controller === undefined) return false;
+  if (!includesPod(damage, pod) || pod.controller === undefined) return false;
   return !pod.ready || isCrashLooping(pod, now);
 }
 

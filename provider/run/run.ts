@@ -1,64 +1,67 @@
 import { describeCrash } from "../errors/crash";
-import { msg, joinMessages, type Message } from "../errors/message";
+import { joinMessages, type Message, msg } from "../errors/message";
 import { UpgradeError } from "../errors/upgrade-error";
-import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
-import { diagnose, factsOfFailure, recordDiagnosis } from "./advice/diagnose";
-import { explainFailure } from "./advice/explain-failure";
-import { hasRolledBack } from "./advice/failure-facts";
-import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
-import { withUnevictedPods } from "./drain/pods";
-import { abandonProtection, withoutOwnProtection } from "./drain/autoscalers";
-import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
-import { factsOfEnd, runHooks, runCommandHooks } from "./hooks";
-import { recordSuspectRollouts, continuedHop } from "./begun-hop";
-import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./other-writers";
-import { replan } from "./replan";
-import { pendingHop, requireAllowed, requireProgress } from "./progress";
-import { maintainSilence } from "./notify/silence";
-import { throwIfStopped } from "./stopping";
-import { sharedObservations } from "./shared-observations";
-import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-state";
-import { warnOfOtherNodes } from "./repeated-warnings";
-import { steps, hopSteps } from "./steps";
-import { withEvidence } from "./node/evidence";
-import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
-import { describeDiagnosis, type Diagnosis } from "../model/diagnosis";
-import { isContained } from "../model/containment";
-import { containmentAdvice } from "./node/containment";
-import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
-import { finishNotifications, notifyFailure } from "./notify/run-messages";
-import { endEarlierObservation } from "./observation/detect-regressions";
-import { describeCondition } from "../report/cluster-condition";
-import { restoreEdits } from "./kubernetes/keep-edits";
-import { strandedPods } from "./drain/stranded-pods";
-import { refusedRollbacks } from "./rollback/outcomes";
-import { requireEarlierDataPath } from "./steps/finish";
-import {
-  changedSoFar,
-  observeAfterFailure,
-  rememberRollouts,
-  changedEarlier,
-} from "./advice/changed-so-far";
+import { allowEntries } from "../model/allow";
 import { begunRollouts } from "../model/changes/kubernetes-change";
-import { isRollback } from "../state/repair";
-import { hasKind } from "./failure/error-kinds";
+import { isContained } from "../model/containment";
+import { describeDiagnosis, type Diagnosis } from "../model/diagnosis";
+import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
 import { withCorrectedManifests } from "../observe/corrected-manifests";
-import { verifyBeforeStop } from "./steps/verify-before-stop";
-import { announceOverruled, overruledIn } from "./overruling";
+import { withAllowScope } from "../plan/allow-scope";
+import { describeCondition } from "../report/cluster-condition";
+import { isRollback } from "../state/repair";
 import {
   recordingAcceptingEntries,
   rememberAcceptingEntries,
   withAcceptingEntries,
 } from "./advice/accepting-entries";
-import { completeManualUndo } from "./manifests/restore-add-ons";
-import { resumeKubeletWatches } from "./node/watch-kubelet";
-import { hopPolicy } from "./hop-policy";
-import { measureClusterTime } from "./cluster-time";
-import { withAllowScope } from "../plan/allow-scope";
-import { allowEntries } from "../model/allow";
+import {
+  changedEarlier,
+  changedSoFar,
+  observeAfterFailure,
+  rememberRollouts,
+} from "./advice/changed-so-far";
+import { diagnose, factsOfFailure, recordDiagnosis } from "./advice/diagnose";
+import { explainFailure } from "./advice/explain-failure";
+import { hasRolledBack } from "./advice/failure-facts";
+import { explainSilence } from "./advice/silent-change";
 import { describeEffects, rememberStart } from "./allow-effects";
-import { warnOfError } from "./warn-of-error";
+import { continuedHop, recordSuspectRollouts } from "./begun-hop";
+import { measureClusterTime } from "./cluster-time";
 import { guardRun } from "./connection/guard-run";
+import { abandonProtection, withoutOwnProtection } from "./drain/autoscalers";
+import { withUnevictedPods } from "./drain/pods";
+import { strandedPods } from "./drain/stranded-pods";
+import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
+import { hasKind } from "./failure/error-kinds";
+import { factsOfEnd, runCommandHooks, runHooks } from "./hooks";
+import { hopPolicy } from "./hop-policy";
+import { restoreEdits } from "./kubernetes/keep-edits";
+import { completeManualUndo } from "./manifests/restore-add-ons";
+import { containmentAdvice } from "./node/containment";
+import { withEvidence } from "./node/evidence";
+import { removeCopies } from "./node/node-copies";
+import { resumeKubeletWatches } from "./node/watch-kubelet";
+import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
+import { finishNotifications, notifyFailure } from "./notify/run-messages";
+import { maintainSilence } from "./notify/silence";
+import { announceLostFacts } from "./observation/changed-nodes";
+import { endEarlierObservation } from "./observation/detect-regressions";
+import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./other-writers";
+import { announceOverruled, overruledIn } from "./overruling";
+import { pendingHop, requireAllowed, requireProgress } from "./progress";
+import { warnOfOtherNodes } from "./repeated-warnings";
+import { replan } from "./replan";
+import { refusedRollbacks } from "./rollback/outcomes";
+import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
+import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
+import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-state";
+import { sharedObservations } from "./shared-observations";
+import { hopSteps, steps } from "./steps";
+import { requireEarlierDataPath } from "./steps/finish";
+import { verifyBeforeStop } from "./steps/verify-before-stop";
+import { throwIfStopped } from "./stopping";
+import { warnOfError } from "./warn-of-error";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -102,6 +105,7 @@ async function upgradeOrRollBack(
   try {
     await measureClusterTime(run);
     announceOverruled(run);
+    await announceLostFacts(run);
     await rememberStart(run);
     await finishRollbacks(run);
     await restoreEdits(run);
@@ -117,6 +121,7 @@ async function upgradeOrRollBack(
     await removeTaints(run, observedTaints(run));
     for (const step of steps.last) await runStep(run, step);
     requireNoOtherWriter(run);
+    await removeCopies(run);
     await finishHooks(run);
     await finishNotifications(run);
     return { allowed: await describeEffects(run) };
@@ -133,9 +138,7 @@ async function upgradeOrRollBack(
 async function begin(upgrade: UpgradeRun): Promise<RunState> {
   const { kubernetes } = upgrade.ports;
   const { areHooksPending, hopAtStart: hop } = upgrade.unresolved;
-  const progress = { ...newProgress(), areHooksOpen: areHooksPending, recordedHop: hop };
-  for (const each of hop?.unsteadyTemplates ?? [])
-    progress.unsteadyTemplates.set(each.template, each);
+  const progress = { ...newProgress(hop), areHooksOpen: areHooksPending };
   const observe = sharedObservations(watchOtherWriters(upgrade, progress));
   const before = await observe();
   const planned = await upgrade.plan(before);
@@ -278,7 +281,9 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   await cleanUp(run, "The failure was not recorded", recordDiagnosis(run, cause, diagnosis));
   const failure = factsOfFailure(run, cause, { diagnosis, isObserved });
   const next = await explainFailure(failure, run.ports.kubernetes);
+  const silence = explainSilence({ ...failure, diagnosis: { ...diagnosis, code: cause.code } });
   const notes = [
+    next === undefined ? silence : undefined,
     refusedRollbacks(run),
     containmentAdvice(run),
     describeCrash(cause, run.toolVersion),
@@ -293,7 +298,9 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
     .withChanged(facts.changed.length > 0 ? facts.changed : changedEarlier(run), nodes);
   const complete = withEvidence(run, described);
   await notifyFailure(run, factsOfEnd(run, complete), complete);
-  return { kind: "failed", error: complete, ...facts };
+  // No later job can read the Lease either, so Pulumi's state must have the advice.
+  const silentChange = isObserved ? undefined : (next ?? silence);
+  return { kind: "failed", error: complete, ...facts, ...(silentChange && { silentChange }) };
 }
 
 /** A clean-up that fails must not replace the error that explains the run's failure. */

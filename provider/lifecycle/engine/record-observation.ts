@@ -1,6 +1,6 @@
 import { toWire } from "../../adapters/system/to-wire";
 import { withoutSecretValues } from "../../errors/redact";
-import { render } from "../../errors/render";
+import { renderScreen } from "../../errors/screen";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { type Gate, type LastRun, openOutage, type VersionHistory } from "../../model/gate";
 import { mayHaveReboots } from "../../model/reboot-request";
@@ -108,7 +108,7 @@ export function recordRun(
     time: observation.now,
     ...(isRollback(result, initial.history) && { rolledBack: true as const }),
     ...(result.silentChange && {
-      wayBack: withoutSecretValues(render(result.silentChange, stack)),
+      wayBack: withoutSecretValues(renderScreen(result.silentChange, stack)),
     }),
   };
   const run = { before, hop, lastRun, started: new Date(startedAt).toISOString() };

@@ -1,62 +1,64 @@
-import { hasCode, UpgradeError, reasonOf } from "../../errors/upgrade-error";
+import { hasCode, reasonOf, UpgradeError } from "../../errors/upgrade-error";
+import { hasPart, isInPlace, isPatch, type NodePatch } from "../../model/changes/parts";
 import type { UpgradeNode } from "../../model/plan";
+import { listed, nameOf } from "../../model/text";
+import { timeOfDay } from "../../ports";
+import { maxPassAgeMs } from "../../verify/await-conditions";
+import { asWaiting } from "../../verify/wait-for";
+import { describeWorkload, workloadName, type WorkloadRef } from "../../workloads/workload";
+import { recordActivation } from "../begun-hop";
+import { awaitNodeConditions, observeHookEffects } from "../conditions/node-conditions";
 import { warnOfRemainingWork } from "../drain/await-work";
-import { pullReplicaImages, pullingAhead } from "../drain/pull-replica-images";
 import { cordon } from "../drain/cordon";
 import { requireNoCoveredPod } from "../drain/drain-guards";
 import { awaitOtherReplicas, unavailableWorkloads } from "../drain/last-replicas";
-import { watchPauses } from "../drain/watch-pauses";
-import { factsOfNode, runHooks } from "../hooks";
-import { renewBackup, renewBackupBeforeDrain } from "../etcd/backup";
-import { awaitNodeConditions, observeHookEffects } from "../conditions/node-conditions";
-import { type RunState, perRun } from "../run-state";
-import { beforeDown, throwIfStopped, isStop } from "../stopping";
-import { recordBaseline } from "../workloads/workload-baseline";
-import { asWaiting } from "../../verify/wait-for";
-import { bootImage } from "./boot-image";
-import { requireImage } from "../images/pull-image";
-import { clearAfterUpgrade, recordFailedAttempt } from "./fallback";
-import { startNodeEvents } from "./node-events";
-import { pauseBefore, startPause } from "./pause-between-nodes";
-import { locatePrimaries } from "../workloads/primaries";
-import { awaitNodeReady } from "./verify-node";
-import { type NodeTurn, startTurn } from "./node-turn";
-import { install } from "./install";
-import { checkDrainAllowed, drainUnlessSingle } from "./drain-node";
-import { recordActivation } from "../begun-hop";
+import { pullingAhead, pullReplicaImages } from "../drain/pull-replica-images";
+import { leavePodsWithoutKubelet, leavingStrandedPods } from "../drain/stranded-pods";
 import { certainOutages, countingDetachedPods, reattachPods } from "../drain/surge";
-import {
-  closeHooks,
-  returnToService,
-  uncordon,
-  successOutcome,
-  type Verification,
-  verify,
-} from "./return-to-service";
-import { settleService } from "./containment";
-import { saveEvidence } from "./evidence";
-import { type WorkloadRef, describeWorkload, workloadName } from "../../workloads/workload";
+import { watchPauses } from "../drain/watch-pauses";
+import { renewBackup, renewBackupBeforeDrain } from "../etcd/backup";
+import { isOfBoot } from "../failure/error-kinds";
+import { concludeRegression, judgedNodes } from "../failure/regressions";
+import { factsOfNode, runHooks } from "../hooks";
+import { requireImage } from "../images/pull-image";
+import { countServingApiServers } from "../kubernetes/serving-api-servers";
+import { recordApiServer } from "../observation/api-server-signal";
 import {
   requireChangedNodesHealthy,
   requireNoLoss,
   startObservation,
 } from "../observation/detect-regressions";
-import { awaitMovedPods, testMovedPods, requireEvictedWorkloads } from "../observation/moved-pods";
-import { explainFailure, requireNotReverted } from "./reverted";
+import { awaitMovedPods, requireEvictedWorkloads, testMovedPods } from "../observation/moved-pods";
 import { completeNodeBaseline, recordNodeBaseline } from "../observation/node-losses";
-import { hasPart, isInPlace, isPatch, type NodePatch } from "../../model/changes/parts";
 import { awaitTestablePods, watchPodsDuringTurn } from "../observation/watch-pods";
-import { isOfBoot } from "../failure/error-kinds";
-import { concludeRegression, judgedNodes } from "../failure/regressions";
-import { keepPreviousConfiguration, noteOutcome, prepareClearance } from "./changed-turns";
-import { blameFailedTurn } from "./blame-nodes";
-import { maxPassAgeMs } from "../../verify/await-conditions";
-import { leavePodsWithoutKubelet, leavingStrandedPods } from "../drain/stranded-pods";
-import { listed, nameOf } from "../../model/text";
-import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
+import { perRun, type RunState } from "../run-state";
+import { beforeDown, isStop, throwIfStopped } from "../stopping";
+import { locatePrimaries } from "../workloads/primaries";
 import { removeTerminatedPods } from "../workloads/terminated-pods";
-import { countServingApiServers } from "../kubernetes/serving-api-servers";
-import { timeOfDay } from "../../ports";
+import { recordBaseline } from "../workloads/workload-baseline";
+import { blameFailedTurn } from "./blame-nodes";
+import { bootImage } from "./boot-image";
+import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
+import { keepPreviousConfiguration, noteOutcome, prepareClearance } from "./changed-turns";
+import { settleService } from "./containment";
+import { checkDrainAllowed, drainUnlessSingle } from "./drain-node";
+import { saveEvidence } from "./evidence";
+import { clearAfterUpgrade, recordFailedAttempt } from "./fallback";
+import { install } from "./install";
+import { copyEntriesToNodes } from "./node-copies";
+import { startNodeEvents } from "./node-events";
+import { type NodeTurn, startTurn } from "./node-turn";
+import { pauseBefore, startPause } from "./pause-between-nodes";
+import {
+  closeHooks,
+  returnToService,
+  successOutcome,
+  uncordon,
+  type Verification,
+  verify,
+} from "./return-to-service";
+import { explainFailure, requireNotReverted } from "./reverted";
+import { awaitNodeReady } from "./verify-node";
 
 const drainedNodes = perRun(() => new Set<string>());
 
@@ -237,6 +239,7 @@ async function check(turn: NodeTurn): Promise<void> {
   const reads = await awaitNodeConditions(run, node, isInPlace(change) ? "in-place" : "before");
   clearEarlierNodes();
   throwIfStopped(run, beforeDown(node.name));
+  await copyEntriesToNodes(run);
   if (isInPlace(change)) return;
   await recordBaseline(run, [node.name], { withReplicas: true, isRetry: true, reads });
   await checkDrainAllowed(run, node.name);
@@ -244,6 +247,7 @@ async function check(turn: NodeTurn): Promise<void> {
   await keepPreviousConfiguration(turn);
   await recordNodeBaseline(run, node);
   await countServingApiServers(run, node);
+  await recordApiServer(run, node);
 }
 
 async function takeOutOfService(turn: NodeTurn): Promise<void> {
