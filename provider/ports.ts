@@ -25,6 +25,7 @@ import type { EmitProgress } from "./model/progress-event";
 import type { InventoryReader } from "./ports/inventory";
 import type { NodeLogs } from "./ports/node-logs";
 import type { Connection } from "./ports/connection";
+import { singleLine } from "./model/text";
 import type { Pressure } from "./model/pressure";
 
 /** A failed call of a Talos or Kubernetes port. Adapters map their protocol's codes to these kinds. */
@@ -39,7 +40,7 @@ export class PortError extends Error {
 
   constructor(failure: PortFailure, options?: { readonly cause?: unknown }) {
     // The message also reaches state, records and JSON output, as the reason that something is unreadable.
-    super(redact(failure.message), options);
+    super(singleLine(redact(failure.message)), options);
     this.name = "PortError";
     this.kind = failure.kind;
   }

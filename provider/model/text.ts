@@ -1,3 +1,4 @@
+import { stripVTControlCharacters } from "node:util";
 import { type Message, msg } from "../errors/message";
 import { render } from "../errors/render";
 
@@ -134,6 +135,13 @@ export function boundedLine(text: string, maxLength: number): string {
     .replace(/[\p{C}\p{Z}]+/gu, " ")
     .trim();
   return line.length <= maxLength ? line : `${line.slice(0, maxLength)}…`;
+}
+
+/** Untrusted text on one line, without terminal escape sequences or other control characters. */
+export function singleLine(text: string): string {
+  return stripVTControlCharacters(text)
+    .replace(/[\p{Cc}\p{Zl}\p{Zp}]+ */gu, " ")
+    .trim();
 }
 
 /** `boundedLine` with room for a name or a clause. */

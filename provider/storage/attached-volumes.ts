@@ -1,4 +1,5 @@
 import { type Fields, fieldsOf, textIn } from "../model/fields";
+import { singleLine } from "../model/text";
 import { type KubernetesApi, isPortError } from "../ports";
 import { isActive, type PodFacts } from "../workloads/pod";
 
@@ -49,7 +50,8 @@ function volumeOf(attachment: Fields): string {
 }
 
 function detachError({ status }: Fields): string | undefined {
-  return textIn(fieldsOf(fieldsOf(status)["detachError"])["message"]);
+  const message = textIn(fieldsOf(fieldsOf(status)["detachError"])["message"]);
+  return message && singleLine(message);
 }
 
 function describeAttachment(attachment: Fields): string {

@@ -2,6 +2,7 @@ import { messageOf } from "../../errors/message-of";
 import { redact } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { fieldsOf, textIn } from "../../model/fields";
+import { singleLine } from "../../model/text";
 import { PortError, type PortFailure, unlessPortError } from "../../ports";
 
 /** Details of a failed request. Contains no headers and no request data. */
@@ -45,7 +46,7 @@ export function readFailure(error: unknown): ApiFailure {
 /** Redacts before truncating, because a truncated secret would not be recognized. */
 function redactedField(value: unknown, name: string): string | undefined {
   const text = textIn(fieldsOf(value)[name]);
-  return text === undefined ? undefined : redact(text).slice(0, maxTextLength);
+  return text === undefined ? undefined : singleLine(redact(text).slice(0, maxTextLength));
 }
 
 function isTimeout(error: unknown): boolean {

@@ -1,3 +1,4 @@
+import { singleLine } from "../../model/text";
 import type {
   V1Container,
   V1ContainerState,
@@ -107,7 +108,11 @@ function containerStatus(status: V1ContainerStatus): ContainerStatus {
 function containerState({ waiting, running, terminated }: V1ContainerState = {}): ContainerState {
   if (running !== undefined) return { kind: "running", startedAt: timeOf(running.startedAt) };
   if (terminated !== undefined) return { kind: "terminated", exitCode: terminated.exitCode };
-  return { kind: "waiting", reason: waiting?.reason ?? "", message: waiting?.message };
+  return {
+    kind: "waiting",
+    reason: waiting?.reason ?? "",
+    message: waiting?.message && singleLine(waiting.message),
+  };
 }
 
 /** The request carries our credentials, so the pod's author must not be able to lead it out of the pod's proxy. */
@@ -143,7 +148,10 @@ function httpProbe({ readinessProbe: probe, ports }: V1Container): HttpProbe | u
 function schedulingFailure({ status }: V1Pod): PodFacts["unscheduled"] {
   const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
   if (scheduled?.status !== "False") return undefined;
-  return { reason: scheduled.reason ?? "Unschedulable", message: scheduled.message };
+  return {
+    reason: scheduled.reason ?? "Unschedulable",
+    message: scheduled.message && singleLine(scheduled.message),
+  };
 }
 
 /** The DaemonSet controller names the node in the pod's affinity (Kubernetes: pkg/controller/daemon/util). */

@@ -1,3 +1,4 @@
+import { singleLine } from "../../model/text";
 import { X509Certificate } from "node:crypto";
 import "node:tls";
 import { isScalar } from "yaml";
@@ -60,7 +61,7 @@ export function serviceFacts(service: ServiceList["services"][number]): ServiceF
   return {
     id: service.id,
     state: service.state,
-    lastEvent: event?.msg.replace(serviceOutput, "") ?? "",
+    lastEvent: singleLine(event?.msg.replace(serviceOutput, "") ?? ""),
     lastEventAt: event?.ts === undefined ? undefined : Number(event.ts.seconds) * 1_000,
     running: service.state === "Running",
     healthy: health !== undefined && (health.healthy || health.unknown),

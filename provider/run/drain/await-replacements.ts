@@ -1,7 +1,7 @@
 import { configSetCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
-import { describeDuration, listed } from "../../model/text";
+import { describeDuration, listed, singleLine } from "../../model/text";
 import { longestDrainMs } from "../../model/request";
 import { PortError, unlessPortError } from "../../ports";
 import { asWaiting, type PollResult, waitFor } from "../../verify/wait-for";
@@ -219,7 +219,7 @@ function explainDelay(
     if (denial !== undefined) return { reason: denial, isDenied: true };
     const conditions = listOf(fieldsOf(status)["conditions"]);
     const failure = conditions.find(({ type }) => type === "ReplicaFailure");
-    return { reason: textIn(failure?.["message"]) ?? "no pod has been created" };
+    return { reason: singleLine(textIn(failure?.["message"]) ?? "no pod has been created") };
   }
   const { progressDeadlineSeconds = 600, minReadySeconds = 0 } = fieldsOf(spec);
   const startMs = (Number(progressDeadlineSeconds) + Number(minReadySeconds)) * 1_000;

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { withoutSecretValues } from "../../errors/redact";
 import type { Hook, HookMoment } from "../../model/request";
+import { printable } from "../../model/text";
 import { fillBody } from "../../model/webhook-body";
 import type { Reporter } from "../../ports";
 import type { ExternalRequest } from "../../ports/external";
@@ -51,7 +52,7 @@ export function distinctWebhooks(hooks: readonly Hook[]): Webhook[] {
 
 export function webhookRequest(webhook: Webhook, notification: Notification): ExternalRequest {
   const { url, headers } = webhook;
-  const { summary, ...facts } = withoutSecretValues(notification);
+  const { summary, ...facts } = withInertText(withoutSecretValues(notification));
   const { cluster, stack, error } = facts;
   const subject = stack === undefined ? cluster : `${cluster} (stack ${stack})`;
   // A notification shows only the start, which must be the headline of a failure.
@@ -61,6 +62,23 @@ export function webhookRequest(webhook: Webhook, notification: Notification): Ex
   const request = { method: "POST", url, headers, body, deadlineMs } as const;
   if (webhook.body === undefined) return request;
   return { ...request, body: fillBody(webhook.body, { ...body, message }) };
+}
+
+/** These fields may quote the cluster. */
+function withInertText(notification: Notification): Notification {
+  const texts = (["summary", "error", "reason", "next"] as const).flatMap((name) => {
+    const text = notification[name];
+    return text === undefined ? [] : [[name, inert(text)] as const];
+  });
+  return { ...notification, ...Object.fromEntries(texts) };
+}
+
+/** A word that starts with `@`. Commands have such words too, as in `-p @patch.yaml` and `@pulumi/pulumi`. */
+const mention = /(?<![\p{L}\p{N}])@(?!pulumi\/|[\w./-]+\.(?:ya?ml|json)\b)(?=\p{L})/gu;
+
+/** Without control characters, mentions such as `@channel`, and Markdown links or images, which hide their target. */
+function inert(text: string): string {
+  return printable(text, { multiline: true }).replace(mention, "@ ").replaceAll("](", "] (");
 }
 
 /** Slack reads these three characters as markup, so `<control-plane node>` would become a link. */

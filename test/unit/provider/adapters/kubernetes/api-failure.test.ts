@@ -13,6 +13,15 @@ const httpError = (code: number, body: unknown, headers: Record<string, string> 
   Object.assign(new Error(`HTTP-Code: ${String(code)} Headers: secret`), { code, body, headers });
 
 describe("readFailure", () => {
+  it("keeps a denial on one line, where CI cannot take a part of it for a command", () => {
+    const message = "\u001b[31mblocked\u001b[0m by:\r\n\n::error::freeze\n  kubectl get policies\n";
+    const error = httpError(400, { message, details: { causes: [{ message }] } });
+    const line = "blocked by: ::error::freeze kubectl get policies";
+    const failure = readFailure(error);
+    assert.deepEqual([failure.message, failure.causes[0]?.message], [line, line]);
+    assert.equal(new PortError({ kind: "other", message }).message, line);
+  });
+
   it("reads Kubernetes' Status, given as text or as an object", () => {
     const status = {
       message: "no",
