@@ -23,7 +23,7 @@ describe("engine: a stack that disables default providers", () => {
     const snippet = codeBlock(page, "Stacks that disable default providers", "js");
     directory = mkdtempSync(join(tmpdir(), "default-providers-"));
     fixture = await openFixture({ engine: { program: makeProgram(directory, imports + snippet) } });
-    await fixture.engine.init("dev");
+    await fixture.openStack("dev");
   });
 
   after(() => {

@@ -86,7 +86,7 @@ const vanilla = (version: string) => ({
 describe("checkReleases", () => {
   it("reports nothing if all images exist, and sends each query once", async () => {
     const { queries, check } = createFixture();
-    const shape = { talos: [vanilla("1.13.14"), vanilla("1.14.8")], kubernetes: ["1.35.1"] };
+    const shape = { talos: [vanilla("1.13.14"), vanilla("1.14.9")], kubernetes: ["1.35.1"] };
     assert.deepEqual(await check(shape), []);
     assert.deepEqual([...queries].sort(), [...new Set(queries)].sort());
     assert.equal(queries.filter((query) => query.startsWith("exists")).length, 4);
@@ -206,7 +206,7 @@ describe("checkReleases", () => {
     const { sim, check } = createFixture();
     armFault(sim, { kind: "factory-unreachable" });
     const findings = await check({
-      talos: [vanilla("1.13.14"), vanilla("1.14.8")],
+      talos: [vanilla("1.13.14"), vanilla("1.14.9")],
       kubernetes: ["1.35.1"],
     });
     assert.deepEqual(
