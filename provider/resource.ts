@@ -592,7 +592,7 @@ export interface TalosClusterVersionArgs {
    * requested version, as in `force-drain:apps/db@1.13.9`. Without a version, it applies to every upgrade.
    * The hazards are `control-plane-downtime`, `skip-talos-minor`, `downgrade`, `etcd-minor-crossing`,
    * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`,
-   * `manual-step` and `small-boot-partition`. These entries name an object: `force-drain:<namespace>/<pdb>`,
+   * `manual-step` and `small-boot-partition`. These entries name an object: `force-drain:<namespace>/<pdb>`, `generic-image:<extension>`,
    * `lose-workload:<namespace>/<name>`, `reset-manifest:<kind>/<namespace>/<name>`, `retry-fallback:<node>` and
    * `retry-configuration:<id>`. These always have a version: `overrule:<name>@<version>`, `accept-loss:<signal>@<version>`,
    * `repair-from:<version>`, `downgrade-from:<version>` and `retry-fallback:<version>`. Default: none.
@@ -602,6 +602,7 @@ export interface TalosClusterVersionArgs {
       | Hazard
       | `${Hazard}@${string}`
       | `force-drain:${string}`
+      | `generic-image:${string}`
       | `downgrade-from:${string}`
       | `retry-fallback:${string}`
       | `retry-configuration:${string}`

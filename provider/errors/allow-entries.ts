@@ -25,7 +25,9 @@ export interface EntryKind {
   /** Completes "You need …". */
   readonly needs?: string;
   readonly lifetime: keyof typeof lifetimes;
-  /** It concerns only a Kubernetes hop, so advice names that version. */
+  /** What an entry with a version permits after its upgrade, while that version stays requested. For the manual. */
+  readonly afterwards?: string;
+  /** Advice offers it for Kubernetes, and so names that version. */
   readonly isOfKubernetes?: true;
 }
 
@@ -65,6 +67,8 @@ export const entryKinds = {
     risks: "an older version may not read what the newer one wrote",
     needs: "configurations and objects that the older version supports, and a fresh etcd backup",
     lifetime: "upgrade",
+    afterwards: "Undoing a later manual upgrade",
+    isOfKubernetes: true,
   },
   "etcd-minor-crossing": {
     permits: () => "change etcd's minor version without its usual safeguards",
@@ -72,6 +76,7 @@ export const entryKinds = {
       "etcd moves to a newer minor with only one member, or from too old a patch, which can lose data",
     needs: "an etcd backup that is stored elsewhere and that you have restored once",
     lifetime: "upgrade",
+    afterwards: "A reboot that changes etcd's minor version",
   },
   "force-drain": {
     subject: "<namespace>/<pdb>",
@@ -80,18 +85,23 @@ export const entryKinds = {
     risks: "their workload may be down, or lose its quorum",
     needs: "workloads that survive the loss of these pods",
     lifetime: "way-back",
+    afterwards: "The same in a reboot or a change of the image",
   },
   "unproven-backup": {
     permits: () => "continue with an etcd backup that could not be verified",
     risks: "that backup may not restore the cluster",
     needs: "another etcd backup that you have restored once",
     lifetime: "upgrade",
+    afterwards: "The same in a reboot or a change of the image",
   },
   "generic-image": {
-    permits: () => "remove system extensions from any node",
-    risks: "a node may need them for its storage or its network",
+    subject: "<extension>",
+    permits: (name) => (name ? `let nodes lose ${name}` : "remove system extensions from any node"),
+    risks: "a node may need a removed extension for its storage or its network",
     needs: "a node that works without its extensions, including storage and network drivers",
     lifetime: "upgrade",
+    afterwards:
+      "A later schematic without that extension. Without a name, the loss of any extension",
   },
   "prune-manifests": {
     permits: () => "delete all objects that Talos once installed and no longer ships",
@@ -112,24 +122,28 @@ export const entryKinds = {
     risks: "a wrong talosconfig then upgrades the wrong cluster",
     needs: "a cluster that you rebuilt on purpose",
     lifetime: "upgrade",
+    afterwards: "Replacing the cluster again",
   },
   "manual-step": {
     permits: () => "proceed despite every advisory that needs a manual step",
     risks: "an upgraded node does not become ready until you do what an advisory describes",
     needs: "a person or a script that performs that step during the upgrade",
     lifetime: "upgrade",
+    afterwards: "Installing another schematic",
   },
   "small-boot-partition": {
     permits: () => "install on any node whose boot partition is small",
     risks: "the installer may run out of space, which stops the upgrade at that node",
     needs: "a node with the same partition and extensions that has installed this version",
     lifetime: "upgrade",
+    afterwards: "Installing another schematic",
   },
   "lose-workload": {
     subject: "<namespace>/<name>",
     permits: (workload) => `stop checking ${workload}`,
     risks: "all pods of that name may go down and stay down",
     lifetime: "way-back",
+    afterwards: "The same in a reboot or a change of the image",
   },
   "reset-manifest": {
     subject: "<kind>/<namespace>/<name>",
@@ -146,36 +160,42 @@ export const entryKinds = {
         : `install on all nodes what has failed on ${name}`,
     risks: "it may fail again, and is then not rolled back where it had failed",
     lifetime: "upgrade",
+    afterwards: "Installing the image again after another failure",
   },
   "retry-configuration": {
     subject: "<id>",
     permits: () => "activate the staged configuration on the remaining nodes",
     risks: "it may break them like the first",
     lifetime: "upgrade",
+    afterwards: "Activating that configuration on further nodes",
   },
   overrule: {
     subject: "<name>",
     permits: ignoreFailures,
     risks: "a real fault then reaches every node, and is not rolled back",
     lifetime: "upgrade",
+    afterwards: "The same in a reboot or a change of the image",
   },
   "accept-loss": {
     subject: "<signal>",
     permits: (signal) => `${ignoreFailures(signal)} in the hop to that version`,
     risks: "a real fault then reaches every node, and is not rolled back",
     lifetime: "installed",
+    afterwards: "The same in a change of the image",
   },
   "downgrade-from": {
     subject: "<version>",
     permits: (version) => `downgrade the nodes that run Talos ${version}`,
     risks: "an older version may not read what the newer one wrote",
     lifetime: "running",
+    afterwards: "Undoing a later manual upgrade to that version",
   },
   "repair-from": {
     subject: "<version>",
     permits: (version) => `upgrade a cluster that ${version} has broken`,
     risks: "what fails already is checked only at the end",
     lifetime: "running",
+    afterwards: "Another upgrade of a node that runs it",
   },
 } as const satisfies Record<string, EntryKind>;
 

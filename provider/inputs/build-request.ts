@@ -145,6 +145,8 @@ function allowances(allowed: readonly Allowance[]): AllowFields & Pick<Request, 
   if (broken.length > 0) entries = { ...entries, repairFrom: [...new Set(broken)] };
   const pdbs = allowed.flatMap((one) => (one.kind === "force-drain" ? [one.pdb] : []));
   if (pdbs.length > 0) entries = { ...entries, forcedPdbs: [...new Set(pdbs)] };
+  const dropped = allowed.flatMap((one) => (one.kind === "generic-image" ? [one.extension] : []));
+  if (dropped.length > 0) entries = { ...entries, droppedExtensions: [...new Set(dropped)] };
   const versioned = allowed.flatMap((one) => (one.kind === "versioned" ? [one.entry] : []));
   if (versioned.length > 0) entries = { ...entries, versionedEntries: [...new Set(versioned)] };
   if (ids.length > 0) entries = { ...entries, retryConfiguration: [...new Set(ids)] };

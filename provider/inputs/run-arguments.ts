@@ -18,6 +18,8 @@ import {
   resetPrefix,
   overrulePrefix,
   repairPrefix,
+  extensionPattern,
+  extensionPrefix,
   forcePrefix,
 } from "../model/allow";
 import { parseVersion, type Version } from "../model/version";
@@ -116,6 +118,7 @@ export type Allowance =
   | { readonly kind: "retry-configuration"; readonly id: string }
   | { readonly kind: "retry-fallback"; readonly node: string }
   | { readonly kind: "force-drain"; readonly pdb: string }
+  | { readonly kind: "generic-image"; readonly extension: string }
   /** One of the kinds whose version is optional. */
   | { readonly kind: "versioned"; readonly entry: string };
 
@@ -175,6 +178,12 @@ function readEntry(value: string): Allowance | string {
     if (!namespacedName.test(pdb))
       return "needs the namespace and name of a PodDisruptionBudget, as in force-drain:apps/db";
     return { kind: "force-drain", pdb };
+  }
+  if (value.startsWith(extensionPrefix)) {
+    const extension = value.slice(extensionPrefix.length).trim();
+    if (!extensionPattern.test(extension))
+      return "needs the name of a system extension, as in generic-image:iscsi-tools";
+    return { kind: "generic-image", extension };
   }
   if (value.startsWith(resetPrefix)) {
     const object = value.slice(resetPrefix.length).trim();

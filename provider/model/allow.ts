@@ -1,5 +1,5 @@
 import type { Rejection } from "./fallback";
-import { installerContents } from "./images";
+import { extensionsWithout, installerContents } from "./images";
 import type { Request, Overrule } from "./request";
 import { minorDistance, type Version } from "./version";
 import type { AcceptableLoss } from "./unresolved";
@@ -72,6 +72,27 @@ export function forceEntry(pdb: string): string {
   return `${forcePrefix}${pdb}`;
 }
 
+export const extensionPrefix = "generic-image:";
+
+/** The name of an extension, with or without its publisher. */
+export const extensionPattern = /^(?:[\w.-]+\/)?[\w.-]+$/;
+
+/** The entry of `allow` that lets nodes lose this extension. A name that no entry can hold needs the general one. */
+export function extensionEntry(extension: string): string {
+  return extensionPattern.test(extension) ? `${extensionPrefix}${extension}` : "generic-image";
+}
+
+/** Those of the extensions that `allow` does not let nodes lose. */
+export function protectedExtensions(
+  { allow, droppedExtensions }: Pick<AllowFields, "allow" | "droppedExtensions">,
+  extensions: readonly string[],
+): readonly string[] {
+  if (allow.includes("generic-image")) return [];
+  return droppedExtensions === undefined
+    ? extensions
+    : extensionsWithout(extensions, droppedExtensions);
+}
+
 /** The parts of a request that come from the argument `allow`. */
 export type AllowFields = Pick<Request, "allow"> &
   Partial<
@@ -86,6 +107,7 @@ export type AllowFields = Pick<Request, "allow"> &
       | "overrules"
       | "repairFrom"
       | "forcedPdbs"
+      | "droppedExtensions"
       | "versionedEntries"
       | "allowScope"
     >
@@ -107,12 +129,14 @@ export function allowEntries(request: AllowFields): readonly string[] {
     ...(request.overrules ?? []).map(overruleEntry),
     ...(request.repairFrom ?? []).map(repairEntry),
     ...(request.forcedPdbs ?? []).map(forceEntry),
+    ...(request.droppedExtensions ?? []).map(extensionEntry),
     ...(request.versionedEntries ?? []),
   ];
 }
 
 const fieldsOfSubjects = {
   "force-drain": "forcedPdbs",
+  "generic-image": "droppedExtensions",
   "lose-workload": "loseWorkloads",
   "retry-fallback": "retryFallback",
   "retry-configuration": "retryConfiguration",

@@ -199,6 +199,8 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly resetManifests?: readonly string[];
   /** The PDBs whose pods may be deleted: `force-drain:<namespace>/<pdb>` in `allow`. */
   readonly forcedPdbs?: readonly string[];
+  /** The system extensions that nodes may lose: `generic-image:<extension>` in `allow`. */
+  readonly droppedExtensions?: readonly string[];
   /** The entries of `allow` whose `@<version>` is optional. They have no effect until `withAllowScope` applies them. */
   readonly versionedEntries?: readonly string[];
   /** Present once the cluster is known. */

@@ -4,6 +4,7 @@ import {
   allowEntries,
   coversDowngrade,
   downgradeEntry,
+  extensionEntry,
   lossEntry,
   overruleEntry,
   repairEntry,
@@ -65,6 +66,7 @@ function unusedEntries(input: PlannedRequest, { allowScope }: Request): readonly
   const ofChanges = [
     ...(request.loseWorkloads ?? []).map(lossEntry),
     ...(request.forcedPdbs ?? []).map(forceEntry),
+    ...(request.droppedExtensions ?? []).map(extensionEntry),
     ...(request.acceptedLosses ?? []),
     ...(request.resetManifests ?? []),
   ];

@@ -1,12 +1,15 @@
 import { splitEntry } from "../errors/allow-entries";
 import {
+  type AllowFields,
   allowEntries,
+  extensionEntry,
   coversDowngrade,
   lossEntry,
   resetPrefix,
   acceptLossEntry,
 } from "../model/allow";
 import { describeMove, type Hop } from "../model/plan";
+import { extensionName } from "../model/images";
 import { counted, listed } from "../model/text";
 import { getOrCreate } from "../model/memoize";
 import { isOlder } from "../model/version";
@@ -100,10 +103,18 @@ function noteNodes(run: RunState): void {
         noteEffect(run, `downgrade-from:${from}`, `${name} to Talos ${target}`);
     const kept = new Set(node.extensions.map((each) => each.name));
     for (const extension of old.extensions.filter((each) => !kept.has(each.name)))
-      noteEffect(run, "generic-image", `${name} lost ${extension.name}`);
+      noteEffect(run, namingEntry(request, extension.name), `${name} lost ${extension.name}`);
     for (const id of old.staged === undefined ? [] : (request.retryConfiguration ?? []))
       noteEffect(run, `retry-configuration:${id}`, `the staged configuration of ${name}`);
   }
+}
+
+/** The entry may name the extension with its publisher. */
+function namingEntry({ droppedExtensions = [] }: AllowFields, extension: string): string {
+  const written = droppedExtensions.find(
+    (each) => extensionName(each) === extensionName(extension),
+  );
+  return extensionEntry(written ?? extension);
 }
 
 /** No check has waited for these workloads, so this is the only report of their state. */

@@ -244,6 +244,7 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
     schematics: new Map(schematics.filter(([node, id]) => id !== earlier.get(node)?.schematic?.id)),
     previousBootIds: new Map(upgraded.map(([node, each]) => [node, each.previousBootId])),
     extensionsMayGo: run.request.allow.includes("generic-image"),
+    droppedExtensions: run.request.droppedExtensions,
     // A replacement also applies to every later version, so the last upgrade lists them all.
     replacedExtensions: run.progress.begun
       .filter((change) => "image" in change)

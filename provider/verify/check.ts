@@ -39,6 +39,8 @@ export interface Expectation {
   readonly previousBootIds: ReadonlyMap<string, string>;
   /** The request allows `generic-image`. */
   readonly extensionsMayGo: boolean;
+  /** The extensions that it gives up by name. */
+  readonly droppedExtensions?: readonly string[] | undefined;
   /** Extensions that the images of this run replace. */
   readonly replacedExtensions?: readonly ReplacedExtension[];
   /** Undefined while components may run different Kubernetes versions. */

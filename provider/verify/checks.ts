@@ -247,9 +247,13 @@ function differs({ name }: Node, runs: string, wanted: string): readonly string[
 function lostExtensions(
   before: Node,
   now: Node,
-  { replacedExtensions }: Expectation,
+  { replacedExtensions, droppedExtensions = [] }: Expectation,
 ): readonly string[] {
-  const lost = extensionsWithout(namesOf(before), namesOf(now), replacedExtensions);
+  const lost = extensionsWithout(
+    namesOf(before),
+    [...namesOf(now), ...droppedExtensions],
+    replacedExtensions,
+  );
   return lost.map((name) => `${now.name} has lost extension ${name}`);
 }
 

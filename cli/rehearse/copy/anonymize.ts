@@ -196,6 +196,9 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
   forcedPdbs: ({ forcedPdbs = [] }, names) => ({
     allow: forcedPdbs.flatMap((pdb) => anonymousEntry(forceEntry(pdb), names) ?? []),
   }),
+  droppedExtensions: ({ droppedExtensions }) => ({
+    allow: droppedExtensions ? ["generic-image"] : [],
+  }),
   versionedEntries: ({ versionedEntries = [] }, names) => ({
     allow: versionedEntries.flatMap((entry) => anonymousEntry(entry, names) ?? []),
   }),
@@ -256,7 +259,8 @@ function anonymousArguments(request: Request, names: Names): Arguments {
 function anonymousEntry(entry: string, names: Names): string | undefined {
   const { name, subject, version } = splitEntry(entry);
   const suffix = version === undefined ? "" : `@${release(version)}`;
-  if (subject === "") return `${name}${suffix}`;
+  // The name of an extension may be private.
+  if (subject === "" || name === "generic-image") return `${name}${suffix}`;
   if (name === "retry-fallback") return `${name}:${names.node(subject)}${suffix}`;
   if (name !== "force-drain") return undefined;
   const [namespace = "", pdb = ""] = subject.split("/");

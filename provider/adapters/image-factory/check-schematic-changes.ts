@@ -1,7 +1,7 @@
-import { addToAllow } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { fieldsOf } from "../../model/fields";
 import type { Finding } from "../../model/plan";
+import { extensionEntry, offerToAllow, protectedExtensions } from "../../model/allow";
 import { extensionsWithout, isStockInstaller, vanillaSchematic } from "../../model/images";
 import type { Schematic } from "../../model/node";
 import { fromYaml, maxFileLength, yamlValue } from "../../model/parse-yaml";
@@ -202,7 +202,7 @@ function kernelArguments(yaml: string): readonly string[] {
 function describeChange(
   change: SchematicChange & { readonly to: string },
   included: readonly string[],
-  { allow }: Request,
+  request: Request,
 ): Finding[] {
   const { runs, nodes, from, to } = change;
   const removed = extensionsWithout(runs, included);
@@ -219,22 +219,24 @@ function describeChange(
     message: `${listed(nodes)}: ${path}, ${changed.length === 0 ? "with the same extensions" : changed.join(", ")}.`,
     remedy: "No action is needed if this change is intended.",
   };
-  if (removed.length === 0 || allow.includes("generic-image")) return [finding];
-  return [finding, extensionsLost(change, included, removed)];
+  const lost = protectedExtensions(request, removed);
+  return lost.length === 0
+    ? [finding]
+    : [finding, extensionsLost(change, { included, lost }, request)];
 }
 
 function extensionsLost(
   { nodes, runs, to }: SchematicChange & { readonly to: string },
-  included: readonly string[],
-  removed: readonly string[],
+  { included, lost }: Readonly<Record<"included" | "lost", readonly string[]>>,
+  request: Request,
 ): Finding {
   const includedText = included.length === 0 ? "none" : included.join(", ");
   return {
     code: "extensions-lost",
     severity: "blocker",
     node: onlyName(nodes),
-    message: `${listed(nodes)} would lose ${removed.join(", ")}. Running: ${runs.join(", ")}. Schematic ${shortId(to)} has ${includedText}.`,
-    remedy: msg`Use a schematic that includes them, or ${addToAllow("generic-image")}.`,
+    message: `${listed(nodes)} would lose ${lost.join(", ")}. Running: ${runs.join(", ")}. Schematic ${shortId(to)} has ${includedText}.`,
+    remedy: msg`Use a schematic that includes them. ${offerToAllow(request, lost.map(extensionEntry))}`,
   };
 }
 

@@ -3,14 +3,20 @@ import { msg } from "../message";
 import { optional } from "../error-entry";
 import { describeEntries } from "../allow-entries";
 
+const example = "generic-image:<extension>@<version>";
+
 /** Errors about installer images and the Image Factory. */
 export const imageErrors = {
   EXTENSIONS_WOULD_BE_LOST: {
     title: "The upgrade would remove system extensions.",
     why: ({ node = "", runs = "", image = "", holds = "" }) =>
       `${node} runs: ${runs}. ${image} contains: ${holds}.`,
-    next: ({ lost = "them", line = msg`allow: ["generic-image@<version>"]` }) =>
-      msg`Set schematicId or schematic to one that has ${lost}, or installerImage to an image that has them. To ${describeEntries(["generic-image@<version>"])}, set: ${line}`,
+    next: ({
+      lost = "them",
+      permits = describeEntries([example]),
+      line = msg`allow: ["${example}"]`,
+    }) =>
+      msg`Set schematicId or schematic to one that has ${lost}, or installerImage to an image that has them. To ${permits}, set: ${line}`,
   },
   INSTALLER_IMAGE_WRONG: {
     title: "The installer image cannot be used.",

@@ -1,3 +1,4 @@
+import { protectedExtensions } from "../../model/allow";
 import { chain, configRemoveCommand, configSetCommand } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
@@ -31,7 +32,8 @@ const publicInstaller: ImageReference = {
 };
 
 /** What decides the image of one node. */
-type ImageRequest = DesiredSystem & Pick<Request, "factory" | "allow" | "allowScope">;
+type ImageRequest = DesiredSystem &
+  Pick<Request, "factory" | "allow" | "allowScope" | "droppedExtensions">;
 
 /**
  * The installer image that upgrades a node to a Talos version. Unless the request overrides them, the node keeps its
@@ -91,7 +93,11 @@ function chooseImage(node: Node, request: ImageRequest, to: Version): string | R
   }
   const image = plainImage(node, request, to);
   // The node has extensions but no schematic. The contents of a private installer are unknown, so assume the worst.
-  const isRisky = node.extensions.length > 0 && !request.allow.includes("generic-image");
+  const isRisky =
+    protectedExtensions(
+      request,
+      node.extensions.map(({ name }) => name),
+    ).length > 0;
   if (!isRisky || typeof image !== "string") return image;
   return extensionsLost({ node, image, held: [], request });
 }

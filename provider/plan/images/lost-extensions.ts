@@ -7,9 +7,15 @@ import {
 import type { Node } from "../../model/node";
 import type { Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
+import { describeEntries } from "../../errors/allow-entries";
 import { allowLine, refuse } from "../refusal";
 import { customSchematics } from "../../model/desired-system";
-import type { AllowFields } from "../../model/allow";
+import {
+  type AllowFields,
+  extensionEntry,
+  forThisUpgrade,
+  protectedExtensions,
+} from "../../model/allow";
 
 type Schematics = Pick<Request, "schematic" | "overrides">;
 type Requested = Schematics & AllowFields;
@@ -37,10 +43,9 @@ export function lostExtensions(node: Node, image: string, request: Schematics): 
   return held === undefined ? [] : extensionsWithout(runs, held);
 }
 
-/** Returns the image, or a refusal if the node would lose an extension and `allow` lacks `generic-image`. */
+/** Returns the image, or a refusal if the node would lose an extension that `allow` does not give up. */
 export function checkExtensions(node: Node, image: string, request: Requested): string | Refusal {
-  if (lostExtensions(node, image, request).length === 0) return image;
-  if (request.allow.includes("generic-image")) return image;
+  if (protectedExtensions(request, lostExtensions(node, image, request)).length === 0) return image;
   return extensionsLost({
     node,
     image,
@@ -58,6 +63,8 @@ export function extensionsLost(loss: {
 }): Refusal {
   const { node, image, held, request } = loss;
   const runs = node.extensions.map(({ name }) => name);
+  const lost = protectedExtensions(request, extensionsWithout(runs, held));
+  const entries = lost.map(extensionEntry);
   return refuse({
     code: "EXTENSIONS_WOULD_BE_LOST",
     values: {
@@ -65,8 +72,9 @@ export function extensionsLost(loss: {
       runs: runs.join(", "),
       image,
       holds: held.length === 0 ? "none" : held.join(", "),
-      lost: extensionsWithout(runs, held).join(", "),
-      line: allowLine(request, ["generic-image"]),
+      lost: lost.join(", "),
+      permits: describeEntries(forThisUpgrade(request, entries)),
+      line: allowLine(request, entries),
     },
     hazard: "generic-image",
   });

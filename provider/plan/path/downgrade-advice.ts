@@ -33,11 +33,14 @@ function talosVersions(nodes: readonly PathNode[]): readonly Version[] {
   return [...new Set(nodes.map(({ talos }) => talos))].toSorted(compareVersions);
 }
 
-/** The narrowest value of `allow` that permits the request's downgrades. */
+/**
+ * The narrowest value of `allow` that permits the request's downgrades. `downgrade` gets the version of Kubernetes, so
+ * that it does not undo a later manual upgrade of Talos.
+ */
 export function allowDowngradeLine(request: PathRequest): Message {
   const versions = talosVersions(talosDowngrades(request).map(({ node }) => node));
-  if (!downgradesOnlyFrom(versions, request)) return allowLine(request, ["downgrade"]);
-  return allowLine(request, versions.map(downgradeEntry));
+  const ofKubernetes = downgradesOnlyFrom(versions, request) ? [] : ["downgrade"];
+  return allowLine(request, [...versions.map(downgradeEntry), ...ofKubernetes]);
 }
 
 /** How to go back with both components, or with Talos alone if Kubernetes has reached another minor. */

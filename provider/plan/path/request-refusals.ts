@@ -12,7 +12,7 @@ import { highestVersion } from "../../model/version";
 import type { SupportMatrix, TalosMinor } from "../../model/releases";
 import type { Refusal } from "../../model/plan";
 import { hasPath } from "./search";
-import { allowLine, refuse } from "../refusal";
+import { refuse } from "../refusal";
 import { adviceFor, formatPair } from "./nearest-pair";
 import {
   allowDowngradeLine,
@@ -104,7 +104,7 @@ function kubernetesDowngrade({ request, matrix, space, start }: RequestContext):
   if (request.abandonsMinor === true) return [];
   if (isPatch && request.allow.includes("downgrade")) return [];
   const advice = isPatch
-    ? msg`To downgrade within the minor anyway, set: ${allowLine(request, ["downgrade"])}`
+    ? msg`To downgrade within the minor anyway, set: ${allowDowngradeLine(request)}`
     : "Kubernetes cannot be downgraded to an earlier minor version, regardless of allow";
   return [
     refuse({

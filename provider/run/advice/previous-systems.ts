@@ -15,7 +15,7 @@ import { hasNode } from "../../model/snapshot";
 import type { BegunHop, ChangedNode } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { needsLegacyPath } from "../../plan/requested";
-import { allowEntries, downgradeEntry } from "../../model/allow";
+import { allowEntries, downgradeEntry, extensionEntry } from "../../model/allow";
 import { upgradesOf } from "../../state/way-back";
 import { kindOfCode } from "../failure/error-kinds";
 import { type FailureFacts, findLiveNode, runsPreviousVersion } from "./failure-facts";
@@ -129,7 +129,8 @@ function hazardsOf({ node, settings }: Rollback, facts: FailureFacts): string[] 
     const live = findLiveNode(node.node, facts)?.talosVersion;
     entries.push(downgradeEntry(live ?? hop.to));
   }
-  if (changes("schematicId") && lost.length > 0) entries.push(`generic-image@${node.from}`);
+  if (changes("schematicId"))
+    entries.push(...lost.map((name) => `${extensionEntry(name)}@${node.from}`));
   return entries;
 }
 

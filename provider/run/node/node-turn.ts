@@ -1,4 +1,6 @@
 import { UpgradeError } from "../../errors/upgrade-error";
+import type { AllowFields } from "../../model/allow";
+import { extensionsWithout } from "../../model/images";
 import type { InstallationState } from "../../model/fallback";
 import type { Node } from "../../model/node";
 import { takesLegacyPath, type UpgradeNode } from "../../model/plan";
@@ -63,7 +65,7 @@ export function newTurn(
     run,
     parts,
     node,
-    expected: expectedSystem(node, change, run.request),
+    expected: withoutDropped(expectedSystem(node, change, run.request), run.request),
     deadlineMs,
     change,
     bootId: isPatch(change) ? "" : node.bootId,
@@ -77,6 +79,15 @@ export function newTurn(
     cordon: undefined,
     replaced: new Map(),
   };
+}
+
+/** The node need not come back with the extensions that `allow` gives up by name. */
+function withoutDropped(
+  system: ExpectedSystem,
+  { droppedExtensions }: AllowFields,
+): ExpectedSystem {
+  if (droppedExtensions === undefined) return system;
+  return { ...system, extensions: extensionsWithout(system.extensions, droppedExtensions) };
 }
 
 function inheritInstallation(run: RunState, change: UpgradeNode): NodeTurn["installation"] {

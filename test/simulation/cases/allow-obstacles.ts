@@ -142,7 +142,7 @@ export const obstacles: Readonly<Record<EntryName, Obstacle | undefined>> = {
       });
     },
     code: "EXTENSIONS_WOULD_BE_LOST",
-    entry: "generic-image@1.13.4",
+    entry: "generic-image:iscsi-tools@1.13.4",
   },
   "downgrade-manifests": {
     upgrades: kubernetes,

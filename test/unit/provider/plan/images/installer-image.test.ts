@@ -210,7 +210,7 @@ describe("extensions", () => {
       "… demo-worker-1 runs: gvisor, v4l-uvc. " +
         `factory.talos.dev/metal-installer/${other}:v1.13.0 contains: siderolabs/gvisor. ` +
         "… schematicId … v4l-uvc … installerImage … " +
-        `allow: ["downgrade", "generic-image"] … pulumi config set allow '["downgrade","generic-image"]'`,
+        `allow: ["downgrade", "generic-image:v4l-uvc"] … pulumi config set allow '["downgrade","generic-image:v4l-uvc"]'`,
     );
   });
 
