@@ -51,36 +51,51 @@ export function labelOf({ name, provides }: FindingObject): string {
 }
 
 /**
- * One indented row for each effect, with as many names as fit. A row continues on a second line only
+ * One indented row for each effect, with as many names as fit. A row continues on up to two more lines, only
  * for the workloads on which others depend.
  */
 export function effectTable(findings: readonly Finding[]): readonly string[] {
   const rows = groupEffects(findings).map(({ label, noun, objects }) => {
     const distinct = [...groupBy(objects, idOf).values()].map(([first]) => first);
-    return { label, count: counted(distinct.length, noun), objects: distinct };
+    return {
+      label,
+      count: counted(distinct.length, noun),
+      times: describeTimes(objects),
+      objects: distinct,
+    };
   });
   const labelWidth = Math.max(...rows.map(({ label }) => label.length));
   const digits = (count: string): number => count.indexOf(" ");
   const numberWidth = Math.max(...rows.map(({ count }) => digits(count)));
-  return rows.flatMap(({ label, count, objects }) => {
+  return rows.flatMap(({ label, count, times, objects }) => {
     const number = " ".repeat(numberWidth - digits(count)) + count;
     const head = `  ${label.padEnd(labelWidth)}  ${number.padEnd(numberWidth + " workloads".length)}  `;
-    return fitNames(objects, screenColumns - head.length).map(
+    return fitNames(objects, screenColumns - head.length, times && `${times}: `).map(
       (names, index) => (index === 0 ? head : " ".repeat(head.length)) + names,
     );
   });
 }
 
+/** `once`, `twice`, `2-4 times`: how often each of the objects pauses. Empty for other effects. */
+function describeTimes(objects: readonly FindingObject[]): string {
+  const counts = objects.flatMap(({ times }) => times ?? []);
+  if (counts.length === 0) return "";
+  const min = Math.min(...counts.map((each) => each.min));
+  const max = Math.max(...counts.map((each) => each.max));
+  if (min < max) return `${min}-${max} times`;
+  return ["once", "twice"][max - 1] ?? `${max} times`;
+}
+
 const more = ", …";
 
-function fitNames(objects: readonly FindingObject[], width: number): string[] {
+function fitNames(objects: readonly FindingObject[], width: number, prefix: string): string[] {
   const lines: string[] = [];
   let line = "";
   for (const object of objects) {
-    const longer = line === "" ? labelOf(object) : `${line}, ${labelOf(object)}`;
+    const longer = line === "" ? prefix + labelOf(object) : `${line}, ${labelOf(object)}`;
     if (line === "" || longer.length + more.length <= width) {
       line = longer;
-    } else if (object.provides !== undefined && lines.length === 0) {
+    } else if (object.provides !== undefined && lines.length < 2) {
       lines.push(`${line},`);
       line = labelOf(object);
     } else {

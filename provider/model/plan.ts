@@ -278,6 +278,11 @@ export type Effect =
   | "runs-twice"
   | "loses-data";
 
+export interface PauseCount {
+  readonly min: number;
+  readonly max: number;
+}
+
 export interface FindingObject {
   /** Such as `Deployment`. Absent for what is no Kubernetes object. */
   readonly kind?: string;
@@ -288,6 +293,8 @@ export interface FindingObject {
   readonly reason?: string;
   /** Present if a screen shows it in the table of effects, instead of the finding's text. */
   readonly effect?: Effect;
+  /** How often the effect occurs during the plan. Present for the effects that are a pause. */
+  readonly times?: PauseCount;
   /** What other workloads need it for. */
   readonly provides?: "DNS" | "ingress" | "webhook";
 }

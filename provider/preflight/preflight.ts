@@ -1,7 +1,6 @@
 import { withAddresses } from "../errors/commands";
 import type { Finding, Severity } from "../model/plan";
 import { type Facts, kubernetesMoves, nodeMoves, type PreflightInput } from "./facts";
-import { addedDuration } from "../plan/lines/estimate";
 import { readFacts } from "./read-facts";
 import {
   expiringCertificates,
@@ -56,6 +55,7 @@ import { failClosedWebhooks } from "./rules/webhooks";
 import { announcementsWithoutBackend } from "./rules/load-balancers";
 import { ephemeralData } from "./rules/ephemeral-data";
 import { drainDuration } from "./rules/drain-duration";
+import { severalJobs, shortWindow } from "./rules/run-limit";
 import { nodesUnderPressure } from "./rules/pressure";
 import { irreversibleMinor, undrainedKubelets } from "./rules/kubernetes-minors";
 import {
@@ -76,12 +76,14 @@ import {
 export async function runPreflight(input: PreflightInput): Promise<readonly Finding[]> {
   const { plan } = input;
   if (kubernetesMoves(plan).length === 0 && nodeMoves(plan).length === 0) return [];
-  return findingsOf(withDrainTime(await readFacts(input)));
+  return findingsOf(await readFacts(input));
 }
 
 /** All preflight rules. */
 export const rules: readonly Rule[] = [
   closedWindows,
+  shortWindow,
+  severalJobs,
   weakRole,
   missingPermissions,
   talosctlConnectivity,
@@ -149,13 +151,6 @@ export const rules: readonly Rule[] = [
   staleObjects,
   failedReads,
 ];
-
-/** A maintenance window must also last for what the drains add. The copy is assessed again, so it is made only then. */
-function withDrainTime(facts: Facts): Facts {
-  if (facts.request.maintenanceWindows.length === 0 || facts.estimatedMs === undefined)
-    return facts;
-  return { ...facts, estimatedMs: facts.estimatedMs + addedDuration(drainDuration(facts)) };
-}
 
 /** Evaluates all rules and sorts the findings. */
 export function findingsOf(facts: Facts): readonly Finding[] {

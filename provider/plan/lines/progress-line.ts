@@ -47,6 +47,10 @@ export function progressLine(start: RunStart): ProgressLine {
     const share = hop.kind === "kubernetes" ? pendingIn(hop).length / (versions.size + 1) : 1;
     return start.estimate(hop) * share;
   };
+  // The added time is spent in the turns of nodes: their reboots and their kubelets.
+  const turnsIn = ({ hops }: Hops): number =>
+    rebootsIn({ hops }) + hops.flatMap(pendingIn).filter((key) => key.includes(" kubelet ")).length;
+  const turnsAtStart = Math.max(1, turnsIn(start.plan));
   let { plan } = start;
   let done = countCompleted(start);
   let before: ReadonlySet<string> = new Set();
@@ -60,8 +64,7 @@ export function progressLine(start: RunStart): ProgressLine {
     before = new Set(pending);
     for (const key of pending) seen.add(key);
     const count = `${done}/${done + left} done`;
-    const addedMs =
-      start.addedMs * Math.min(1, rebootsIn(plan) / Math.max(1, rebootsIn(start.plan)));
+    const addedMs = start.addedMs * Math.min(1, turnsIn(plan) / turnsAtStart);
     const ms = plan.hops.reduce((sum, hop) => sum + timeLeft(hop), addedMs);
     return { count, text: left === 0 ? count : `${count}, ${approximately(ms)}` };
   };

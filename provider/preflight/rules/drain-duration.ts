@@ -1,53 +1,68 @@
 import type { Finding } from "../../model/plan";
 import { groupBy } from "../../model/text";
-import { approximately } from "../../plan/lines/estimate";
-import { isCoveredBy } from "../../ports/inspection";
+import { addedDuration, approximately } from "../../plan/lines/estimate";
+import { isCoveredBy, type PlacedPodFacts } from "../../ports/inspection";
 import { isServing } from "../../workloads/pod";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
-import { assessNodes } from "../assess-nodes";
+import { assessNodes, staysForKubelet } from "../assess-nodes";
+import { drainsOf } from "../drain-counts";
 import { type Facts, isSingleNode } from "../facts";
 import { rescheduleCheck } from "../placement";
 import { surgingPods } from "../surge";
+import { watchTime } from "../watch-time";
 
-/** Assumptions: the pull of an image of some hundred megabytes, and the start of a pod. */
-const pullMs = 20_000;
+/** Assumptions: the pull of an image of some hundred megabytes, three at a time, and the start of a pod. */
+const pullMs = 15_000;
 const restartMs = 20_000;
 
 /** The pulls for a node begin while the one before it is verified. */
 const overlapMs = 40_000;
 
-/** Less is within the error of the plan's own estimate. */
+/** Less than both is within the error of the plan's own estimate. */
 const minReportedMs = 120_000;
+const minReportedShare = 0.15;
 
-/** The time that the workloads add to the drains. The plan leaves it out, because it depends on where pods run. */
+/** The time that the workloads add to the upgrade. The plan leaves it out, because it depends on where pods run. */
 export function drainDuration(facts: Facts): readonly Finding[] {
-  if (isSingleNode(facts)) return [];
+  const drains = !isSingleNode(facts);
   const parts = [
-    { ms: pullTime(facts), purpose: "to pull images" },
-    { ms: memberTime(facts), purpose: "to move StatefulSet pods in turn" },
+    { ms: drains ? pullTime(facts) : 0, purpose: "to pull images" },
+    { ms: drains ? memberTime(facts) : 0, purpose: "to move StatefulSet pods in turn" },
+    { ms: watchTime(facts), purpose: "to watch slow probes under new kubelets" },
   ].filter(({ ms }) => ms > 0);
   const addedMs = parts.reduce((sum, { ms }) => sum + ms, 0);
-  if (addedMs < minReportedMs) return [];
+  const { estimatedMs = Infinity } = facts;
+  if (addedMs <= Math.min(minReportedMs, estimatedMs * minReportedShare)) return [];
   const times = parts.map(({ ms, purpose }) => `${approximately(ms)} ${purpose}`);
   return [
     {
       code: "drain-duration",
       severity: "note",
-      message: `The estimate includes ${times.join(" and ")}.`,
-      remedy: "A registry mirror shortens the pulls.",
+      message: `The estimate includes up to ${new Intl.ListFormat("en-GB").format(times)}.`,
+      remedy: "A registry mirror shortens pulls, and a faster probe its watch.",
       addedMs,
     },
   ];
 }
 
-/** Before each drain, other nodes pull the images of the node's last ready replicas. */
+/** The plan's estimate with that time; undefined if the plan has none. */
+export function totalDuration(facts: Facts): number | undefined {
+  const { estimatedMs } = facts;
+  return estimatedMs === undefined ? undefined : estimatedMs + addedDuration(drainDuration(facts));
+}
+
+/** Before each drain, in every hop, other nodes pull the images of the node's last ready replicas. */
 function pullTime(facts: Facts): number {
   const surging = groupBy(surgingPods(facts), ({ node }) => node);
+  const timeFor = (pods: readonly PlacedPodFacts[]): number => {
+    const images = new Set(pods.flatMap(({ pullableImages = [] }) => pullableImages));
+    return Math.min(Math.max(0, images.size * pullMs - overlapMs), facts.request.drain.timeoutMs);
+  };
   return assessNodes(facts).reduce((sum, { node, outages }) => {
     const pods = [...[...outages.values()].flat(), ...(surging.get(node) ?? [])];
-    const images = new Set(pods.flatMap(({ pullableImages = [] }) => pullableImages));
-    const ms = Math.max(0, images.size * pullMs - overlapMs);
-    return sum + Math.min(ms, facts.request.drain.timeoutMs);
+    const leaving = pods.filter((pod) => !staysForKubelet(facts, pod));
+    const { reboots, kubelets } = drainsOf(facts, node);
+    return sum + reboots * timeFor(pods) + kubelets * timeFor(leaving);
   }, 0);
 }
 
@@ -70,7 +85,9 @@ function memberTime(facts: Facts): number {
     .filter(([pod]) => canMove(pod))
     .map((pods) => {
       const nodes = new Set(pods.map(({ node }) => node)).size;
-      return pods.length - nodes + Number(nodes >= (hosts || snapshot.nodes.length));
+      const { reboots, kubelets } = drainsOf(facts, pods[0].node);
+      const perHop = pods.length - nodes + Number(nodes >= (hosts || snapshot.nodes.length));
+      return perHop * (reboots + kubelets);
     });
   return turns.reduce((sum, count) => sum + count, 0) * restartMs;
 }

@@ -213,29 +213,15 @@ export const windowsClosed = "windows-closed";
 export function closedWindows({
   request,
   now,
-  estimatedMs = 0,
-}: Pick<Facts, "request" | "now"> & Partial<Pick<Facts, "estimatedMs">>): readonly Finding[] {
+}: Pick<Facts, "request" | "now">): readonly Finding[] {
   const next = closedUntil(request.maintenanceWindows, now);
-  if (next === undefined) return longRun(request, now + estimatedMs);
+  if (next === undefined) return [];
   return [
     {
       code: windowsClosed,
       severity: "note",
       message: `No maintenance window is open until ${next}. pulumi up would change nothing now.`,
       remedy: msg`Run ${pulumiUp} then. For an urgent upgrade, remove maintenanceWindows.`,
-    },
-  ];
-}
-
-function longRun({ maintenanceWindows }: Facts["request"], doneAt: number): readonly Finding[] {
-  const next = closedUntil(maintenanceWindows, doneAt);
-  if (next === undefined) return [];
-  return [
-    {
-      code: "window-too-short",
-      severity: "note",
-      message: `The maintenance window closes before the upgrade is expected to be done. The next opens ${next}.`,
-      remedy: "pulumi up stops between two changes; run it again then.",
     },
   ];
 }

@@ -18,6 +18,7 @@ import { counted, describeDuration, groupBy, listed, nameOf } from "../../model/
 import type { PlacedPodFacts } from "../../ports/inspection";
 import { podObjects, workloadObjects } from "../affected-workloads";
 import { assessNodes } from "../assess-nodes";
+import { drainsOf, pauseCount } from "../drain-counts";
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { schedulerFor, strandedPodFinder } from "../placement";
 import {
@@ -28,7 +29,7 @@ import {
   surgingPods,
   whyNoReplacement,
 } from "../surge";
-import { needsEviction, type PodFacts } from "../../workloads/pod";
+import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
 import { leavesByMigrating } from "../../disruption/migrations";
 
@@ -97,6 +98,7 @@ export function insufficientCapacity(facts: Facts): readonly Finding[] {
         "Add a node, free requested resources, or widen the pods' node selectors and affinity. Otherwise these pods wait until the node is back.",
       objects: workloadObjects(pods, (pod) => ({
         effect: "no-room",
+        times: pauseCount(facts, pod, { canMove: false }),
         ...providedBy(pod, facts.webhooks),
       })),
     };
@@ -120,6 +122,7 @@ export function localVolumes(facts: Facts): readonly Finding[] {
       remedy: "Make sure that their services tolerate the outage during a reboot.",
       objects: workloadObjects(bound, (pod) => ({
         effect: "down-with-node",
+        times: pauseCount(facts, pod, { canMove: false }),
         reason: "its volume is on this node only",
         ...providedBy(pod, facts.webhooks),
       })),
@@ -144,8 +147,16 @@ export function applicationEffects(facts: Facts): readonly Finding[] {
   const isLocal = localVolumeCheck(facts);
   const switchesOver = (pod: PodFacts): boolean =>
     findPrimaryRule(addOns, pod)?.switchover === "on-cordon";
-  const affected = assessNodes(facts).flatMap(({ evicted, outages }) =>
-    evicted.filter(
+  // The cordon causes the switchover, even if the drain for a kubelet leaves the primary.
+  const primaries = groupBy((facts.pods ?? []).filter(switchesOver), ({ node }) => node);
+  const successors = groupBy((facts.pods ?? []).filter(isServing), workloadName);
+  const hasSuccessor = (pod: PodFacts): boolean =>
+    successors.get(workloadName(pod))?.some(({ node }) => node !== pod.node) === true;
+  const affected = assessNodes(facts).flatMap(({ node, evicted, outages }) =>
+    [
+      ...evicted,
+      ...(primaries.get(node) ?? []).filter((pod) => !evicted.includes(pod) && hasSuccessor(pod)),
+    ].filter(
       (pod) =>
         (switchesOver(pod) || isLocal(pod)) &&
         pod.ready &&
@@ -159,9 +170,10 @@ export function applicationEffects(facts: Facts): readonly Finding[] {
     (pod) => `${pod.namespace}/${applicationName(addOns, pod)}`,
   );
   return [...applications].map(([name, pods]) => {
+    const stopping = pods.filter((pod) => isLocal(pod) && drainsOf(facts, pod.node).reboots > 0);
     const effects = [
       ...(pods.some(switchesOver) ? ["the primary switches over"] : []),
-      ...(pods.some(isLocal) ? ["each replica is down while its node reboots"] : []),
+      ...(stopping.length > 0 ? ["each replica is down while its node reboots"] : []),
     ];
     const objects = (effect: Effect, own: readonly PodFacts[]): readonly FindingObject[] =>
       [...new Set(own.map(({ node }) => node))].map((node) => ({ name, node, effect }));
@@ -172,7 +184,7 @@ export function applicationEffects(facts: Facts): readonly Finding[] {
       remedy: "Clients of these pods have to reconnect.",
       objects: [
         ...objects("switchover", pods.filter(switchesOver)),
-        ...objects("replica-down", pods.filter(isLocal)),
+        ...objects("replica-down", stopping),
       ],
     };
   });
@@ -209,6 +221,7 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
       pauses: lost,
       objects: workloadObjects(replicas, (pod) => ({
         effect: "down",
+        times: pauseCount(facts, pod, { canMove: true }),
         reason: [
           whyNoReplacement(facts, pod) ?? "all its ready replicas are on this node",
           ...(isScalable(pod) ? ["run a second replica on another node"] : []),

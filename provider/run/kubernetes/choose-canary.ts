@@ -1,11 +1,7 @@
 import { groupBy } from "../../model/text";
+import { isApplicationPod } from "../../workloads/kubelet-watch";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { isStateful, workloadName, workloadOf } from "../../workloads/workload";
-
-/** Whether the pod is one of the user's. Those of the system often use neither the pod network nor volumes. */
-export function isApplicationPod(pod: PodFacts): boolean {
-  return needsEviction(pod) && pod.namespace !== "kube-system";
-}
 
 /** The node whose kubelet changes first: it has pods that can show a fault, and the least to lose. Ties keep their order. */
 export function chooseCanary<Candidate extends { readonly node: string }>(

@@ -3,10 +3,10 @@ import { startWait } from "../../model/progress-event";
 import { describeDuration } from "../../model/text";
 import { pacedMs } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
+import { defaultWatchMs, watchDuration } from "../../workloads/kubelet-watch";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
 import { isDeleted } from "../drain/cordon";
-import { isApplicationPod } from "../kubernetes/choose-canary";
 import { perRun, type RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { requireChangedNodesHealthy } from "../observation/detect-regressions";
@@ -14,15 +14,8 @@ import { updatePatch, whyPatchStays } from "../kubernetes/patch-images";
 import { findMachine } from "../../model/unresolved";
 
 const intervalMs = 2_000;
-/** The first kubelet also gets time for a fault that does not show at once. */
-const delayedFaultMs = 30_000;
-/** For the kubelet to report the result of a probe. */
-const reportMs = 3_000;
-/** A kubelet repeats a failed report after this time. Its API server may have restarted. */
-const resyncMs = 10_000;
-const maxProbeMs = 300_000;
 /** Every kubelet is observed alone for as long as a probe with Kubernetes' defaults needs to fail. */
-const aloneMs = 30_000 + reportMs;
+const aloneMs = defaultWatchMs;
 
 /** By node, the observation periods that have not ended. */
 const openWatches = perRun(
@@ -31,23 +24,6 @@ const openWatches = perRun(
 
 /** By Kubernetes version, the templates whose pods have kept working under its kubelet. */
 const provenTemplates = perRun(() => new Map<string, Set<string>>());
-
-/** How much longer a new kubelet must run until these pods would show a fault. `proven` is undefined for the first kubelet. */
-export function watchDuration(
-  pods: readonly PodFacts[],
-  proven: ReadonlySet<string> | undefined,
-  runningMs = 0,
-): number {
-  const delayMs = proven === undefined ? delayedFaultMs : 0;
-  const durations = pods
-    .filter((pod) => !pod.isMirror && proven?.has(templateKey(pod)) !== true)
-    .map((pod) => {
-      const probeMs = Math.min(pod.probeFailureMs ?? 0, maxProbeMs);
-      return probeMs + reportMs + (isApplicationPod(pod) ? delayMs : 0);
-    });
-  const totalMs = Math.max(delayMs, ...durations);
-  return Math.max(totalMs - runningMs, Math.min(totalMs, resyncMs + reportMs));
-}
 
 /**
  * Observes the pods that have kept running through the restart of a node's kubelet. They stay ready until their probes

@@ -5,6 +5,7 @@ import {
   withSpec,
 } from "../../../simulator/cluster/add-ons/install-objects";
 import { installLocalPath } from "../../../simulator/cluster/add-ons/local-path";
+import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
 import {
   claimObject,
   pdbObject,
@@ -12,6 +13,7 @@ import {
 } from "../../../simulator/cluster/add-ons/stateful-operators";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
+import { installPinnedApp } from "../pinned-workloads";
 
 const namespaces = ["media", "home-automation", "documents", "monitoring", "development"];
 
@@ -78,6 +80,12 @@ export function installHomeLab(sim: SimulatedCluster): void {
     recreatedApp({ namespace: "security", name: "policy-webhook" }),
     workload("StatefulSet", { namespace: "security", name: "openbao", labels: vault, replicas: 3 }),
   ]);
+}
+
+/** Adds Longhorn, and an application on one of its volumes that only one node can run. */
+export function installReplicatedStorage(sim: SimulatedCluster): void {
+  installLonghorn(sim, { volumes: 0 });
+  installPinnedApp(sim);
 }
 
 /** Applications whose PodDisruptionBudget allows no eviction. */

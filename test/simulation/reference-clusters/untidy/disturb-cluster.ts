@@ -1,3 +1,4 @@
+import { installCloudNativePg } from "../../../../simulator/cluster/add-ons/cloudnative-pg";
 import { installObjects } from "../../../../simulator/cluster/add-ons/install-objects";
 import { definitionObject } from "../../../../simulator/cluster/add-ons/stateful-operators";
 import { armFault } from "../../../../simulator/cluster/faults";
@@ -6,8 +7,9 @@ import { operations } from "../../../../simulator/cluster/operations";
 import { addOperator } from "../../../../simulator/cluster/reconcile";
 import { actAs } from "../../../../simulator/cluster/record";
 import type { SimulatedCluster } from "../../../../simulator/cluster/types";
+import { installReplicatedStorage } from "../../screens/home-lab";
 import { bootsOf, disturbWorkloads } from "./disturb-workloads";
-import { type Disturbance, running, type UntidyScenario } from "./scenario";
+import { type Disturbance, type Pinned, running, type UntidyScenario } from "./scenario";
 import { createSchedule, type Schedule } from "./schedule";
 
 const pool = { apiVersion: "ceph.rook.io/v1", kind: "CephBlockPool" };
@@ -18,12 +20,22 @@ const backupStatus = (isRunning: boolean) => ({
   conditions: [{ type: "Synchronizing", status: isRunning ? "True" : "False" }],
 });
 
-/** Installs the scenario's disturbances, and returns when each is active. */
+const installPinned: Readonly<Record<Pinned, (sim: SimulatedCluster) => void>> = {
+  "pod on a replicated volume": installReplicatedStorage,
+  "database on local volumes": installCloudNativePg,
+  "database on replicated volumes, next to a pinned pod": (sim) => {
+    installReplicatedStorage(sim);
+    installCloudNativePg(sim, { instances: 3, storage: "longhorn" });
+  },
+};
+
+/** Installs the scenario's pinned workloads and disturbances, and returns when each is active. */
 export function disturbCluster(
   sim: SimulatedCluster,
-  { disturbances }: UntidyScenario,
+  { disturbances, pinned }: UntidyScenario,
   firstJobAt: number,
 ): readonly Schedule[] {
+  if (pinned !== undefined) installPinned[pinned](sim);
   return disturbances.map((disturbance, index) => {
     const name = `untidy-${index}`;
     const schedule = createSchedule(sim, feasible(disturbance), firstJobAt);

@@ -46,6 +46,14 @@ export const requests = {
   "both, with a minor": { talosVersion: "1.13.9", kubernetesVersion: "1.35.1" },
 };
 
+const pinnedWorkloads = [
+  "pod on a replicated volume",
+  "database on local volumes",
+  "database on replicated volumes, next to a pinned pod",
+] as const;
+
+export type Pinned = (typeof pinnedWorkloads)[number];
+
 /** An upgrade to healthy releases. */
 export interface UntidyScenario {
   /** The name of a reference cluster, or a shape such as `3+0` for one without add-ons. */
@@ -53,11 +61,13 @@ export interface UntidyScenario {
   readonly request: keyof typeof requests;
   readonly healthChecks?: "none" | "the manual's" | "tuppr's";
   readonly disturbances: readonly Disturbance[];
+  /** What a cluster without add-ons runs that cannot simply move. Default: nothing. */
+  readonly pinned?: Pinned | undefined;
   /** Default: a perfect connection. */
   readonly connection?: { readonly condition: Condition; readonly seed: number };
 }
 
-/** The condition is drawn last, and only on request, so that a seed keeps its meaning. */
+/** New choices are drawn last, so that a seed keeps its meaning. The condition applies only on request. */
 export function drawUntidyScenario(seed: number, hasCondition = false): UntidyScenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) >>> 0);
   // With the minutes that one hop takes. Large clusters are drawn less often, because they are slow to simulate.
@@ -76,9 +86,11 @@ export function drawUntidyScenario(seed: number, hasCondition = false): UntidySc
   const disturbances = Array.from({ length: 1 + random.integer(3) }, () =>
     drawDisturbance(random, runMs),
   );
-  const scenario = { cluster, request, healthChecks, disturbances };
-  if (!hasCondition) return scenario;
-  return { ...scenario, connection: { condition: oneOf(random, conditions.slice(1)), seed } };
+  const condition = oneOf(random, conditions.slice(1));
+  const hasPinned = /^\d\+\d$/.test(cluster) && happens(random, 20);
+  const pinned = hasPinned ? oneOf(random, pinnedWorkloads) : undefined;
+  const scenario = { cluster, request, healthChecks, disturbances, pinned };
+  return hasCondition ? { ...scenario, connection: { condition, seed } } : scenario;
 }
 
 function drawDisturbance(random: Random, runMs: number): Disturbance {

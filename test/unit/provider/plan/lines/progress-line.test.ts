@@ -38,6 +38,14 @@ describe("progressLine", () => {
     assert.deepEqual([first, planned(talos("d"))], ["0/4 done, ~12 min", "3/4 done, ~3 min"]);
   });
 
+  it("spreads the time for a Kubernetes hop's watches and pulls over its kubelets", () => {
+    const { first, upgraded } = start([kubernetes], { addedMs: 300_000 });
+    assert.deepEqual(
+      [first, upgraded("demo-worker-1", "kubelet")],
+      ["0/9 done, ~14 min", "1/9 done, ~12 min"],
+    );
+  });
+
   it("continues the count of an earlier run", () => {
     const found = snapshot.nodes.slice(0, 2).map(({ name, kubeletVersion }) => {
       const before = { talosVersion: "1.0.0", schematic: "", kubeletVersion };

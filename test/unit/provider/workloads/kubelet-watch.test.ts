@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { watchDuration } from "../../../../../provider/run/node/watch-kubelet";
-import { templateKey } from "../../../../../provider/workloads/workload";
-import { buildPodFacts } from "../pods";
+import { watchDuration } from "../../../../provider/workloads/kubelet-watch";
+import { templateKey } from "../../../../provider/workloads/workload";
+import { buildPodFacts } from "../run/pods";
 
 describe("watchDuration", () => {
   const web = buildPodFacts({ probeFailureMs: 30_000 });
