@@ -12,7 +12,14 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, type Version } from "../../model/version";
 import type { PlanInput } from "../plan-hops";
 import { approximately, hopDuration, nodesDuration, type Pace } from "./estimate";
-import { fitClauses, fitLine, type FittedClauses, namesOrCount, nodeLabel } from "./fit-line";
+import {
+  fitClauses,
+  fitLine,
+  type FittedClauses,
+  namesOrCount,
+  noteLines,
+  nodeLabel,
+} from "./fit-line";
 import type { ImageChange } from "./image-changes";
 import { counted } from "../../model/text";
 import { overrideName } from "../../errors/commands";
@@ -45,7 +52,7 @@ export function describeHop(
   const heading = fitHeading(position, scope, context.pace);
   const clauses = reasonClauses(hop);
   const notes = clauses.slice(clauses.length - heading.rest.length);
-  const lines = [heading.line, ...hazardLines(hop), ...notes.map(noteLine)];
+  const lines = [heading.line, ...hazardLines(hop), ...notes.flatMap(describeNote)];
   switch (detail) {
     case "nodes":
       return [...lines, ...images.map(imageLine), ...describeEachNode(nodes, context.pace)];
@@ -77,8 +84,8 @@ function hazardLines({ hazards }: Hop): string[] {
   return hazards.map((hazard) => fitLine(`hazard ${hazard}: ${entryKinds[hazard].risks}`));
 }
 
-function noteLine(clause: ReasonClause): string {
-  return fitLine(`note: ${clausePhrases(clause, "").join("; ")}`);
+function describeNote(clause: ReasonClause): readonly string[] {
+  return noteLines(clausePhrases(clause, "").join("; "));
 }
 
 function imageLine({ nodes, text }: ImageChange): string {

@@ -17,10 +17,7 @@ export interface FittedClauses {
   readonly rest: readonly string[];
 }
 
-/**
- * Adds as many clauses as fit: `Talos 1.12.0 → 1.13.0 (the requested version), ~2 min`. If even the first is too long,
- * it is truncated.
- */
+/** Adds as many whole clauses as fit: `Talos 1.12.0 → 1.13.0 (the requested version), ~2 min`. */
 export function fitClauses(
   before: string,
   clauses: readonly string[],
@@ -30,12 +27,21 @@ export function fitClauses(
     count === 0 ? `${before}${after}` : `${before} (${clauses.slice(0, count).join("; ")})${after}`;
   const counts = clauses.map((_, index) => clauses.length - index);
   const count = counts.find((each) => sizeOf(format(each)) <= maxLineBytes) ?? 0;
-  const [first = "", ...others] = clauses;
-  const room = maxLineBytes - sizeOf(format(0)) - sizeOf(" ()");
-  if (count > 0 || first === "" || room < minClauseBytes) {
-    return { line: fitLine(format(count)), rest: clauses.slice(count) };
+  return { line: fitLine(format(count)), rest: clauses.slice(count) };
+}
+
+/** Continues a note that is too long for Pulumi's preview on further lines, between two words. */
+export function noteLines(text: string): readonly string[] {
+  const lines: string[] = [];
+  let line = "note:";
+  for (const [index, word] of text.split(" ").entries()) {
+    if (index > 0 && sizeOf(`${line} ${word}`) > maxLineBytes) {
+      lines.push(line);
+      line = "note, continued:";
+    }
+    line += ` ${word}`;
   }
-  return { line: `${before} (${truncate(first, room)})${after}`, rest: others };
+  return [...lines, line].map(fitLine);
 }
 
 /** Puts user-supplied text between two fixed strings, collapsed to one line and truncated to fit. */

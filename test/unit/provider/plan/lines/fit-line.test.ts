@@ -6,6 +6,7 @@ import {
   fitReason,
   namesOrCount,
   nodeLabel,
+  noteLines,
 } from "../../../../../provider/plan/lines/fit-line";
 
 const longest = 150;
@@ -49,14 +50,14 @@ describe("fitClauses", () => {
     ],
     ["works without clauses", "Talos", [], /^Talos, ~2 min$/, []],
     [
-      "truncates the first clause, not the surrounding text",
+      "returns a first clause that is too long, instead of cutting it",
       "Talos",
       ["why ".repeat(60), "note"],
-      /^Talos \(why why .*…\), ~2 min$/,
-      ["note"],
+      /^Talos, ~2 min$/,
+      ["why ".repeat(60), "note"],
     ],
     [
-      "omits a clause if too little of it would remain",
+      "returns a clause for which the rest of the line leaves no room",
       full,
       ["a long reason"],
       /^b+, ~2 min$/,
@@ -71,6 +72,26 @@ describe("fitClauses", () => {
       assert.deepEqual(fitted.rest, rest);
     });
   }
+});
+
+describe("noteLines", () => {
+  it("loses no word, and keeps each line within Pulumi's limit", () => {
+    const words = fc.array(fc.constantFrom("etcd", "→", "members;"), {
+      minLength: 1,
+      maxLength: 90,
+      size: "max",
+    });
+    fc.assert(
+      fc.property(words, (all) => {
+        const lines = noteLines(all.join(" "));
+        assert.deepEqual(
+          lines.flatMap((line) => line.replace(/^.*?: /, "").split(" ")),
+          all,
+        );
+        assert.ok(lines.every((line) => Buffer.byteLength(line) <= longest));
+      }),
+    );
+  });
 });
 
 describe("fitReason", () => {
