@@ -83,11 +83,14 @@ function findingLines(
   });
 }
 
-/** The sentences that fit, and at least the first. */
+/** The sentences that fit, and the first one unless it would fill the screen. */
 function shorten(message: string): string {
   const sentences = message.split(/(?<=\.)(?= [A-Z])/);
   while (sentences.length > 1 && sentences.join("").length > limits.messageLength) sentences.pop();
-  return sentences.join("");
+  const text = sentences.join("");
+  return text.length <= 3 * limits.messageLength
+    ? text
+    : "Too long to show: see the page or --json.";
 }
 
 function moreLines(count: number, width: number): readonly string[] {
