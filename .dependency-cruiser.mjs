@@ -46,37 +46,47 @@ const allowed = [
 // Each may import only those before it.
 const order = ["state", "lease", "observe", "plan", "gate", "run", "lifecycle"];
 
-/** The sibling directories that an import crosses. Undefined within a directory, and to or from its subdirectories. */
+// Any directory may import these, as `allowed` says, so they take no part in the order of their own directories.
+const leaves = /^provider\/(workloads\/pod|backup\/(ports|file-names))$/;
+
+/** The two entries of one directory that an import connects. `x.ts` and `x/` count as one entry. */
 function siblingsBetween(file, imported) {
-  const [from, to] = [file, imported].map((path) => posix.dirname(path).split("/"));
+  const [from, to] = [file, imported].map((path) => path.replace(/\.[jt]s$/, "").split("/"));
   const level = from.findIndex((name, index) => name !== to[index]);
-  if (level === -1 || level >= to.length) return undefined;
+  if (level === -1 || level >= to.length || leaves.test(to.join("/"))) return undefined;
   return [from, to].map((names) => names.slice(0, level + 1).join("/"));
 }
 
-/** Both directions of each pair of siblings that import each other. A rule sees only one import, so it cannot find them. */
-function mutualSiblings(root) {
+/** Each import between siblings that is part of a cycle. A rule sees only one import, so it cannot find them. */
+function cyclicSiblings(root) {
   const imports = new Map();
   for (const name of readdirSync(root, { recursive: true })) {
     if (!name.endsWith(".ts")) continue;
     const file = posix.join(root, name);
     for (const { fileName } of ts.preProcessFile(readFileSync(file, "utf8")).importedFiles) {
       if (!fileName.startsWith(".")) continue;
-      const siblings = siblingsBetween(file, posix.join(posix.dirname(file), fileName));
-      if (siblings !== undefined) imports.set(siblings.join(), siblings);
+      const [from, to] = siblingsBetween(file, posix.join(posix.dirname(file), fileName)) ?? [];
+      if (from !== undefined) imports.set(from, new Set(imports.get(from)).add(to));
     }
   }
-  return [...imports.values()].filter(([from, to]) => imports.has([to, from].join()));
+  const reachableFrom = (start) => {
+    const reached = new Set([start]);
+    for (const each of reached) for (const next of imports.get(each) ?? []) reached.add(next);
+    return reached;
+  };
+  return [...imports].flatMap(([from, targets]) =>
+    [...targets].filter((to) => reachableFrom(to).has(from)).map((to) => [from, to]),
+  );
 }
 
 export default {
   forbidden: [
     { name: "no import cycle", severity: "error", from: {}, to: { circular: true } },
-    ...mutualSiblings("provider").map(([from, to]) => ({
-      name: `${from} and ${to} may not import each other`,
+    ...cyclicSiblings("provider").map(([from, to]) => ({
+      name: `${from} may not import ${to}, which leads back to it`,
       severity: "error",
-      from: { path: `^${from}/` },
-      to: { path: `^${to}/` },
+      from: { path: `^${from}[./]` },
+      to: { path: `^${to}[./]` },
     })),
     ...order.slice(0, -1).map((directory, index) => ({
       name: `provider/${directory} may not import a later stage`,

@@ -19,7 +19,7 @@ import { storesOf } from "../provider/model/backup-settings";
 import { readState, type UpgradeState } from "../provider/state/read-state";
 import { choosePatches, type PatchDependencies } from "../provider/lifecycle/engine/choose-patches";
 import { pendingLines } from "../provider/state/unresolved";
-import type { Dependencies } from "../provider/lifecycle/dependencies";
+import type { Dependencies } from "../provider/lifecycle/connect/dependencies";
 import { checkCredentials } from "../provider/lifecycle/engine/check-credentials";
 import { readGate } from "../provider/lifecycle/engine/read-gate";
 import { describeLastFailure, mergeFindings } from "../provider/lifecycle/engine/failures";

@@ -4,7 +4,7 @@ import { PortError } from "../provider/ports";
 import type { LeaseFacts } from "../provider/ports/leases";
 import { createLeaseWatch } from "../provider/lease/await-turn";
 import { hasHolderEnded } from "../provider/lease/lease";
-import type { Dependencies, OpenCluster } from "../provider/lifecycle/dependencies";
+import type { Dependencies, OpenCluster } from "../provider/lifecycle/connect/dependencies";
 import { firstLineOf } from "../provider/verify/wait-for";
 import { isHeld } from "./lease";
 import type { HolderState } from "./run-status";

@@ -27,7 +27,7 @@ export {
   type RunningVersions,
   type RunningVersionsArgs,
 } from "./running-versions";
-export { stackSettings, type StackSettingsOptions } from "./settings/stack-settings";
+export { stackSettings, type StackSettingsOptions } from "./stack-settings";
 export type { ErrorCode } from "./errors/catalogue";
 export type { Hazard } from "./model/request";
 export type { Role } from "./model/node";

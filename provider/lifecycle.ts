@@ -8,7 +8,7 @@ import { assertCanHoldBackups } from "./backup/directory/backup-directory";
 import { backupStores } from "./backup/stores/open-stores";
 import { openRestorations } from "./backup/verify/open-restorations";
 import { createLifecycle } from "./lifecycle/engine/create-lifecycle";
-import type { Dependencies } from "./lifecycle/dependencies";
+import type { Dependencies } from "./lifecycle/connect/dependencies";
 import { missingMount } from "./backup/directory/persistent-directory";
 import { openCluster } from "./lifecycle/connect/open-cluster";
 import {
@@ -111,7 +111,7 @@ export const dependencies: Dependencies = {
     (await import("./adapters/system/external.js")).commitFile(path, message, variables),
   missingMount: findMissingMount,
   // A user-provided list of temporary directories replaces the check of mounts.
-  ...(variables[temporaryDirectoriesVariable] === undefined ? { readMounts } : {}),
+  readMounts: variables[temporaryDirectoriesVariable] === undefined ? readMounts : undefined,
   restorations: openRestorations({ clock, environment: readEnvironment }),
   backupStores: backupStores({ files, clock }),
   external,

@@ -1,4 +1,4 @@
-import type { OpenCluster } from "../../provider/lifecycle/dependencies";
+import type { OpenCluster } from "../../provider/lifecycle/connect/dependencies";
 import type { Request } from "../../provider/model/request";
 import type { Clock, Files, TalosApi } from "../../provider/ports";
 import { readKubeconfig, readTalosconfig } from "../../provider/lifecycle/connect/read-access";

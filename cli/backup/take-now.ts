@@ -1,7 +1,7 @@
 import type { Message } from "../../provider/errors/message";
 import { render } from "../../provider/errors/render";
 import type { BackupState } from "../../provider/model/state";
-import type { Dependencies } from "../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../provider/lifecycle/connect/dependencies";
 import type { Request } from "../../provider/model/request";
 import type { CommandProgress } from "../command-line/progress";
 import type { Reporter } from "../../provider/ports";

@@ -1,5 +1,5 @@
 import { checkJobBackup } from "../../provider/backup/directory/persistent-directory";
-import type { Dependencies } from "../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../provider/lifecycle/connect/dependencies";
 import {
   type Preview,
   previewUpgrade,

@@ -1,5 +1,5 @@
 import { dependencies } from "../../provider/lifecycle";
-import type { Dependencies } from "../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../provider/lifecycle/connect/dependencies";
 import { inProject } from "../../provider/gate/stack-names";
 import type { StackSource } from "./find-stack";
 

@@ -1,5 +1,5 @@
 import type { StoredCluster } from "../../provider/gate/stack-state";
-import type { Dependencies, OpenCluster } from "../../provider/lifecycle/dependencies";
+import type { Dependencies, OpenCluster } from "../../provider/lifecycle/connect/dependencies";
 import { textIn } from "../../provider/model/fields";
 import type { Planned } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";

@@ -1,5 +1,5 @@
 import { ownVersion } from "../../provider/adapters/system/environment";
-import type { OpenCluster } from "../../provider/lifecycle/dependencies";
+import type { OpenCluster } from "../../provider/lifecycle/connect/dependencies";
 import { argumentsWith } from "../../provider/inputs/argument-traits";
 import { type Fields, fieldsOf, listOf } from "../../provider/model/fields";
 import type { Node } from "../../provider/model/node";

@@ -5,8 +5,8 @@ import { nothingUnresolved } from "../../provider/model/unresolved";
 import { observe } from "../../provider/observe/observe";
 import { makePlan } from "../../provider/plan/make-plan";
 import type { Ports } from "../../provider/ports";
-import type { RunGate, RunRecord, UpgradeRun } from "../../provider/run/run-state";
-import { createStopping } from "../../provider/run/stopping";
+import type { RunGate, RunRecord, UpgradeRun } from "../../provider/run/job/run-state";
+import { createStopping } from "../../provider/run/job/stopping";
 import type { RunEvent } from "../../provider/state/next-record";
 import { withAllowScope } from "../../provider/plan/allow-scope";
 

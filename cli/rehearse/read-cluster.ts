@@ -1,6 +1,6 @@
 import { readDurations } from "../../provider/lifecycle/connect/durations-file";
 import { type Preview, previewUpgrade } from "../../provider/lifecycle/engine/preview";
-import type { Dependencies } from "../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../provider/lifecycle/connect/dependencies";
 import { firstWindow } from "../../provider/model/maintenance-window";
 import type { Request } from "../../provider/model/request";
 import { voterCount } from "../../provider/plan/etcd-refusals";

@@ -13,7 +13,7 @@ import { makePlan } from "../../provider/plan/make-plan";
 import { runUpgrade } from "../../provider/run/run";
 import { pacedClock } from "../../provider/adapters/system/clock";
 import { readEnvironment, readPace } from "../../provider/adapters/system/environment";
-import { createStopping } from "../../provider/run/stopping";
+import { createStopping } from "../../provider/run/job/stopping";
 import { configurationOf } from "../../simulator/cluster/machine-configuration/read";
 import { type InProcess, inProcessPorts, runInVirtualTime } from "../../simulator/in-process";
 import { attachChecker } from "../../simulator/invariants";

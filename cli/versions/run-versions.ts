@@ -1,7 +1,7 @@
 import { configSetCommand } from "../../provider/errors/commands";
 import { type Message, msg, renderJson } from "../../provider/errors/message";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
-import type { Dependencies } from "../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../provider/lifecycle/connect/dependencies";
 import type { Request } from "../../provider/model/request";
 import { systemFiles } from "../../provider/adapters/system/files";
 import type { CommandResult } from "../command-line/command";

@@ -9,7 +9,7 @@ import {
 } from "../../provider/lifecycle/engine/choose-patches";
 import { clusterAdvisories } from "../../provider/lifecycle/engine/cluster-advisories";
 import { explainConcurrentRun } from "../../provider/lifecycle/engine/explain-concurrent-run";
-import type { Dependencies } from "../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../provider/lifecycle/connect/dependencies";
 import type { Finding, VersionPair } from "../../provider/model/plan";
 import type { SupportMatrix } from "../../provider/model/releases";
 import type { Hazard, Request } from "../../provider/model/request";

@@ -3,8 +3,8 @@ import type { ExportStack, ReadUpdates, StackExport } from "../ports/stacks";
 import { readStackState } from "./stack-state";
 
 interface StackAccess {
-  readonly exportStack?: ExportStack;
-  readonly readUpdates?: ReadUpdates;
+  readonly exportStack?: ExportStack | undefined;
+  readonly readUpdates?: ReadUpdates | undefined;
 }
 
 interface Scope {

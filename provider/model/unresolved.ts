@@ -70,6 +70,10 @@ export interface BegunHop {
   /** The `templateKey` of all pods that did not work without the change. Absent if they are unknown, or too many. */
   readonly failingTemplates?: readonly string[] | undefined;
   readonly unsteadyTemplates?: readonly UnsteadyTemplate[] | undefined;
+  /** The `templateKey` of pods that have recovered once on an unchanged node, which proved nothing. */
+  readonly rescuedTemplates?: readonly string[] | undefined;
+  /** The last soak period had no application's pod to watch, so another one is due. */
+  readonly needsSoakWithPods?: true | undefined;
   /** What a rollback in this hop has not cured. From then on, such failures only stop a run. */
   readonly futileTests?: readonly Origin[] | undefined;
   /** A rollback was inconclusive, so the change was not held back. */

@@ -25,17 +25,16 @@ import { diagnose, factsOfFailure, recordDiagnosis } from "./advice/diagnose";
 import { explainFailure } from "./advice/explain-failure";
 import { hasRolledBack } from "./advice/failure-facts";
 import { explainSilence } from "./advice/silent-change";
-import { describeEffects, rememberStart } from "./allow-effects";
-import { continuedHop, recordSuspectRollouts } from "./begun-hop";
-import { measureClusterTime } from "./cluster-time";
+import { describeEffects, rememberStart } from "./allow/allow-effects";
+import { continuedHop, recordSuspectRollouts } from "./hop/begun-hop";
+import { measureClusterTime } from "./job/cluster-time";
 import { guardRun } from "./connection/guard-run";
-import { abandonProtection, withoutOwnProtection } from "./drain/autoscalers";
+import { abandonProtection, withoutOwnProtection } from "./cordon/autoscalers";
 import { withUnevictedPods } from "./drain/pods";
-import { strandedPods } from "./drain/stranded-pods";
-import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
+import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./cordon/taints";
 import { hasKind } from "./failure/error-kinds";
-import { factsOfEnd, runCommandHooks, runHooks } from "./hooks";
-import { hopPolicy } from "./hop-policy";
+import { factsOfEnd, runCommandHooks, runHooks } from "./notify/hooks";
+import { hopPolicy } from "./hop/hop-policy";
 import { restoreEdits } from "./kubernetes/keep-edits";
 import { completeManualUndo } from "./manifests/restore-add-ons";
 import { containmentAdvice } from "./node/containment";
@@ -45,23 +44,23 @@ import { resumeKubeletWatches } from "./node/watch-kubelet";
 import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
 import { finishNotifications, notifyFailure } from "./notify/run-messages";
 import { maintainSilence } from "./notify/silence";
-import { announceLostFacts } from "./observation/changed-nodes";
+import { announceLostFacts } from "./hop/changed-nodes";
 import { endEarlierObservation } from "./observation/detect-regressions";
-import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./other-writers";
-import { announceOverruled, overruledIn } from "./overruling";
-import { pendingHop, requireAllowed, requireProgress } from "./progress";
-import { warnOfOtherNodes } from "./repeated-warnings";
-import { replan } from "./replan";
+import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./hop/other-writers";
+import { announceOverruled, overruledIn } from "./allow/overruling";
+import { pendingHop, requireAllowed, requireProgress } from "./job/progress";
+import { warnOfOtherNodes } from "./job/repeated-warnings";
+import { replan } from "./job/replan";
 import { refusedRollbacks } from "./rollback/outcomes";
 import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
-import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./run-result";
-import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-state";
-import { sharedObservations } from "./shared-observations";
+import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./job/run-result";
+import { newJobState, type RunState, type Step, type UpgradeRun } from "./job/run-state";
+import { sharedObservations } from "./checks/shared-observations";
 import { hopSteps, steps } from "./steps";
 import { requireEarlierDataPath } from "./steps/finish";
 import { verifyBeforeStop } from "./steps/verify-before-stop";
-import { throwIfStopped } from "./stopping";
-import { warnOfError } from "./warn-of-error";
+import { throwIfStopped } from "./job/stopping";
+import { warnOfError } from "./job/warn-of-error";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -137,29 +136,29 @@ async function upgradeOrRollBack(
 
 async function begin(upgrade: UpgradeRun): Promise<RunState> {
   const { kubernetes } = upgrade.ports;
-  const { areHooksPending, hopAtStart: hop } = upgrade.unresolved;
-  const progress = { ...newProgress(hop), areHooksOpen: areHooksPending };
+  const state = newJobState(upgrade);
+  const { progress } = state;
   const observe = sharedObservations(watchOtherWriters(upgrade, progress));
   const before = await observe();
   const planned = await upgrade.plan(before);
   for (const { name } of before.nodes.filter(isContained)) progress.nodes.contain(name);
   return {
     ...upgrade,
-    request: withAllowScope(upgrade.request, before, hop),
+    ...state,
+    request: withAllowScope(upgrade.request, before, upgrade.unresolved.hopAtStart),
     unresolved: await withCorrectedManifests(upgrade.unresolved, upgrade.manifestAccess?.talos),
     ports: {
       ...upgrade.ports,
-      kubernetes: withUnevictedPods(kubernetes, upgrade.request, strandedPods({ progress })),
+      kubernetes: withUnevictedPods(kubernetes, upgrade.request, state.inFlight.strandedPods),
     },
-    record: recordingAcceptingEntries(upgrade.record, { progress }),
+    record: recordingAcceptingEntries(upgrade.record, state.regressions),
     observe,
     plan: (snapshot) =>
-      upgrade.plan(withoutOwnProtection(withoutOwnTaints(snapshot, { progress }), progress)),
+      upgrade.plan(withoutOwnProtection(withoutOwnTaints(snapshot, state), progress)),
     before,
     snapshot: before,
     planned,
     plannedHop: undefined,
-    progress,
     direction: { kind: "apply" },
     watch: kubernetes.watch?.(),
   };
@@ -204,13 +203,13 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
  * error in any other case.
  */
 async function continueWayBack(run: RunState, error: unknown): Promise<void> {
-  const { plannedHop: hop, progress } = run;
+  const { plannedHop: hop, hopRecord, progress } = run;
   const isOfTalos = hop?.kind === "talos" && isRollback(hop) && hasKind(error, "workloads");
   if (!isOfTalos || progress.nodes.inFlight.size > 0) throw error;
   await replan(run);
   const next = pendingHop(run.planned.plan);
   if (next?.kind !== "kubernetes" || !isRollback(next)) throw error;
-  recordSuspectRollouts(run, begunRollouts(progress.recordedHop?.kubernetes));
+  recordSuspectRollouts(run, begunRollouts(hopRecord.current?.kubernetes));
   run.ports.reporter.warn(
     "Workloads still fail on the previous Talos. Continuing with the rollback of Kubernetes.",
   );
@@ -318,7 +317,7 @@ function earlierFailureAdvice(diagnosis: Diagnosis, next: Message): Message {
 }
 
 function factsOf(run: RunState, started: number): RunFacts {
-  const { before, snapshot, progress } = run;
+  const { before, snapshot, hopRecord, progress } = run;
   return {
     before,
     snapshot,
@@ -333,6 +332,6 @@ function factsOf(run: RunState, started: number): RunFacts {
     overruled: overruledIn(run),
     fallbacks: [...progress.fallbacks.values()],
     cleared: [...progress.cleared],
-    hop: progress.recordedHop,
+    hop: hopRecord.current,
   };
 }

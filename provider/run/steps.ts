@@ -1,4 +1,4 @@
-import type { Step } from "./run-state";
+import type { Step } from "./job/run-state";
 import { upgradeControlPlaneNodes, upgradeWorkers } from "./steps/upgrade-nodes";
 import { runUserHealthChecks, beginHooks, checkTalosctl, recordVersions } from "./steps/prepare";
 import { backUpEtcd } from "./steps/back-up";

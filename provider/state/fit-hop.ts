@@ -23,6 +23,7 @@ const lists = [
   "regressions",
   "failingTemplates",
   "unsteadyTemplates",
+  "rescuedTemplates",
   "earlierFailures",
   "declaredRepair",
   "excusedPdbs",
@@ -107,6 +108,7 @@ function withShortLists(hop: BegunHop): BegunHop {
     earlierFailures: earlierFailures && (ifShort(earlierFailures) ?? ifShort(withoutWorkloads)),
     declaredRepair: ifShort(hop.declaredRepair),
     excusedPdbs: ifShort(hop.excusedPdbs),
+    rescuedTemplates: ifShort(hop.rescuedTemplates),
     misconfigured: ifShort(hop.misconfigured),
   };
 }

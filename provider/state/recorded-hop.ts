@@ -99,6 +99,8 @@ const unpackedHop = z.object({
     }),
   ).optional(),
   futileTests: validItems(z.enum(origins)).optional(),
+  rescuedTemplates: orAbsent(z.array(template)),
+  needsSoakWithPods: orAbsent(z.literal(true)),
   wasCleared: orAbsent(z.literal(true)),
   isControlPlaneVerified: orAbsent(z.literal(true)),
   patchedNodes: validItems(patchedNodeSchema).optional(),

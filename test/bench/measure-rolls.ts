@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { findTalosctl } from "../../scripts/find-tools";
-import { checkIntervalMs, checkPasses } from "../../provider/run/checks";
+import { checkIntervalMs, checkPasses } from "../../provider/run/checks/checks";
 import { pullsAtOnce } from "../../provider/run/images/pool";
 import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { RunResult } from "../../provider/run/run-result";
+import type { RunResult } from "../../provider/run/job/run-result";
 import { attachChecker, invariants, type InvariantChecker } from "../../simulator/invariants";
 import type { Invariant, InvariantOptions } from "../../simulator/invariants/invariant";
 import type { SimulatedCluster } from "../../simulator/cluster/types";

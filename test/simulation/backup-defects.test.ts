@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type VerificationLevel, verificationLevels } from "../../provider/model/backup-settings";
 import type { Ports } from "../../provider/ports";
-import type { RunResult } from "../../provider/run/run-result";
+import type { RunResult } from "../../provider/run/job/run-result";
 import { runUpgrade } from "../../provider/run/run";
 import { watchInvariants } from "../../simulator/invariants";
 import { type Bucket, writeDatabase } from "../../simulator/cluster/etcd/bbolt";

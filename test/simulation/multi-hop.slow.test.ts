@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Request } from "../../provider/model/request";
-import type { RunResult } from "../../provider/run/run-result";
+import type { RunResult } from "../../provider/run/job/run-result";
 import { watchInvariants } from "../../simulator/invariants";
 import type { NodeFaultKind } from "../../simulator/cluster/fault";
 import { armFault } from "../../simulator/cluster/faults";

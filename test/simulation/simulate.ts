@@ -1,21 +1,21 @@
+import { inMemoryRun } from "../../cli/rehearse/in-memory-run";
 import type { Planned } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
 import { runUpgrade } from "../../provider/run/run";
-import type { RunResult } from "../../provider/run/run-result";
-import { newProgress, type RunState, type UpgradeRun } from "../../provider/run/run-state";
-import {
-  inProcessPorts,
-  runInVirtualTime,
-  type InProcess,
-  type InProcessOptions,
-} from "../../simulator/in-process";
-import { memoryFiles } from "../../simulator/in-process/memory-files";
+import type { RunResult } from "../../provider/run/job/run-result";
+import { newJobState, type RunState, type UpgradeRun } from "../../provider/run/job/run-state";
+import { virtualClock, type VirtualClock } from "../../simulator/cluster/clocks";
 import { createCluster, type CreateClusterOptions } from "../../simulator/cluster/create-cluster";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
-import { virtualClock, type VirtualClock } from "../../simulator/cluster/clocks";
+import {
+  type InProcess,
+  type InProcessOptions,
+  inProcessPorts,
+  runInVirtualTime,
+} from "../../simulator/in-process";
+import { memoryFiles } from "../../simulator/in-process/memory-files";
 import { fixedMatrix } from "../support/releases";
 import { buildRequest } from "../support/request-builder";
-import { inMemoryRun } from "../../cli/rehearse/in-memory-run";
 
 export interface Simulation {
   readonly sim: SimulatedCluster;
@@ -80,7 +80,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     snapshot: before,
     planned,
     plannedHop: undefined,
-    progress: newProgress(),
+    ...newJobState(upgrade),
     direction: { kind: "apply" },
   };
 }

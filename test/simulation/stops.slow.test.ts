@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { attemptAnnotation } from "../../provider/model/fallback";
 import { cordonAnnotation } from "../../provider/model/node";
 import type { StopCause } from "../../provider/ports/external";
-import type { RunResult } from "../../provider/run/run-result";
+import type { RunResult } from "../../provider/run/job/run-result";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
 import {
   assertNoViolation,

@@ -8,7 +8,7 @@ import {
   recordBaseline,
   requireRecovery,
 } from "../../provider/run/workloads/workload-baseline";
-import type { RunState } from "../../provider/run/run-state";
+import type { RunState } from "../../provider/run/job/run-state";
 import { type ClusterObject, largeWorkloads, range } from "../support/large-cluster";
 import { simulate } from "./simulate";
 

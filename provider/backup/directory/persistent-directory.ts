@@ -18,7 +18,7 @@ type Requested = Pick<Request, "backupDirectory" | "backupStorage">;
 interface Machine extends Pick<MountedMachine, "resolveFile"> {
   readonly inputContext: () => InputContext;
   readonly assertCanHoldBackups: (directory: string) => Promise<void>;
-  readonly readMounts?: () => Promise<string | undefined>;
+  readonly readMounts: (() => Promise<string | undefined>) | undefined;
   readonly missingMount: (directory: string) => Promise<string | undefined>;
 }
 

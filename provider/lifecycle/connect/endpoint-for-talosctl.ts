@@ -1,7 +1,7 @@
 import { parseKubeconfig } from "../../adapters/kubernetes/kubeconfig";
 import { kubernetesApi, type KubernetesApiOptions } from "../../adapters/kubernetes/kubernetes-api";
 import { PortError, type Talosctl, unlessPortError } from "../../ports";
-import type { OpenCluster } from "../dependencies";
+import type { OpenCluster } from "./dependencies";
 
 const defaultHttpsPort = "443";
 

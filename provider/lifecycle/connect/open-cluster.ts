@@ -35,7 +35,7 @@ import { authorityOf } from "../../adapters/talos/credentials";
 import { lazyTalosClient } from "../../adapters/talos/lazy-client";
 import { talosApi, talosInspection } from "../../adapters/talos/talos-api";
 import { type TalosAccess, wrongPortRemedy } from "../../adapters/talos/talosconfig";
-import type { OpenCluster } from "../dependencies";
+import type { OpenCluster } from "./dependencies";
 import { endpointForTalosctl } from "./endpoint-for-talosctl";
 import { explainUnreachable } from "./explain-unreachable";
 import { readKubeconfig, readTalosconfig } from "./read-access";

@@ -4,7 +4,7 @@ import { yamlDocument } from "../../model/parse-yaml";
 import type { External } from "../../ports/external";
 import { withTemporaryDirectory } from "../../adapters/system/temporary-directory";
 import { firstLineOf } from "../../verify/wait-for";
-import type { ClusterAccess } from "../dependencies";
+import type { ClusterAccess } from "./dependencies";
 
 /**
  * Runs the user's commands with KUBECONFIG and TALOSCONFIG set for the run's cluster. The files have mode 0600 and

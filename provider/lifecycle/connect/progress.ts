@@ -11,7 +11,7 @@ import {
   printLine,
 } from "../../adapters/system/engine-log";
 import { liveTableWidth } from "../../adapters/system/terminal";
-import type { Progress } from "../dependencies";
+import type { Progress } from "./dependencies";
 import { parseUrn } from "../../model/urn";
 import { describeEvent, withNode } from "../../model/progress-event";
 

@@ -1,11 +1,11 @@
 import type { Request } from "../../model/request";
 import type { Clock, Reporter } from "../../ports";
 import type { StopReason } from "../../ports/external";
-import { createStopping } from "../../run/stopping";
+import { createStopping } from "../../run/job/stopping";
 import { onShutdownSignal } from "../../adapters/system/shutdown-handler";
 import { onEngineCancel, providerScript, watchEngine } from "../../adapters/system/engine";
 import { engineLog, printLine } from "../../adapters/system/engine-log";
-import type { ShutdownHandler, OpenStopping } from "../dependencies";
+import type { ShutdownHandler, OpenStopping } from "./dependencies";
 
 /** The engine events that the provider process receives, and how it exits. */
 interface ProcessEvents {

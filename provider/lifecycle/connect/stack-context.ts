@@ -7,7 +7,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { type Fields, fieldsOf, isFields, listOf, textIn } from "../../model/fields";
 import { rememberPulumiSecrets } from "../../settings/pulumi-secrets";
 import { readStackFiles, type StackFiles, writtenSettings } from "../../settings/stack-files";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies } from "./dependencies";
 import { parseUrn } from "../../model/urn";
 
 type Method<Args extends readonly unknown[], Result> = (...args: Args) => Promise<Result>;

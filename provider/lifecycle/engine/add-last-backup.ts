@@ -4,7 +4,7 @@ import { type BackupManifest, maxManifestLength, parseManifest } from "../../bac
 import { type UpgradeError, withValues } from "../../errors/upgrade-error";
 import type { Request } from "../../model/request";
 import type { Files } from "../../ports";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies } from "../connect/dependencies";
 import { isUnreachable } from "./failures";
 
 interface BackupQuery {

@@ -2,7 +2,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { type PollResult, firstLineOf, waitFor } from "../../verify/wait-for";
-import type { Dependencies, Progress } from "../dependencies";
+import type { Dependencies, Progress } from "../connect/dependencies";
 import { isUnreachable } from "./failures";
 
 /**

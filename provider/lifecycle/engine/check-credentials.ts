@@ -3,7 +3,7 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import { timeOfDay } from "../../ports";
 import { credentialFindings, type Credentials } from "../../preflight/credential-findings";
 import { readCredentialExpiry } from "../connect/credential-expiry";
-import type { Dependencies, OpenCluster } from "../dependencies";
+import type { Dependencies, OpenCluster } from "../connect/dependencies";
 import { workerEndpointFindings } from "../connect/worker-endpoints";
 
 interface Connection {

@@ -22,7 +22,7 @@ import { intermediateMinors } from "../../plan/path/intermediate-minors";
 import { isGoodPatch, patchesOf, withEarlierPatches, withPatches } from "../../plan/path/patches";
 import { pathRequest, requestedNodes } from "../../plan/requested";
 import type { CachedPatches, PatchKey } from "../connect/patch-cache";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies } from "../connect/dependencies";
 import { patchDropped, patchesFromData, patchKept, patchOlder } from "./patch-findings";
 import { desiredSystem } from "../../model/desired-system";
 import type { UpgradeState } from "../../state/read-state";

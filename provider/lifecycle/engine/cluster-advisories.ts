@@ -12,7 +12,7 @@ import {
   withAllowedHazards,
 } from "../../releases/advisories";
 import { talosMinorOf } from "../../releases/matrix";
-import type { PreflightRequest } from "../dependencies";
+import type { PreflightRequest } from "../connect/dependencies";
 
 type Input = Pick<PreflightRequest, "cluster" | "snapshot" | "plan" | "matrix"> &
   Partial<Pick<PreflightRequest, "request" | "unresolved">>;

@@ -6,7 +6,7 @@ import {
 } from "../../model/configured-versions";
 import type { Request } from "../../model/request";
 import { timeOfDay } from "../../ports";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies } from "../connect/dependencies";
 import type { Preview } from "./preview";
 
 /** An older preview probably belongs to another command. */

@@ -30,7 +30,7 @@ import { listHeldBack } from "../../state/version-rollbacks";
 import { applyProfile } from "../connect/profile-file";
 import { readTalosconfig } from "../connect/read-access";
 import { providerCallWrapper, readCurrentStack } from "../connect/stack-context";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies } from "../connect/dependencies";
 import { awaitNewCluster } from "./await-new-cluster";
 import { countAccessChanges, needsAccessUpdate } from "./changed-access";
 import { changedInputs } from "./changed-inputs";

@@ -5,7 +5,7 @@ import type { Plan, Planned, UpgradeNode } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { isUpgrade } from "../../model/target-versions";
 import type { Stopping } from "../../ports/external";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies } from "../connect/dependencies";
 import { gateError, isClosed, type PendingUpgrade, readGate, readHalt } from "./read-gate";
 
 /** The gate during one `pulumi up`. Once it is closed, it stays closed until the next. */

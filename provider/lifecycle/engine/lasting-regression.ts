@@ -1,5 +1,5 @@
 import type { Unresolved } from "../../model/unresolved";
-import type { OpenCluster } from "../dependencies";
+import type { OpenCluster } from "../connect/dependencies";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { isFailing } from "../../model/regression";
 import { unlessPortError } from "../../ports";

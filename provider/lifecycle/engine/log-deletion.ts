@@ -3,7 +3,7 @@ import { parseRequest } from "../../inputs/parse-request";
 import { textIn } from "../../model/fields";
 import type { Finding } from "../../model/plan";
 import { readLeftovers } from "../../run/advice/leftovers";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies } from "../connect/dependencies";
 import { requireRequest } from "./failures";
 import { logFindings } from "./log-findings";
 import { type Properties, inputsOf } from "./properties";

@@ -12,7 +12,7 @@ import { unusedRetryWarnings } from "../../plan/fallbacks";
 import { fullSummary } from "../../plan/lines/describe";
 import { rowNames } from "../../plan/lines/row-names";
 import { windowsClosed } from "../../preflight/rules/nodes";
-import type { Dependencies, Progress } from "../dependencies";
+import type { Dependencies, Progress } from "../connect/dependencies";
 import { isLeaseHeldByOther } from "../../model/concurrent-run";
 import { describeProblem, failureOfError } from "./failures";
 import type { Preview } from "./preview";

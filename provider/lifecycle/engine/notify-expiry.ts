@@ -6,7 +6,7 @@ import type { Request } from "../../model/request";
 import { deliverFailure, sentOnLease } from "../../run/notify/sent-failures";
 import { distinctWebhooks } from "../../run/notify/webhooks";
 import { isShortLived } from "../connect/credential-expiry";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies } from "../connect/dependencies";
 
 const credentialOf = new Map<string, "talosconfig" | "kubeconfig">([
   ["certificate-expires", "talosconfig"],

@@ -17,7 +17,7 @@ import {
 } from "../../run/notify/sent-failures";
 import { distinctWebhooks, type Webhook } from "../../run/notify/webhooks";
 import { readTalosconfig } from "../connect/read-access";
-import type { Dependencies, OpenCluster } from "../dependencies";
+import type { Dependencies, OpenCluster } from "../connect/dependencies";
 import { type CheckProblem, describeProblem } from "./failures";
 import type { Properties } from "./properties";
 

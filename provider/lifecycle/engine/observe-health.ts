@@ -8,7 +8,7 @@ import { listed, printable } from "../../model/text";
 import { permanentProblems } from "../../plan/etcd-refusals";
 import type { Reporter } from "../../ports";
 import { withAccess } from "../connect/program-access";
-import type { Dependencies, OpenCluster } from "../dependencies";
+import type { Dependencies, OpenCluster } from "../connect/dependencies";
 
 const maxReasonLength = 200;
 

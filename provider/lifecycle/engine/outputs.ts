@@ -5,7 +5,7 @@ import type { LastUpgrade, LiveState, UpgradeReport } from "../../model/state";
 import { lowestVersion, parseVersion } from "../../model/version";
 import { lowestVersions, toLiveState } from "../../observe/summary";
 import type { LeaseRecord } from "../../state/run-record";
-import type { RunFacts } from "../../run/run-result";
+import type { RunFacts } from "../../run/job/run-result";
 import { toWire } from "../../adapters/system/to-wire";
 import { storableImage, withoutSecretValues } from "../../errors/redact";
 import { type FallbackChanges, fallbacksToStore } from "../../state/fallbacks";

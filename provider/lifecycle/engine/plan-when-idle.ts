@@ -6,14 +6,14 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import { assertKnownCluster } from "../../observe/identity";
 import { PortError, type Reporter } from "../../ports";
 import { waitForRelease } from "../../lease/claim-lease";
-import { toUpgradeError } from "../../run/run-result";
+import { toUpgradeError } from "../../run/job/run-result";
 import {
   ifSameCluster,
   readState,
   type RecordSources,
   type UpgradeState,
 } from "../../state/read-state";
-import type { Dependencies, OpenCluster } from "../dependencies";
+import type { Dependencies, OpenCluster } from "../connect/dependencies";
 import { type PatchChoice, runPatches } from "./choose-patches";
 import { isRefusedForConcurrentRun, mayBeActive } from "./explain-concurrent-run";
 import type { StoredState } from "./stored-state";
@@ -21,7 +21,7 @@ import { planUpgrade } from "./plan-upgrade";
 import type { Request } from "../../model/request";
 import type { Stopping } from "../../ports/external";
 import type { LeasePorts, LeaseWait } from "../../lease/await-turn";
-import { stopError } from "../../run/stopping";
+import { stopError } from "../../run/job/stopping";
 import { withAllowScope } from "../../plan/allow-scope";
 
 /** A run that does not hold the Lease, since it has changed nothing yet. */

@@ -5,7 +5,7 @@ import { backupSubjectOf } from "../../backup/subject";
 import { nameOf, storesOf } from "../../model/backup-settings";
 import { type Finding, hasClusterChanges, type Planned } from "../../model/plan";
 import type { Request } from "../../model/request";
-import type { Dependencies, Progress } from "../dependencies";
+import type { Dependencies, Progress } from "../connect/dependencies";
 import { type Occasion, showsNotes } from "./log-findings";
 import type { Preview } from "./preview";
 

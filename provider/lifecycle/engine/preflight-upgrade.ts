@@ -22,7 +22,7 @@ import { validateConfiguration } from "../../preflight/read-rejected";
 import { runPreflight, sortFindings } from "../../preflight/preflight";
 import { advisoryFinding } from "../../releases/advisories";
 import { previewStorage } from "../../storage/storage-risks";
-import type { Dependencies, PreflightRequest } from "../dependencies";
+import type { Dependencies, PreflightRequest } from "../connect/dependencies";
 import { clusterAdvisories } from "./cluster-advisories";
 import { readStayingPods } from "../../run/drain/stranded-pods";
 import { listPulls } from "../../run/steps/images";

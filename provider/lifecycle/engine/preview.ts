@@ -17,7 +17,7 @@ import { readLastFailure } from "./last-failure";
 import { generatorFindings } from "./profile-generators";
 import { readState, type UpgradeState } from "../../state/read-state";
 import { finishable, withoutGatedHops } from "../../gate/held-plan";
-import type { Dependencies, OpenCluster } from "../dependencies";
+import type { Dependencies, OpenCluster } from "../connect/dependencies";
 import { checkCredentials } from "./check-credentials";
 import { previewPatches } from "./choose-patches";
 import { explainConcurrentRun } from "./explain-concurrent-run";

@@ -30,7 +30,7 @@ import type { Unresolved } from "../../model/unresolved";
 import { isOlder, type Version } from "../../model/version";
 import { toLiveState } from "../../observe/summary";
 import { timeOfDay } from "../../ports";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies } from "../connect/dependencies";
 
 export interface PendingUpgrade {
   readonly request: Pick<Request, "after" | "programDirectory" | "urn">;

@@ -10,8 +10,8 @@ import { compareVersions, highestVersion } from "../../model/version";
 import { type Clock, type Reporter, timeOfDay } from "../../ports";
 import type { Stopping } from "../../ports/external";
 import { causesOf, hasKind, isOfHealth } from "../../run/failure/error-kinds";
-import type { RunResult } from "../../run/run-result";
-import { isStop } from "../../run/stopping";
+import type { RunResult } from "../../run/job/run-result";
+import { isStop } from "../../run/job/stopping";
 import { fallbacksToStore } from "../../state/fallbacks";
 import { withHealth, withObservation, withStop } from "../../state/outages";
 import { withRestarts } from "../../state/read-history";
@@ -22,7 +22,7 @@ import {
   historyAfterRun,
   type Observation,
 } from "../../state/version-history";
-import type { Dependencies, OpenCluster } from "../dependencies";
+import type { Dependencies, OpenCluster } from "../connect/dependencies";
 import { isUnreachable } from "./failures";
 import { confirmProblem, describeDownNodes, describeOutage } from "./observe-health";
 import { outputsFor } from "./outputs";

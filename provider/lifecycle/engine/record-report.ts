@@ -18,8 +18,8 @@ import {
 import { reportedNodes, systemOf } from "../../report/reported-nodes";
 import { recordTimeline, type Timeline, timeText } from "../../report/timeline";
 import { earlierBackups, type UnfinishedRun, withBackup } from "../../report/upgrade-backups";
-import type { RunResult } from "../../run/run-result";
-import type { Dependencies } from "../dependencies";
+import type { RunResult } from "../../run/job/run-result";
+import type { Dependencies } from "../connect/dependencies";
 import { describeStarter } from "../../model/holder";
 import { parseUrn } from "../../model/urn";
 

@@ -7,7 +7,7 @@ import { type Overview, progressLine } from "../../plan/lines/progress-line";
 import { rowNames } from "../../plan/lines/row-names";
 import { type Ports, type Talosctl, type Reporter } from "../../ports";
 import type { Stopping } from "../../ports/external";
-import type { RunResult } from "../../run/run-result";
+import type { RunResult } from "../../run/job/run-result";
 import { withKubernetesEndpoint } from "../connect/endpoint-for-talosctl";
 import { withAccess } from "../connect/program-access";
 import { readDurations } from "../connect/durations-file";
@@ -15,7 +15,7 @@ import { type ActivityTracker } from "../../report/activity";
 import { talosctlLogPath } from "../../report/cluster-files";
 import { neededBackups } from "../../state/read-state";
 import { type LeasedRun, withLease } from "./with-lease";
-import type { Dependencies, OpenCluster, Progress } from "../dependencies";
+import type { Dependencies, OpenCluster, Progress } from "../connect/dependencies";
 import { type GateCheck } from "./gate-check";
 import { recordReport, type ReportRecorder } from "./record-report";
 import { type InitialPlan } from "./plan-when-idle";
@@ -25,7 +25,7 @@ import { saveProfile } from "./save-profile";
 import { stagedFindings } from "../../preflight/staged-findings";
 import { sentOnLease } from "../../run/notify/sent-failures";
 import { type ReleaseFirst } from "./release-first";
-import type { UpgradeRun } from "../../run/run-state";
+import type { UpgradeRun } from "../../run/job/run-state";
 import type { RunLog } from "../../adapters/system/run-log";
 
 /** An upgrade that has passed every check which needs no Lease. */

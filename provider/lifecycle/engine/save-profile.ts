@@ -2,7 +2,7 @@ import type { ProfileVersions } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { Reporter } from "../../ports";
 import { writeProfileVersions } from "../connect/profile-file";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies } from "../connect/dependencies";
 
 /** Writes the versions, and commits them if that is requested. A failed commit is only a warning: the profile is already written. */
 export async function saveProfile(

@@ -3,7 +3,7 @@ import { joinMessages, type Message, msg } from "../../errors/message";
 import { kubernetesVersionsOf } from "../../model/snapshot";
 import type { UpgradeReport } from "../../model/state";
 import { counted, describeDuration, groupBy, listed } from "../../model/text";
-import type { RunFacts } from "../../run/run-result";
+import type { RunFacts } from "../../run/job/run-result";
 import { highestVersion, isOlder, type Version } from "../../model/version";
 import { isSameMachine, type Node } from "../../model/node";
 import { describeOverruled } from "../../plan/overruled";

@@ -11,9 +11,9 @@ import {
 } from "../../state/read-state";
 import { guardPorts, verifyLeaseOrWait } from "../../lease/guard-ports";
 import { holdLease, type HeldLease, listenerFor } from "../../lease/hold-lease";
-import { type RunResult, toUpgradeError } from "../../run/run-result";
-import type { RunRecord } from "../../run/run-state";
-import type { Dependencies } from "../dependencies";
+import { type RunResult, toUpgradeError } from "../../run/job/run-result";
+import type { RunRecord } from "../../run/job/run-state";
+import type { Dependencies } from "../connect/dependencies";
 import { type Holder, holderIdentity } from "../../model/holder";
 import { describePreviousRun } from "../../state/describe-run";
 import {

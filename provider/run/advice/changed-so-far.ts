@@ -1,26 +1,20 @@
-import { warnOfError } from "../warn-of-error";
 import { begunRollouts, describeRollout, isKubeProxy } from "../../model/changes/kubernetes-change";
+import { patchStateOn } from "../../model/changes/kubernetes-images";
 import { isPatch } from "../../model/changes/parts";
 import type { Node } from "../../model/node";
 import { isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../../model/plan";
 import { counted, groupBy, listed } from "../../model/text";
-import type { WorkloadRollout } from "../../model/unresolved";
-import type { Version } from "../../model/version";
 import { configurationReader } from "../../observe/configuration-reader";
-import { evictionCounts } from "../drain/pods";
-import { changeKey } from "../progress";
-import { describeChanges, describeEvictions, toUpgradeError } from "../run-result";
-import { perRun, type RunState } from "../run-state";
+import { changeKey } from "../job/progress";
 import { describeReverts } from "../rollback/revert-patch";
-import { patchStateOn } from "../../model/changes/kubernetes-images";
-
-/** By the version of their Kubernetes hop. */
-const rolloutsByHop = perRun(() => new Map<Version, readonly WorkloadRollout[]>());
+import { describeChanges, describeEvictions, toUpgradeError } from "../job/run-result";
+import type { RunState } from "../job/run-state";
+import { warnOfError } from "../job/warn-of-error";
 
 /** Call after each hop, because the record keeps only the rollouts that are still suspects. */
 export function rememberRollouts(run: RunState): void {
-  const change = run.progress.recordedHop?.kubernetes;
-  if (change !== undefined) rolloutsByHop(run).set(change.to, begunRollouts(change));
+  const change = run.hopRecord.current?.kubernetes;
+  if (change !== undefined) run.summary.rollouts.set(change.to, begunRollouts(change));
 }
 
 /** What this run has changed: one sentence per change, without a full stop. */
@@ -29,7 +23,7 @@ export function changedSoFar(run: RunState): readonly string[] {
   return [
     ...describeChanges(before, snapshot, progress.upgraded),
     ...describeRollouts(run),
-    ...describeEvictions(evictionCounts(run)),
+    ...describeEvictions(run.summary.evictions),
     ...progress.notes,
     ...describeReverts(run),
   ];
@@ -102,7 +96,7 @@ function readPatchedNodes({
 function describeRollouts(run: RunState): readonly string[] {
   rememberRollouts(run);
   const earlier = begunRollouts(run.unresolved.hopAtStart?.kubernetes).map(describeRollout);
-  return [...rolloutsByHop(run).values()]
+  return [...run.summary.rollouts.values()]
     .flat()
     .filter((rollout) => !isKubeProxy(rollout))
     .map(describeRollout)

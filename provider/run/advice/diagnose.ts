@@ -1,7 +1,7 @@
 import { catalogue } from "../../errors/catalogue";
 import { redact } from "../../errors/redact";
 import { render } from "../../errors/render";
-import { type UpgradeError, hasCode } from "../../errors/upgrade-error";
+import { hasCode, type UpgradeError } from "../../errors/upgrade-error";
 import { begunRollouts } from "../../model/changes/kubernetes-change";
 import { recordedParts } from "../../model/changes/parts";
 import { type Diagnosis, maxCauseLength } from "../../model/diagnosis";
@@ -9,14 +9,13 @@ import { isFailing } from "../../model/regression";
 import { boundedLine } from "../../model/text";
 import type { BegunHop, ChangedNode } from "../../model/unresolved";
 import { upgradesOf } from "../../state/way-back";
-import { recordFailure, recordSuspectRollouts } from "../begun-hop";
-import { hasKind, causesOf, isOfGuards } from "../failure/error-kinds";
-import { isConfirmed } from "../failure/judge";
+import { recordFailure, recordSuspectRollouts } from "../hop/begun-hop";
+import { causesOf, hasKind, isOfGuards } from "../failure/error-kinds";
 import { areAllApiServersFailing } from "../failure/only-api-server";
-import { concludedRegressions, failedNodes } from "../failure/regressions";
-import { type RollbackOutcome, rollbackOutcome } from "../rollback/outcomes";
-import { isRolledBack, type RunState } from "../run-state";
-import { isStop } from "../stopping";
+import { isConfirmed } from "../owners/judge";
+import type { RollbackOutcome } from "../owners/regressions";
+import { isRolledBack, type RunState } from "../job/run-state";
+import { isStop } from "../job/stopping";
 import { suspectsEarlierHop } from "./explain-failure";
 import { type FailureFacts, hasRolledBack, mayBeOfChange } from "./failure-facts";
 import { headlineOf } from "./headline";
@@ -39,7 +38,7 @@ export async function diagnose(run: RunState, error: UpgradeError): Promise<Diag
   // A retry that fails on its backup, for example, has learned nothing about the change.
   if (!mayBeOfChange(own) || hasKind(error, "refused"))
     return earlier !== undefined && mayBeOfChange(earlier) ? earlier : own;
-  if (error.code === "ROLLED_BACK" || concludedRegressions(run).some(isConfirmed)) return own;
+  if (error.code === "ROLLED_BACK" || run.regressions.concluded().some(isConfirmed)) return own;
   const persists =
     earlier?.failsWithoutChange === true ||
     hasPersisted(run, error) ||
@@ -54,33 +53,34 @@ export async function recordDiagnosis(
 ): Promise<void> {
   // The error prints how to undo these rollouts, and the next run must then not apply them again.
   if (suspectsEarlierHop(factsOfFailure(run, error, { diagnosis, isObserved: true })))
-    recordSuspectRollouts(run, begunRollouts(run.progress.recordedHop?.kubernetes));
+    recordSuspectRollouts(run, begunRollouts(run.hopRecord.current?.kubernetes));
   // The removal of a failed node holds its version, and autoscalers remove a node that its rollback has emptied.
   const isReleased = (node: string): boolean =>
     rollbackOf(run, error)?.isHeld === false && run.progress.cleared.has(node);
-  const nodes = failedNodes(run).filter((node) => !isReleased(node));
+  const nodes = run.regressions.failedNodes().filter((node) => !isReleased(node));
   await recordFailure(run, error, { diagnosis, nodes });
 }
 
 /** The rollback that the error is the result of. */
 function rollbackOf(run: RunState, error: UpgradeError): RollbackOutcome | undefined {
-  return hasRolledBack(error) ? rollbackOutcome(run) : undefined;
+  return hasRolledBack(error) ? run.regressions.rollback : undefined;
 }
 
 /** Undefined if the error is about something else than what the run has observed of its change. */
 function findHeadline(run: RunState, error: UpgradeError): string | undefined {
-  const { recordedHop: hop, restoredVersions } = run.progress;
+  const hop = run.hopRecord.current;
+  const { restoredVersions } = run.progress;
   const rollback = rollbackOf(run, error);
   const isOfRegression = hasCode(error, "CHANGE_BREAKS_NODE", "CHANGE_BREAKS_PODS");
   if (hop === undefined || (rollback === undefined && !isOfRegression)) return undefined;
-  const regressions = concludedRegressions(run);
+  const regressions = run.regressions.concluded();
   // A Talos hop undoes Kubernetes only after its own rollback has not helped.
   if (hop.kind === "kubernetes" || restoredVersions.size > 0) {
     const change = `Kubernetes ${(hop.kubernetes ?? hop).to}`;
     return headlineOf({ change, regressions, rollback, restoredNodes: [] });
   }
   const restoredNodes = hop.nodes.map(({ node }) => node).filter((node) => isRolledBack(run, node));
-  const suspects = [...failedNodes(run), ...restoredNodes];
+  const suspects = [...run.regressions.failedNodes(), ...restoredNodes];
   const changed = hop.nodes.find(({ node }) => suspects.includes(node));
   const change = changed && describeBoot(changed, hop);
   return change && headlineOf({ change, regressions, rollback, restoredNodes });
@@ -103,9 +103,9 @@ function describeCause({ code, explanation }: UpgradeError, own: UpgradeError): 
 
 /** Whether the failure has outlasted a counter-test, an automatic rollback or a requested one. */
 function hasPersisted(run: RunState, error: UpgradeError): boolean {
-  const { recordedHop: hop } = run.progress;
+  const hop = run.hopRecord.current;
   const rollback = rollbackOf(run, error);
-  const regressions = concludedRegressions(run).filter(isFailing);
+  const regressions = run.regressions.concluded().filter(isFailing);
   if (rollback?.hasHelped === false) {
     // Any node that still has the change can fail a health check.
     const isOfCheck = regressions.some(({ signal }) => signal === "health-check");
@@ -128,15 +128,15 @@ export function factsOfFailure(
   error: UpgradeError,
   { diagnosis, isObserved }: { readonly diagnosis: Diagnosis; readonly isObserved: boolean },
 ): FailureFacts {
-  const { request, snapshot, before, planned, progress } = run;
+  const { request, snapshot, before, planned, hopRecord } = run;
   return {
     request,
     snapshot,
     before,
     plan: planned.plan,
-    hop: progress.recordedHop && withFailure(progress.recordedHop, run, error),
+    hop: hopRecord.current && withFailure(hopRecord.current, run, error),
     diagnosis,
-    failedNow: failedNodes(run),
+    failedNow: run.regressions.failedNodes(),
     isUnreachable: !isObserved || areAllApiServersFailing(run),
   };
 }
@@ -146,7 +146,7 @@ function withFailure(hop: BegunHop, run: RunState, error: UpgradeError): BegunHo
   if (hop.kind === "reboot" || isStop(error) || error.code === "PLAN_REFUSED") return hop;
   const isRequested = hop.goal[hop.kind] === run.request[`${hop.kind}Version`];
   const failure = hop.failure ?? (isRequested ? {} : undefined);
-  const failed = failedNodes(run);
+  const failed = run.regressions.failedNodes();
   const nodes = hop.nodes.map((each): ChangedNode =>
     failed.includes(each.node) ? { ...each, hasFailed: true } : each,
   );

@@ -1,7 +1,7 @@
 import type { LossSignal, SignalName } from "../../model/regression";
 import { counted, listed } from "../../model/text";
-import { isCleared, isConfirmed, type ObservedRegression } from "../failure/judge";
-import type { RollbackOutcome } from "../rollback/outcomes";
+import { isCleared, isConfirmed, type ObservedRegression } from "../owners/judge";
+import type { RollbackOutcome } from "../owners/regressions";
 
 export interface HeadlineFacts {
   /** Such as `Talos 1.13.14`. */

@@ -12,7 +12,7 @@ import { type KubernetesApi, type KubernetesNodeFacts, unlessPortError } from ".
 import { type PodFacts, isActive } from "../../workloads/pod";
 import { revisionOf, templateOf } from "../../workloads/templates";
 import { workloadName } from "../../workloads/workload";
-import { withoutScaleDownProtection, annotateCommand } from "../drain/autoscalers";
+import { withoutScaleDownProtection, annotateCommand } from "../cordon/autoscalers";
 import { isPausedByRun, resumePatch } from "../manifests/paused-rollout";
 
 type ClusterReader = Pick<KubernetesApi, "nodes" | "podsOnNode" | "objects">;

@@ -2,18 +2,18 @@ import { unlessPortError } from "../../ports";
 import { isPullFailing, isStalled } from "../../workloads/failing-pods";
 import { isActive, needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadKey, workloadOf } from "../../workloads/workload";
-import { clusterNow } from "../cluster-time";
+import { clusterNow } from "../job/cluster-time";
 import { lastSeenReplacements } from "../drain/await-replacements";
-import { concludedRegressions } from "../failure/regressions";
-import { nodesRunningChange } from "../observation/changed-nodes";
-import type { RunState } from "../run-state";
+import { nodesRunningChange } from "../hop/changed-nodes";
+import type { RunState } from "../job/run-state";
 
 /** A pod that has been unready for less time may only be starting. */
 const startMs = 120_000;
 
 /** Whether pods that a Talos hop was the first to start under new kubelets also fail on nodes with the old Talos. */
 export async function failsOnUnchangedNodes(run: RunState): Promise<boolean> {
-  const { recordedHop: hop, workloadBaselines } = run.progress;
+  const hop = run.hopRecord.current;
+  const { workloadBaselines } = run.progress;
   // A Talos hop is recorded only after its first drain.
   const isFirstDrain =
     hop?.kind === "kubernetes" && hop.isUpgrade && run.plannedHop?.kind === "talos";
@@ -21,9 +21,9 @@ export async function failsOnUnchangedNodes(run: RunState): Promise<boolean> {
   if (hop === undefined || version === undefined) return false;
 
   // The pod of a counter-test is gone if it was a surge's.
-  const hasFailedTest = concludedRegressions(run).some(
-    ({ subject }) => run.progress.unsteadyTemplates.get(subject)?.failsWithoutChange,
-  );
+  const hasFailedTest = run.regressions
+    .concluded()
+    .some(({ subject }) => run.workloads.storedFor(subject)?.failsWithoutChange);
   if (hasFailedTest) return true;
 
   const changed = isFirstDrain ? new Set() : nodesRunningChange(run);

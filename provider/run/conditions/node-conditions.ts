@@ -1,25 +1,25 @@
+import { runHealthChecks } from "../../health-checks/run-health-checks";
 import type { Node } from "../../model/node";
-import { healthChecksPass } from "../checks";
+import { nextBoot } from "../../model/plan";
+import { timeOfDay } from "../../ports";
+import { type Condition, maxPassAgeMs } from "../../verify/await-conditions";
+import { asWaiting } from "../../verify/wait-for";
+import { healthChecksPass } from "../checks/checks";
 import { drainIsUnblocked } from "../drain/await-drainable";
+import { workHasFinished } from "../drain/await-work";
 import { keepsQuorum } from "../etcd/quorum";
+import type { ConditionFacts } from "../owners/turns";
+import { requireConditions } from "../workloads/require-conditions";
+import type { RunState } from "../job/run-state";
+import { beforeDown, stopError } from "../job/stopping";
+import { type CachedReads, newCachedReads } from "../workloads/cached-reads";
+import { podsCanRestart } from "../workloads/pods-can-restart";
 import { storageIsSafe } from "../workloads/protect-storage";
-import { otherNodesAreHealthy, nodesAreHealthy } from "./other-nodes";
 import { readDisplacement } from "../workloads/workload-baseline";
 import { addOnsAreSafe, resourcesAreHealthy } from "../workloads/workload-safety";
-import { perRun, type RunState } from "../run-state";
-import { type Condition, maxPassAgeMs } from "../../verify/await-conditions";
-import { requireConditions } from "../require-conditions";
-import { workHasFinished } from "../drain/await-work";
-import { stagedConfigurationIsChecked } from "./staged-configuration";
-import type { HealthCheck } from "../../model/request";
-import { nextBoot } from "../../model/plan";
-import { asWaiting } from "../../verify/wait-for";
-import { runHealthChecks } from "../../health-checks/run-health-checks";
-import { beforeDown, stopError } from "../stopping";
-import { podsCanRestart } from "../workloads/pods-can-restart";
-import { type CachedReads, newCachedReads } from "../workloads/cached-reads";
 import { pressureHasEnded } from "./node-pressure";
-import { timeOfDay } from "../../ports";
+import { nodesAreHealthy, otherNodesAreHealthy } from "./other-nodes";
+import { stagedConfigurationIsChecked } from "./staged-configuration";
 
 /**
  * When the conditions are read: before the cordon, before the first eviction, and before the reboot. The only node of a
@@ -28,11 +28,23 @@ import { timeOfDay } from "../../ports";
  */
 export type Moment = "before" | "cordoned" | "undrained" | "drained" | "in-place";
 
+/** A node that is about to go down. A turn is one. */
+export interface ConditionSubject {
+  readonly run: RunState;
+  readonly node: Node;
+  readonly conditions: ConditionFacts;
+}
+
 type Created = Condition<CachedReads> | undefined;
 
 interface NodeCondition {
   /** Returns undefined if the settings or the node's role make it unnecessary. */
-  readonly create: (run: RunState, node: Node, moment: Moment) => Created | Promise<Created>;
+  readonly create: (
+    run: RunState,
+    node: Node,
+    moment: Moment,
+    facts: ConditionFacts,
+  ) => Created | Promise<Created>;
   /** `if-stale`: it is read again only if a hook or another condition has taken time since it passed. */
   readonly afterCordon: "read" | "if-stale";
   /** `unless-caused`: it is ignored if the drain may be why it fails, because only the reboot would end that. */
@@ -98,8 +110,8 @@ const nodeConditions = {
   },
   healthChecks: {
     // A hook excuses single checks.
-    create: (run, { name }) =>
-      healthChecksPass(run, beforeDown(name), name, hookEffects(run).get(name)?.checks),
+    create: (run, { name }, _moment, { hookEffects }) =>
+      healthChecksPass(run, beforeDown(name), name, hookEffects?.checks),
     afterCordon: "if-stale",
     afterDrain: "skip",
     afterHook: "read",
@@ -149,18 +161,6 @@ function isNeeded(entry: NodeCondition, { plannedHop: hop }: RunState, moment: M
   return hop?.kind !== "kubernetes" || !ofReboot.includes(entry);
 }
 
-/** When each node's conditions last passed. */
-const passedAt = perRun(() => new Map<string, number>());
-
-/** What failed directly after a node's beforeNode commands. */
-interface HookEffects {
-  readonly endedAt: number;
-  readonly conditions: Set<NodeCondition>;
-  readonly checks: Set<HealthCheck>;
-}
-
-const hookEffects = perRun(() => new Map<string, HookEffects>());
-
 /** An effect can take this long to show. Rook, for example, updates Ceph's status once a minute. */
 const hookEffectMs = 90_000;
 
@@ -170,66 +170,68 @@ const hookEffectMs = 90_000;
  * @throws UpgradeError of the condition whose deadline has passed; RUN_STOPPED.
  */
 export async function awaitNodeConditions(
-  run: RunState,
-  node: Node,
+  subject: ConditionSubject,
   moment: Moment,
 ): Promise<CachedReads> {
-  if (moment === "before") hookEffects(run).delete(node.name);
-  const reads = await awaitEntries(run, node, moment, entries);
-  passedAt(run).set(node.name, timeOfDay(run.ports.clock));
+  const { run, conditions: facts } = subject;
+  if (moment === "before") facts.hookEffects = undefined;
+  const reads = await awaitEntries(subject, moment, entries);
+  facts.passedAt = timeOfDay(run.ports.clock);
   return reads;
 }
 
 /** Call before the node's pods are stopped. If a hook or the wait for them took time, all conditions must pass again. */
 export async function refreshNodeConditions(
-  run: RunState,
-  node: Node,
+  subject: ConditionSubject,
   moment: "cordoned" | "undrained",
 ): Promise<void> {
+  const { run, conditions: facts } = subject;
   const ofPods = entries.filter(({ afterCordon }) => afterCordon === "read");
-  await awaitEntries(run, node, moment, ofPods);
-  const ageMs = timeOfDay(run.ports.clock) - (passedAt(run).get(node.name) ?? -Infinity);
-  if (ageMs > maxPassAgeMs) await awaitNodeConditions(run, node, moment);
+  await awaitEntries(subject, moment, ofPods);
+  const ageMs = timeOfDay(run.ports.clock) - (facts.passedAt ?? -Infinity);
+  if (ageMs > maxPassAgeMs) await awaitNodeConditions(subject, moment);
 }
 
 async function awaitEntries(
-  run: RunState,
-  node: Node,
+  subject: ConditionSubject,
   moment: Moment,
   due: readonly NodeCondition[],
 ): Promise<CachedReads> {
+  const { run, node, conditions: facts } = subject;
   const conditions: Created[] = [];
-  if (hookEffects(run).has(node.name)) {
-    await readHookEffects(run, node);
-    conditions.push(observerOfHookEffects(run, node));
+  if (facts.hookEffects !== undefined) {
+    await readHookEffects(subject);
+    conditions.push(observerOfHookEffects(subject));
   }
   for (const entry of due.filter((each) => applies(each, run) && isNeeded(each, run, moment))) {
     const { create, afterDrain } = entry;
     const use = moment === "drained" ? afterDrain : "read";
-    if (use === "skip" || hookEffects(run).get(node.name)?.conditions.has(entry)) continue;
-    const condition = await create(run, node, moment);
+    if (use === "skip" || facts.hookEffects?.conditions.has(entry)) continue;
+    const condition = await create(run, node, moment, facts);
     conditions.push(use === "read" ? condition : condition && unlessCaused(run, node, condition));
   }
   return requireConditions(run, conditions, { node: node.name, before: beforeDown(node.name) });
 }
 
 /** Call after the beforeNode hooks. What a command has made fail does not hold up this node. */
-export function observeHookEffects(run: RunState, node: Node): Promise<void> {
+export function observeHookEffects(subject: ConditionSubject): Promise<void> {
+  const { run, conditions: facts } = subject;
   if (run.request.hooks.beforeNode.some(({ kind }) => kind === "command"))
-    hookEffects(run).set(node.name, {
+    facts.hookEffects = {
       endedAt: run.ports.clock.now(),
       conditions: new Set(),
       checks: new Set(),
-    });
-  return readHookEffects(run, node);
+    };
+  return readHookEffects(subject);
 }
 
-async function readHookEffects(run: RunState, node: Node): Promise<void> {
-  const effects = hookEffects(run).get(node.name);
+async function readHookEffects(subject: ConditionSubject): Promise<void> {
+  const { run, node, conditions: facts } = subject;
+  const effects = facts.hookEffects;
   if (effects === undefined || run.ports.clock.now() - effects.endedAt > hookEffectMs) return;
   const context = { reads: newCachedReads(run), wasWaiting: false, blockedMs: 0 };
   for (const entry of entries.filter(({ afterHook }) => afterHook === "unless-caused")) {
-    const condition = await entry.create(run, node, "cordoned");
+    const condition = await entry.create(run, node, "cordoned", facts);
     // What cannot be read is not excused.
     const verdict = await condition
       ?.probe(context)
@@ -244,13 +246,14 @@ async function readHookEffects(run: RunState, node: Node): Promise<void> {
 }
 
 /** Always passes. During a long wait, it sees the effects that take a moment to show. */
-function observerOfHookEffects(run: RunState, node: Node): Condition<CachedReads> {
+function observerOfHookEffects(subject: ConditionSubject): Condition<CachedReads> {
+  const { run } = subject;
   const createdAt = run.ports.clock.now();
   return {
     what: "the effects of its hooks to be read",
     intervalMs: maxPassAgeMs,
     probe: async () => {
-      if (run.ports.clock.now() - createdAt > maxPassAgeMs) await readHookEffects(run, node);
+      if (run.ports.clock.now() - createdAt > maxPassAgeMs) await readHookEffects(subject);
       return { kind: "passed" };
     },
   };

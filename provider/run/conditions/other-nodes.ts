@@ -1,9 +1,9 @@
 import type { Node } from "../../model/node";
 import { etcdAlarms, etcdMembers, machinesRunning, nodesReady } from "../../verify/checks";
-import { checkIntervalMs, checksFailedError, pollChecks } from "../checks";
+import { checkIntervalMs, checksFailedError, pollChecks } from "../checks/checks";
 import type { Condition } from "../../verify/await-conditions";
-import { type RunState, isReverting } from "../run-state";
-import { unlessComponentFailed } from "../kubernetes/failed-components";
+import { type RunState, isReverting } from "../job/run-state";
+import { unlessComponentFailed } from "../control-plane/failed-components";
 
 const what = "every other node to be healthy";
 const safetyChecks = [nodesReady, machinesRunning, etcdMembers, etcdAlarms];

@@ -5,17 +5,17 @@ import { readStaged } from "../../observe/configuration-reader";
 import { digestConfiguration } from "../../observe/staged-configuration";
 import type { TalosApi } from "../../ports";
 import { modeOf, redactValues, validateConfiguration } from "../../preflight/read-rejected";
-import { followNode } from "../follow-node";
-import { perRun, type RunState } from "../run-state";
+import { followNode } from "../connection/follow-node";
+import { jobCache, type RunState } from "../job/run-state";
 import type { Condition } from "../../verify/await-conditions";
-import { isOverruled } from "../overruling";
-import { offerToOverrule } from "../checks";
+import { isOverruled } from "../allow/overruling";
+import { offerToOverrule } from "../checks/checks";
 
 /** A configuration that is being tried makes the one on disk look staged, by default for a minute. */
 const tryModeMs = 90_000;
 
 /** Each plan has its own `Node` objects. */
-const validated = perRun(() => new WeakSet<Node>());
+const validated = jobCache(() => new WeakSet<Node>());
 
 /** The reboot activates only the configuration that the node's change was planned with, and that one is valid. */
 export function stagedConfigurationIsChecked(run: RunState, node: Node): Condition {

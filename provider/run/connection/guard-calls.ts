@@ -10,8 +10,8 @@ import {
 } from "../../ports";
 import type { KubernetesEndpoint } from "../../ports/endpoints";
 import { wrapMethods } from "../../ports/requests";
-import type { UpgradeRun } from "../run-state";
-import { hasLostConnection } from "../talosctl-command";
+import type { UpgradeRun } from "../job/run-state";
+import { hasLostConnection } from "./talosctl-command";
 import type { Api } from "./control-request";
 import type { ConnectionMonitor } from "./monitor";
 

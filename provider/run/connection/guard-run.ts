@@ -2,8 +2,9 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { startWait, type WaitSubject } from "../../model/progress-event";
 import { describeDuration, listed } from "../../model/text";
 import { createStatusReporter } from "../../verify/wait-status";
-import { perRun, type RunState } from "../run-state";
-import { abortError } from "../stopping";
+import type { SilentReboot } from "../owners/work-in-flight";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
 import { controlRequest, type Silence } from "./control-request";
 import {
   guardEndpoint,
@@ -12,35 +13,18 @@ import {
   guardTalosctl,
   repeatAfterOutage,
 } from "./guard-calls";
+import { describeControlPlane } from "./known-nodes";
 import { ConnectionMonitor, type Outage } from "./monitor";
-import { awaitedNodes, describeControlPlane } from "./known-nodes";
-
-/** A node that may take the connection with it while it reboots. */
-export interface Reboot {
-  readonly node: string;
-  /** Such as `the reboot of cp-1 into Talos 1.13.4`. */
-  readonly description: string;
-  /** Only for the only control-plane node, whose silence is expected. */
-  readonly expected?:
-    | {
-        readonly report: () => void;
-        /** The error if it does not end. Default: CONNECTION_LOST. */
-        readonly toError?: (() => UpgradeError) | undefined;
-      }
-    | undefined;
-}
-
-const reboots = perRun(() => new Set<Reboot>());
 
 export async function whileRebooting<T>(
   run: RunState,
-  reboot: Reboot,
+  reboot: SilentReboot,
   wait: () => Promise<T>,
 ): Promise<T> {
-  reboots(run).add(reboot);
-  awaitedNodes(run).add(reboot.node);
-  const result = await wait().finally(() => reboots(run).delete(reboot));
-  awaitedNodes(run).delete(reboot.node);
+  run.inFlight.reboots.add(reboot);
+  run.inFlight.awaitedNodes.add(reboot.node);
+  const result = await wait().finally(() => run.inFlight.reboots.delete(reboot));
+  run.inFlight.awaitedNodes.delete(reboot.node);
   return result;
 }
 
@@ -102,7 +86,7 @@ const wait: WaitSubject = { what: "the connection to the cluster" };
 function outageHandlers(run: RunState) {
   const { ports, request, progress } = run;
   let shown: { readonly report: (reason: string) => void; readonly end: () => void } | undefined;
-  const expectation = () => [...reboots(run)].find(({ expected }) => expected)?.expected;
+  const expectation = () => [...run.inFlight.reboots].find(({ expected }) => expected)?.expected;
   const onOutage = (outage: Outage): UpgradeError | undefined => {
     const expected = expectation();
     // A reboot of the only endpoint may take this long.
@@ -130,7 +114,7 @@ function outageHandlers(run: RunState) {
 }
 
 function lostError(run: RunState, outage: Outage): UpgradeError {
-  const rebooting = [...reboots(run)];
+  const rebooting = [...run.inFlight.reboots];
   const values = {
     silence: silences[outage.silence],
     after: describeDuration(outage.elapsedMs),

@@ -5,22 +5,22 @@ import { describeBlockingPdb } from "../../disruption/pdb-advice";
 import { type BlockingPdb, duringBackoff, statusLagMs } from "../../disruption/pdb-outlook";
 import { doubleTimeoutCommand } from "../../errors/commands";
 import { type UpgradeError, withValues } from "../../errors/upgrade-error";
+import { isForced } from "../../model/allow";
 import { hasPreparingHook } from "../../model/request";
 import { listed, nameOf } from "../../model/text";
-import { callFailedError } from "../../verify/wait-for";
+import { watched } from "../../ports/requests";
+import { withPdbRepairAdvice } from "../../preflight/pdb-repair-advice";
 import type { Condition } from "../../verify/await-conditions";
-import type { RunState } from "../run-state";
+import { callFailedError } from "../../verify/wait-for";
+import type { PodFacts } from "../../workloads/pod";
+import { clusterNow } from "../job/cluster-time";
+import type { RunState } from "../job/run-state";
+import { failsWithChange } from "../workloads/excuses";
 import { namespacesOf, viewOfNodes } from "./assess";
 import { observeWork } from "./await-work";
 import { blockedError, refusedError } from "./obstacles";
-import { evictablePods } from "./pods";
-import { watched } from "../../ports/requests";
 import { createSurgePlanner } from "./plan-live-surge";
-import type { PodFacts } from "../../workloads/pod";
-import { failsWithChange } from "../damage";
-import { isForced } from "../../model/allow";
-import { clusterNow } from "../cluster-time";
-import { withPdbRepairAdvice } from "../../preflight/pdb-repair-advice";
+import { evictablePods } from "./pods";
 
 const intervalMs = 10_000;
 
@@ -145,7 +145,7 @@ function delayFor(
 }
 
 function offeringRepair(run: RunState, blocking: BlockingPdb, error: UpgradeError): UpgradeError {
-  const unresolved = { ...run.unresolved, hopAtStart: run.progress.recordedHop };
+  const unresolved = { ...run.unresolved, hopAtStart: run.hopRecord.current };
   const upgrade = { ...run, unresolved, plan: run.planned.plan, now: clusterNow(run) };
   return withValues(error, { repair: withPdbRepairAdvice("", blocking, upgrade) });
 }

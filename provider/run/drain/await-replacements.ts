@@ -1,20 +1,20 @@
 import { configSetCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
+import { reportedDenial } from "../../model/admission";
 import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
-import { describeDuration, listed, singleLine } from "../../model/text";
+import { replicaCounts } from "../../model/kubernetes-objects";
 import { longestDrainMs } from "../../model/request";
+import { describeDuration, listed, singleLine } from "../../model/text";
 import { PortError, unlessPortError } from "../../ports";
 import { asWaiting, type PollResult, waitFor } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
-import { beforeDown, stopError } from "../stopping";
-import { type DrainTask, othersInFlight } from "./drain";
-import { overruledError } from "./obstacles";
+import { stallReason } from "../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
-import { replicaCounts } from "../../model/kubernetes-objects";
-import { stallReason } from "../../workloads/failing-pods";
-import { reportedDenial } from "../../model/admission";
+import type { RunState } from "../job/run-state";
+import { beforeDown, stopError } from "../job/stopping";
+import { type DrainTask, othersInFlight } from "./drain";
 import { type EarlyEviction, evictReplaced } from "./evict-replaced";
+import { overruledError } from "./obstacles";
 
 const intervalMs = 2_000;
 /** Gives proxies time to learn the new endpoint before they lose the old one. */
@@ -30,12 +30,9 @@ export interface Surge {
 
 export type SurgeTask = EarlyEviction & Pick<DrainTask, "findFailure">;
 
-/** By Deployment, as an unfinished surge has last seen them. */
-const replacements = perRun(() => new Map<string, readonly PodFacts[]>());
-
 /** The pods that unfinished surges have waited for. One that has failed is deleted when its surge ends. */
 export function lastSeenReplacements(run: RunState): readonly PodFacts[] {
-  return [...replacements(run).values()].flat();
+  return [...run.inFlight.replacements.values()].flat();
 }
 
 interface Delay {
@@ -191,7 +188,7 @@ async function pollSurge(run: RunState, { pod, readyBefore }: Surge): Promise<De
     ({ node }) => node !== pod.node && !progress.nodes.inFlight.has(node),
   );
   const isReplaced = isAvailable && ready.length >= wanted && isElsewhere;
-  replacements(run).set(workloadName(pod), isReplaced ? [] : others);
+  run.inFlight.replacements.set(workloadName(pod), isReplaced ? [] : others);
   if (isReplaced) return undefined;
   // After a scale-down, the ReplicaSet may be content with its other pods on this node.
   const [sibling] = others;

@@ -1,26 +1,15 @@
 import { readPodOwners } from "../../disruption/pod-owners";
 import { findRunningWork, type RunningWork } from "../../disruption/running-work";
-import { listed } from "../../model/text";
-import { withRetry } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
-import type { Node } from "../../model/node";
-import type { Condition, Verdict } from "../../verify/await-conditions";
 import { getOrCreate } from "../../model/memoize";
+import type { Node } from "../../model/node";
+import { listed } from "../../model/text";
+import type { Condition, Verdict } from "../../verify/await-conditions";
+import { withRetry } from "../../verify/wait-for";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
+import type { RunState } from "../job/run-state";
 
 const intervalMs = 10_000;
-/** Each record is a write to the Lease. */
-const recordIntervalMs = 30_000;
-
-/** When the run first saw each piece of work, less the time for which unfinished runs saw it. */
-const firstSeen = perRun(() => new Map<string, number>());
-
-/** How long the run has waited for each top owner, and up to which time that is counted. */
-const allowances = perRun(() => new Map<string, { spentMs: number; countedUntil: number }>());
-
-/** UIDs of the pods that run to completion, and had no work when they were last seen. */
-const idlePods = perRun(() => new Set<string>());
 
 /** Finds the running work among the pods, and remembers it. Throws PortError. */
 export async function observeWork(
@@ -30,11 +19,10 @@ export async function observeWork(
   const { ports, request } = run;
   const owners = await readPodOwners(ports.kubernetes, request, pods);
   const work = findRunningWork(pods, request, owners);
-  for (const { uid, runsToCompletion } of pods) if (runsToCompletion) idlePods(run).add(uid);
+  for (const { uid, runsToCompletion } of pods) if (runsToCompletion) run.waits.idlePods.add(uid);
   for (const { pod } of work) {
-    idlePods(run).delete(pod.uid);
-    const key = workKey(pod);
-    getOrCreate(firstSeen(run), key, () => ports.clock.now() - spentEarlier(run, key));
+    run.waits.idlePods.delete(pod.uid);
+    run.waits.noteWork(workKey(pod), ports.clock.now());
   }
   return work;
 }
@@ -49,41 +37,8 @@ function workKey({ labels, uid }: PodFacts): string {
  * more, so that all pods that never end share one wait.
  */
 function remainingMs(run: RunState, { pod, owner }: RunningWork): number {
-  const now = run.ports.clock.now();
-  const ageMs = now - (firstSeen(run).get(workKey(pod)) ?? now);
-  return run.request.drain.waitMs - Math.max(ageMs, allowances(run).get(owner)?.spentMs ?? 0);
+  return run.request.drain.waitMs - run.waits.spentMs(workKey(pod), owner, run.ports.clock.now());
 }
-
-/** Time in which several pods or nodes wait for the same owner counts once. */
-function spendAllowances(run: RunState, work: readonly RunningWork[], since: number): void {
-  const now = run.ports.clock.now();
-  for (const { owner } of work) {
-    const { spentMs = 0, countedUntil = since } = allowances(run).get(owner) ?? {};
-    const addedMs = now - Math.max(since, countedUntil);
-    allowances(run).set(owner, { spentMs: spentMs + addedMs, countedUntil: now });
-  }
-}
-
-/** A window may be shorter than the wait, so a run continues where a stopped or killed one left off. */
-function spentEarlier({ unresolved }: RunState, id: string): number {
-  return unresolved.workWaits?.find((wait) => wait.id === id)?.spentMs ?? 0;
-}
-
-/** How long each node has waited, by boot ID. A CronJob has new work in every window. */
-const waitedByBoot = perRun(() => new Map<string, number>());
-
-function recordWaits(run: RunState, bootId: string, waitedMs: number): void {
-  const recordedMs = waitedByBoot(run).get(bootId) ?? spentEarlier(run, bootId);
-  if (waitedMs - recordedMs < recordIntervalMs) return;
-  waitedByBoot(run).set(bootId, waitedMs);
-  const now = run.ports.clock.now();
-  const ofNodes = [...waitedByBoot(run)].map(([id, spentMs]) => ({ id, spentMs })).reverse();
-  const ofWork = [...firstSeen(run)].map(([id, at]) => ({ id, spentMs: now - at }));
-  run.record.note({ kind: "waited-for-work", waits: [...ofNodes, ...ofWork] });
-}
-
-/** By node and boot ID, so that reading the conditions again does not restart the wait. */
-const nodeWaits = perRun(() => new Map<string, Condition>());
 
 /**
  * The work on the node has finished or has used up its allowance. Wait for it after the cordon, which keeps new work
@@ -95,13 +50,13 @@ export function workHasFinished(
   { isCordoned }: { readonly isCordoned: boolean },
 ): Condition {
   const { clock, kubernetes } = run.ports;
-  const startedAt = clock.now() - spentEarlier(run, bootId);
+  const startedAt = clock.now() - run.waits.spentEarlier(bootId);
   const deadline = startedAt + run.request.drain.waitMs;
   let firstPods: ReadonlySet<string> | undefined;
   let awaited: readonly RunningWork[] = [];
   let polledAt = clock.now();
   const probe = async (): Promise<Verdict> => {
-    spendAllowances(run, awaited, polledAt);
+    for (const { owner } of awaited) run.waits.spend(owner, polledAt, clock.now());
     polledAt = clock.now();
     if (firstPods !== undefined && polledAt >= deadline) {
       awaited = [];
@@ -114,14 +69,15 @@ export function workHasFinished(
       .filter(({ pod }) => first.has(pod.uid) || (isCordoned && !pod.toleratesCordon))
       .filter((each) => each.state === "awaited" && remainingMs(run, each) > 0);
     if (awaited.length === 0) return { kind: "passed" };
-    recordWaits(run, bootId, polledAt - startedAt);
+    const waits = run.waits.noteNodeWait(bootId, polledAt - startedAt, clock.now());
+    if (waits !== undefined) run.record.note({ kind: "waited-for-work", waits });
     const reason = listed([...new Set(awaited.map(({ pod }) => workloadName(pod)))]);
     const longestMs = Math.max(...awaited.map((each) => remainingMs(run, each)));
     const upToMs = Math.min(longestMs, Math.max(0, deadline - polledAt));
     return { kind: "waiting", reason, upToMs };
   };
   const create = () => ({ what: "running work to finish", intervalMs, probe });
-  return getOrCreate(nodeWaits(run), `${name} ${bootId}`, create);
+  return getOrCreate(run.waits.ofNodes, `${name} ${bootId}`, create);
 }
 
 /**
@@ -129,8 +85,8 @@ export function workHasFinished(
  * job during an earlier wait. Throws UpgradeError CLUSTER_CALL_FAILED.
  */
 export async function readIdlePods(run: RunState, node: string): Promise<ReadonlySet<string>> {
-  if (idlePods(run).size > 0) await readWork(run, node);
-  return idlePods(run);
+  if (run.waits.idlePods.size > 0) await readWork(run, node);
+  return run.waits.idlePods;
 }
 
 /** Names the work that no drain has evicted, just before its node goes down. Throws UpgradeError CLUSTER_CALL_FAILED. */

@@ -1,21 +1,22 @@
-import { evictablePods, isReplacement, type ReplacedPods } from "./pods";
-import type { KubernetesApi, Ports } from "../../ports";
-import { UpgradeError } from "../../errors/upgrade-error";
-import { noPlaceError, overlapError, overruledError, refusedError, pdbsOf } from "./obstacles";
-import { assessLive, namespacesOf, strandedAmong, viewOfNodes } from "./assess";
 import { obstaclesOfKind, unforcedObstacles } from "../../disruption/assess-node";
+import { UpgradeError } from "../../errors/upgrade-error";
 import { nameOf } from "../../model/text";
+import type { KubernetesApi, Ports } from "../../ports";
+import { watched } from "../../ports/requests";
 import { unlessForbidden } from "../../storage/attached-volumes";
 import { withRetry } from "../../verify/wait-for";
+import type { ReplacedPods } from "../owners/turns";
+import { assessLive, namespacesOf, strandedAmong, viewOfNodes } from "./assess";
+import { hasSingleNode } from "../cordon/cordon";
 import {
+  type DrainAllowances,
   type DrainTask,
   othersInFlight,
   overlapMs,
   settingsOf,
-  type DrainAllowances,
 } from "./drain";
-import { watched } from "../../ports/requests";
-import { hasSingleNode } from "./cordon";
+import { noPlaceError, overlapError, overruledError, pdbsOf, refusedError } from "./obstacles";
+import { evictablePods, isReplacement } from "./pods";
 
 interface DrainCheck extends Pick<
   DrainTask,

@@ -2,8 +2,8 @@ import { knownAddOns } from "../../add-ons/catalogue";
 import { findAdvice, findPodRule, willFinish } from "../../add-ons/match";
 import {
   type Assessment,
-  obstaclesOfKind,
   isOvercome,
+  obstaclesOfKind,
   unforcedObstacles,
 } from "../../disruption/assess-node";
 import {
@@ -12,11 +12,15 @@ import {
   refusingPdbs,
   type Removal,
 } from "../../disruption/force-drain";
+import { hasMigrationTarget, leavesByMigrating } from "../../disruption/migrations";
 import { describeBlockingPdb } from "../../disruption/pdb-advice";
 import { statusLagMs } from "../../disruption/pdb-outlook";
 import { readPodOwners } from "../../disruption/pod-owners";
+import { hasClients, type VolumeClients } from "../../disruption/volume-servers";
 import { type FailClosedWebhook, servesWebhook } from "../../disruption/webhooks";
+import { doubleTimeoutCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
+import { isForced, mayForce } from "../../model/allow";
 import { type DrainRequest, longestDrainMs, type Request } from "../../model/request";
 import { describeDuration, listed, nameOf } from "../../model/text";
 import {
@@ -27,34 +31,25 @@ import {
   PortError,
   type Ports,
 } from "../../ports";
+import { isCoveredBy } from "../../ports/inspection";
+import { watched } from "../../ports/requests";
 import {
-  type PollResult,
-  withRetry,
-  waitFor,
   asWaiting,
   callFailedError,
+  type PollResult,
+  waitFor,
+  withRetry,
 } from "../../verify/wait-for";
-import { assessLive, type LiveView, namespacesOf, viewOfNodes } from "./assess";
-import { blockedError, noPlaceError, overlapError, overruledError, pdbsOf } from "./obstacles";
-import {
-  evictablePods,
-  isReplacement,
-  recordEviction,
-  podsToEvict,
-  type ReplacedPods,
-} from "./pods";
-import { evictableNow } from "./webhook-pods";
-import { watched } from "../../ports/requests";
-import { createReplicaTurns, type ReplicaTurns, podsInTurn } from "./replica-turns";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
-import { doubleTimeoutCommand } from "../../errors/commands";
-import { hasClients, type VolumeClients } from "../../disruption/volume-servers";
-import { hasMigrationTarget, leavesByMigrating } from "../../disruption/migrations";
-import type { Predecessors } from "./eviction-order";
+import type { ReplacedPods } from "../owners/turns";
+import { assessLive, type LiveView, namespacesOf, viewOfNodes } from "./assess";
 import { evictFailingPod } from "./evict-failing";
-import { isForced, mayForce } from "../../model/allow";
-import { isCoveredBy } from "../../ports/inspection";
+import type { Predecessors } from "./eviction-order";
+import { blockedError, noPlaceError, overlapError, overruledError, pdbsOf } from "./obstacles";
+import { evictablePods, isReplacement, podsToEvict, recordEviction } from "./pods";
+import { createReplicaTurns, podsInTurn, type ReplicaTurns } from "./replica-turns";
+import { evictableNow } from "./webhook-pods";
 
 const intervalMs = 1_000;
 const maxBackoffMs = 15_000;

@@ -1,13 +1,11 @@
-import { isLossAccepted } from "../../disruption/startup/exemptions";
-import { isSelected } from "../../model/kubernetes-objects";
 import { listed, nameOf } from "../../model/text";
 import type { PdbFacts } from "../../ports";
 import { waitFor } from "../../verify/wait-for";
 import type { PodFacts } from "../../workloads/pod";
-import { workloadOf } from "../../workloads/workload";
-import { checkIntervalMs, checkPasses, checksFailedError } from "../checks";
-import { failsWithChange } from "../damage";
-import type { RunState } from "../run-state";
+import { checkIntervalMs, checkPasses, checksFailedError } from "../checks/checks";
+import type { RunState } from "../job/run-state";
+import { exemptionOf } from "../owners/excuse";
+import { failsWithChange } from "../workloads/excuses";
 
 function isViolated({ currentHealthy, desiredHealthy }: PdbFacts): boolean {
   return currentHealthy < desiredHealthy;
@@ -17,16 +15,14 @@ function isViolated({ currentHealthy, desiredHealthy }: PdbFacts): boolean {
 export function recordExcusedPdbs(run: RunState, pdbs: readonly PdbFacts[]): void {
   const { request } = run;
   const mustRecover = (pod: PodFacts): boolean =>
-    failsWithChange(run, pod) &&
-    !isSelected(request.brokenPods, pod.labels) &&
-    !isLossAccepted(request, workloadOf(pod));
+    failsWithChange(run, pod) && exemptionOf(request, pod) === undefined;
   for (const pdb of pdbs.filter(isViolated))
-    if (pdb.unreadyPods?.some(mustRecover)) run.progress.excusedPdbs.add(nameOf(pdb));
+    if (pdb.unreadyPods?.some(mustRecover)) run.repair.excusedPdbs.add(nameOf(pdb));
 }
 
 /** Waits until those PDBs have their ready pods again. Throws UpgradeError CHECKS_FAILED. */
 export async function requireExcusedPdbs(run: RunState): Promise<void> {
-  if (run.progress.excusedPdbs.size === 0) return;
+  if (run.repair.excusedPdbs.size === 0) return;
   const what = "the failing workloads to recover after the repair";
   const result = await waitFor(run.ports, {
     what,
@@ -35,7 +31,7 @@ export async function requireExcusedPdbs(run: RunState): Promise<void> {
     consecutivePasses: checkPasses,
     poll: async () => {
       const violated = (await run.ports.kubernetes.pdbs()).filter(isViolated).map(nameOf);
-      const names = violated.filter((name) => run.progress.excusedPdbs.has(name));
+      const names = violated.filter((name) => run.repair.excusedPdbs.has(name));
       if (names.length === 0) return { kind: "passed", value: undefined };
       return {
         kind: "waiting",

@@ -1,11 +1,8 @@
-import { namespacesOf, viewOfNodes } from "./assess";
 import { assessNode, hasRemainingPeer, isServiceReplica } from "../../disruption/assess-node";
 import { readPodOwners } from "../../disruption/pod-owners";
-import { perRun, type RunState } from "../run-state";
-import { withRetry, waitFor } from "../../verify/wait-for";
-import { stopError } from "../stopping";
 import { groupBy } from "../../model/text";
 import { watched } from "../../ports/requests";
+import { waitFor, withRetry } from "../../verify/wait-for";
 import { isStalled } from "../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import {
@@ -15,12 +12,12 @@ import {
   workloadOf,
   type WorkloadRef,
 } from "../../workloads/workload";
+import type { RunState } from "../job/run-state";
+import { stopError } from "../job/stopping";
 import { newCachedReads } from "../workloads/cached-reads";
+import { namespacesOf, viewOfNodes } from "./assess";
 
 const intervalMs = 5_000;
-
-/** Workloads whose second replica did not become ready in time. They are not waited for again. */
-const overdueWorkloads = perRun(() => new Set<string>());
 
 /** A workload that has no ready replica while a node is down. */
 interface LastReplica extends WorkloadRef {
@@ -38,7 +35,7 @@ export async function awaitOtherReplicas(
   run: RunState,
   node: string,
 ): Promise<readonly WorkloadRef[]> {
-  const awaitedWorkloads = overdueWorkloads(run);
+  const awaitedWorkloads = run.waits.overdueWorkloads;
   let missing: readonly LastReplica[] = [];
   await waitFor(run.ports, {
     node,

@@ -1,14 +1,11 @@
+import { isSelected } from "../../model/kubernetes-objects";
+import type { Request } from "../../model/request";
 import type { KubernetesApi } from "../../ports";
 import { canBeBlockedBy } from "../../ports/inspection";
-import { namespacesOf } from "./assess";
-import type { Request } from "../../model/request";
-import { isSelected } from "../../model/kubernetes-objects";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { controllerOf, describeWorkload } from "../../workloads/workload";
-import { perRun } from "../run-state";
-
-/** How many pods the run's drains have evicted, by node name. */
-export const evictionCounts = perRun(() => new Map<string, number>());
+import type { ReplacedPods } from "../owners/turns";
+import { namespacesOf } from "./assess";
 
 /** Flags the pods that `drain.leave` selects and those with a `stranded` UID, so that no drain evicts them or waits for them. */
 export function withUnevictedPods(
@@ -42,9 +39,6 @@ export async function evictablePods(
 ): Promise<readonly PodFacts[]> {
   return (await disruptedPods(kubernetes, node)).filter(({ staysOnNode }) => staysOnNode !== true);
 }
-
-/** For each controller, the UIDs of its pods on the node at its first eviction. Any other pod is a replacement. */
-export type ReplacedPods = Map<string, ReadonlySet<string>>;
 
 /** Records an eviction. `onNode` is all pods on the node at that time. */
 export function recordEviction(

@@ -2,9 +2,9 @@ import { isSelected } from "../../model/kubernetes-objects";
 import { listed } from "../../model/text";
 import { type CommandResult, PortError, unlessPortError } from "../../ports";
 import type { SchedulingFacts } from "../../ports/scheduling";
-import { pendingTurns } from "../progress";
-import { perRun, type RunState } from "../run-state";
-import { describeOutcome } from "../talosctl-command";
+import { pendingTurns } from "../job/progress";
+import { jobCache, type RunState } from "../job/run-state";
+import { describeOutcome } from "../connection/talosctl-command";
 import { liveScheduler, namespacesOf } from "./assess";
 import type { PlacedPodFacts } from "../../ports/inspection";
 import { missingImageCause, type StartObstacle } from "../../disruption/startup/start-obstacles";
@@ -25,7 +25,7 @@ import {
   pause,
   pullRetryDelaysMs,
   unconditionalRetries,
-} from "../retry-pull";
+} from "../images/retry-pull";
 import { NodePulls, type Pull, type PullFailure } from "../images/node-pulls";
 import { maxPullsPerNode, pullLimit } from "../images/pull-limit";
 import { findLastReplicas } from "./last-replicas";
@@ -37,7 +37,7 @@ const maxNodesPerPod = 3;
 /** For a pull that has the node's bandwidth to itself. Talos keeps retrying a registry that refuses it. */
 const pullDeadlineMs = 120_000;
 
-const nodePulls = perRun(() => new NodePulls());
+const nodePulls = jobCache(() => new NodePulls());
 
 /** One image of a last replica, and its pulls. */
 interface NeededImage {

@@ -6,13 +6,10 @@ import { listingOnce } from "../../ports/requests";
 import { volumesByClaim } from "../../ports/scheduling";
 import { withRetry } from "../../verify/wait-for";
 import type { PodFacts } from "../../workloads/pod";
-import { perRun, type RunState } from "../run-state";
+import { pendingDamage } from "../hop/damage";
+import type { RunState } from "../job/run-state";
 import { liveScheduler } from "./assess";
-import { pendingDamage } from "../damage";
-import { findNode } from "./cordon";
-
-/** The UIDs of the pods that drains leave in place right now. */
-export const strandedPods = perRun(() => new Set<string>());
+import { findNode } from "../cordon/cordon";
 
 /**
  * Does the work while drains leave the pods that stay on these nodes during a change of their kubelets.
@@ -30,11 +27,11 @@ export async function leavingStrandedPods(
   const found = nodes.length === 0 ? [] : await withRetry(run.ports, { what, request });
   const stranded = found.flatMap((each) => each.stranded);
   const tied = found.flatMap((each) => each.tied);
-  for (const { uid } of [...stranded, ...tied]) strandedPods(run).add(uid);
+  for (const { uid } of [...stranded, ...tied]) run.inFlight.strandedPods.add(uid);
   try {
     await work({ stranded, tied });
   } finally {
-    for (const { uid } of [...stranded, ...tied]) strandedPods(run).delete(uid);
+    for (const { uid } of [...stranded, ...tied]) run.inFlight.strandedPods.delete(uid);
   }
 }
 
@@ -53,9 +50,9 @@ export async function leavePodsWithoutKubelet(run: RunState, node: string): Prom
   };
   const pods = await withRetry(ports, { node, what: "its pods to be listed", request });
   const unready = pods.filter(({ ready }) => !ready);
-  for (const { uid } of unready) strandedPods(run).add(uid);
+  for (const { uid } of unready) run.inFlight.strandedPods.add(uid);
   return () => {
-    for (const { uid } of unready) strandedPods(run).delete(uid);
+    for (const { uid } of unready) run.inFlight.strandedPods.delete(uid);
   };
 }
 

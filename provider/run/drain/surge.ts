@@ -1,22 +1,19 @@
 import { isServingReplica, leaveInTurn } from "../../disruption/surge/plan-surge";
-import { UpgradeError, hasCode } from "../../errors/upgrade-error";
-import { warnOfError } from "../warn-of-error";
+import { hasCode, UpgradeError } from "../../errors/upgrade-error";
 import { isSelected } from "../../model/kubernetes-objects";
 import { surgeObstacles } from "../../model/surge";
 import { groupBy, listed } from "../../model/text";
 import type { KubernetesApi, Ports } from "../../ports";
 import { watched } from "../../ports/requests";
 import { withRetry } from "../../verify/wait-for";
-import { perRun, type RunState, isReverting } from "../run-state";
+import type { PodFacts } from "../../workloads/pod";
+import { describeWorkload, workloadName, type WorkloadRef } from "../../workloads/workload";
+import { isReverting, type RunState } from "../job/run-state";
+import { warnOfError } from "../job/warn-of-error";
 import { namespacesOf, viewOfNodes } from "./assess";
 import { detachAndAwaitReplacements, type Surge, type SurgeTask } from "./await-replacements";
 import { createSurgePlanner } from "./plan-live-surge";
 import { evictablePods } from "./pods";
-import type { PodFacts } from "../../workloads/pod";
-import { describeWorkload, workloadName, type WorkloadRef } from "../../workloads/workload";
-
-/** For each Deployment that waits for a replacement: whether its detached pod still serves. */
-const surging = perRun(() => new Map<string, () => boolean>());
 
 /**
  * Starts the replacements that `drain.surge` asks for, and then drains the cordoned node. Only replaced pods go
@@ -39,7 +36,7 @@ export async function withReplacements<Result>(
   const workloads = surges.map(({ pod }) => workloadName(pod));
   ports.reporter.info(`${node}: starting a replacement of ${listed(workloads)} first`, "progress");
   for (const { pod } of surges)
-    surging(run).set(workloadName(pod), () => !task.evicted.has(pod.uid));
+    run.inFlight.surges.set(workloadName(pod), () => !task.evicted.has(pod.uid));
   try {
     await detachAndAwaitReplacements(run, task, surges).catch((error: unknown) => {
       // The replacement may be on another node that has yet to be rolled back.
@@ -48,7 +45,7 @@ export async function withReplacements<Result>(
         `${node}: the rollback continues, although not every replacement of ${listed(workloads)} is ready`,
       );
     });
-    for (const workload of workloads) surging(run).delete(workload);
+    for (const workload of workloads) run.inFlight.surges.delete(workload);
     return await drain();
   } catch (error) {
     if (hasCode(error, "CHANGED_NODE_UNHEALTHY")) throw error;
@@ -127,7 +124,7 @@ export function countingDetachedPods(run: RunState): Ports {
   const { kubernetes } = run.ports;
   const workload: KubernetesApi["workload"] = async (kind, namespace, name) => {
     const counts = await kubernetes.workload(kind, namespace, name);
-    const serves = surging(run).get(describeWorkload({ kind, namespace, name }));
+    const serves = run.inFlight.surges.get(describeWorkload({ kind, namespace, name }));
     if (counts === undefined || !serves?.()) return counts;
     return { ...counts, ready: counts.ready + 1 };
   };

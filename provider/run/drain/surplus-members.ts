@@ -4,7 +4,7 @@ import { waitFor, withRetry } from "../../verify/wait-for";
 import { namespacesOf } from "./assess";
 import { pdbsOf } from "./obstacles";
 import { evictablePods } from "./pods";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { requireRecovery } from "../workloads/workload-baseline";
 import { isServing, type PodFacts } from "../../workloads/pod";
 import { isKind, parseWorkloadKey, workloadKey, workloadOf } from "../../workloads/workload";

@@ -1,4 +1,4 @@
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { nameOf } from "../../model/text";
 import type { WorkloadRef } from "../../workloads/workload";
 import type { WorkloadCache } from "../../workloads/workload-cache";

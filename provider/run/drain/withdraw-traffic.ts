@@ -9,10 +9,10 @@ import { listed, nameOf } from "../../model/text";
 import { type KubernetesNodeFacts, unlessPortError } from "../../ports";
 import { watched } from "../../ports/requests";
 import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
+import { jobCache, type RunState } from "../job/run-state";
 import { getOrCreate } from "../../model/memoize";
 import type { PodFacts } from "../../workloads/pod";
-import { withoutExclusion } from "./cordon";
+import { withoutExclusion } from "../cordon/cordon";
 
 // Kubernetes does not report when a load balancer has applied a change, so these are fixed times.
 /** From the label until the eviction of a pod that gets traffic only through this node. */
@@ -95,7 +95,7 @@ async function readWithdrawal(run: RunState, node: string): Promise<Withdrawal |
 /** The list of Services grows with the cluster, so it is read at most this often in a pass over all nodes. */
 const listsPerPass = 10;
 
-const cached = perRun((): { services: readonly LoadBalancer[]; usesLeft: number } => ({
+const cached = jobCache((): { services: readonly LoadBalancer[]; usesLeft: number } => ({
   services: [],
   usesLeft: 0,
 }));
@@ -144,9 +144,6 @@ async function reconcile(withdrawal: Withdrawal): Promise<void> {
   withdrawal.excludedAt = isExcluded ? (withdrawal.excludedAt ?? clock.now()) : undefined;
 }
 
-/** When each boot of a node that was out of service was first seen back in it. */
-const returnedAt = perRun(() => new Map<string, number>());
-
 /** The previous node may have returned to the load balancers a moment ago. */
 function isWarm(run: RunState, { name, bootId }: KubernetesNodeFacts): boolean {
   const wasOut =
@@ -154,7 +151,7 @@ function isWarm(run: RunState, { name, bootId }: KubernetesNodeFacts): boolean {
     run.before.nodes.some((node) => node.name === name && node.cordonState !== undefined);
   if (!wasOut) return true;
   const now = run.ports.clock.now();
-  return now - getOrCreate(returnedAt(run), `${name} ${bootId}`, () => now) >= warmUpMs;
+  return now - getOrCreate(run.waits.returnedAt, `${name} ${bootId}`, () => now) >= warmUpMs;
 }
 
 async function setLabel(

@@ -1,19 +1,19 @@
 import { createHash } from "node:crypto";
 import { ensureBackup } from "../../backup/ensure-backup";
+import { reusableAgeMs } from "../../backup/previous-configurations";
 import { backupSubjectOf } from "../../backup/subject";
 import type { ErrorCode } from "../../errors/catalogue";
 import { textValue, UpgradeError } from "../../errors/upgrade-error";
+import type { Node } from "../../model/node";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { BackupState } from "../../model/state";
+import type { BackupPoint } from "../../model/unresolved";
 import { timeOfDay } from "../../ports";
 import type { ObjectCount } from "../../ports/object-counts";
 import { withRetry } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
-import { throwIfStopped } from "../stopping";
-import type { BackupPoint } from "../../model/unresolved";
-import { reusableAgeMs } from "../../backup/previous-configurations";
-import type { Node } from "../../model/node";
-import { noteEffect } from "../allow-effects";
+import { noteEffect } from "../allow/allow-effects";
+import type { RunState } from "../job/run-state";
+import { throwIfStopped } from "../job/stopping";
 
 /** The failures of talosctl itself, which every retry reaches. */
 const talosctlFailures: readonly string[] = [
@@ -26,13 +26,6 @@ const talosctlFailures: readonly string[] = [
 const dayMs = 86_400_000;
 /** Another machine, with another clock, may have taken the backup. */
 const clockSkewMs = 60_000;
-
-/** `isDue`: the backup is that of a failed run, so talosctl must not change anything before a new one is taken. */
-const renewals = perRun(
-  (): { isDue: boolean; done?: Promise<void> | undefined; subject?: ClusterSnapshot } => ({
-    isDue: false,
-  }),
-);
 
 /**
  * The retry of a failed run reuses its backup if no version has changed since, because it will probably fail again.
@@ -47,12 +40,13 @@ export async function backUpUnlessRetry(run: RunState): Promise<void> {
   }
   const ageMs = timeOfDay(run.ports.clock) - backupPoint.at;
   const { reused } = await backUp(run, Math.max(ageMs + clockSkewMs, maxAgeMs ?? 0), backupPoint);
-  renewals(run).isDue = reused === true && (!talosctlFailures.includes(failure) || ageMs > dayMs);
+  run.progress.backupRenewal.isDue =
+    reused === true && (!talosctlFailures.includes(failure) || ageMs > dayMs);
 }
 
 /** Renews before the cordon, which the backup would contain, unless the retry will probably fail in the drain again. */
 export async function renewBackupBeforeDrain(run: RunState, node?: Node): Promise<void> {
-  const renewal = renewals(run);
+  const renewal = run.progress.backupRenewal;
   // A configuration that was staged after the backup replaces one that the backup may lack.
   if (
     node?.staged &&
@@ -64,7 +58,7 @@ export async function renewBackupBeforeDrain(run: RunState, node?: Node): Promis
 
 /** Call before talosctl changes a node or Kubernetes. Throws the errors of `ensureBackup`. */
 export async function renewBackup(run: RunState): Promise<void> {
-  const renewal = renewals(run);
+  const renewal = run.progress.backupRenewal;
   if (!renewal.isDue) return;
   // Parallel workers wait for the same backup.
   await (renewal.done ??= backUpAgain(run));
@@ -92,7 +86,7 @@ async function backUp(
   earlier?: BackupPoint,
 ): Promise<BackupState> {
   const at = timeOfDay(run.ports.clock);
-  renewals(run).subject = run.snapshot;
+  run.progress.backupRenewal.subject = run.snapshot;
   try {
     run.progress.backup = await ensureBackup(run.ports, {
       subject: backupSubjectOf(run.snapshot),

@@ -5,7 +5,7 @@ import type { UpgradeNode } from "../../model/plan";
 import type { EtcdView } from "../../model/snapshot";
 import { type Ports, type TalosApi, unlessPortError } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
-import { describeOutcome } from "../talosctl-command";
+import { describeOutcome } from "../connection/talosctl-command";
 
 const commandMs = 30_000;
 // etcd transfers leadership within an election timeout, 1 s by default. The rest is margin for heavy load.

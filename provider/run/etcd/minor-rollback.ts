@@ -2,7 +2,7 @@ import type { ChangedNode } from "../../model/unresolved";
 import { whyEtcdStays } from "../../plan/irreversible";
 import { unlessPortError } from "../../ports";
 import { otherEtcdVersions } from "../../releases/etcd-versions";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { readEtcd } from "./leadership";
 
 /**

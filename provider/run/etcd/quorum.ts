@@ -17,10 +17,10 @@ import { controlPlaneOf, type EtcdView } from "../../model/snapshot";
 import { PortError, timeOfDay } from "../../ports";
 import { waitForCatchUp } from "../../ports/waiting";
 import { asWaiting, firstLineOf } from "../../verify/wait-for";
-import { isRecentlyConfirmed } from "../checks";
+import { isRecentlyConfirmed } from "../checks/checks";
 import type { Condition, Verdict } from "../../verify/await-conditions";
-import { requireConditions } from "../require-conditions";
-import type { RunState } from "../run-state";
+import { requireConditions } from "../workloads/require-conditions";
+import type { RunState } from "../job/run-state";
 import { handOffLeadership, leads, readEtcd } from "./leadership";
 import { failedMemberOf } from "../../model/plan";
 

@@ -1,7 +1,6 @@
 import { controlPlaneOf } from "../../model/snapshot";
-import { judge } from "./judge";
-import { concludedRegressions } from "./regressions";
-import type { RunState } from "../run-state";
+import { judge } from "../owners/judge";
+import type { RunState } from "../job/run-state";
 
 /** `workload` is a name as `workloadName` returns it. */
 export function isOnlyApiServer({ snapshot }: RunState, workload: string | undefined): boolean {
@@ -12,7 +11,7 @@ export function isOnlyApiServer({ snapshot }: RunState, workload: string | undef
 
 /** The next run would then find no Kubernetes API, even if one responds between two crashes. */
 export function areAllApiServersFailing(run: RunState): boolean {
-  const failing = concludedRegressions(run).filter((each) => judge(each).state === "open");
+  const failing = run.regressions.concluded().filter((each) => judge(each).state === "open");
   return controlPlaneOf(run.snapshot).every(({ name }) =>
     failing.some(({ workload }) => workload === `Pod kube-system/kube-apiserver-${name}`),
   );

@@ -1,15 +1,15 @@
 import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type TalosApi, unlessPortError } from "../../ports";
-import type { RunState } from "../run-state";
-import { describeOutcome } from "../talosctl-command";
+import type { RunState } from "../job/run-state";
+import { describeOutcome } from "../connection/talosctl-command";
 import { groupBy } from "../../model/text";
-import { throwIfStopped } from "../stopping";
+import { throwIfStopped } from "../job/stopping";
 import { withRetry } from "../../verify/wait-for";
-import { readNode, isDeleted } from "../drain/cordon";
+import { readNode, isDeleted } from "../cordon/cordon";
 import { namesImage } from "../../model/images";
 import { runPool, pullsAtOnce } from "./pool";
-import { pullWithRetries } from "../retry-pull";
+import { pullWithRetries } from "./retry-pull";
 
 /** An image, and the node that pulls it. */
 export interface ImagePull extends Pick<UpgradeNode, "node" | "address" | "image"> {

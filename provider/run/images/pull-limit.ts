@@ -4,7 +4,7 @@ import { controlPlaneOf, type EtcdView } from "../../model/snapshot";
 import { unlessPortError } from "../../ports";
 import { waitForCatchUp } from "../../ports/waiting";
 import { readEtcd } from "../etcd/leadership";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 
 export const maxPullsPerNode = 3;
 

@@ -7,11 +7,11 @@ import {
   workloadChanges,
   describeSettingChanges,
 } from "../../preflight/workload-changes";
-import { throwIfStopped } from "../stopping";
-import { describeOutcome } from "../talosctl-command";
+import { throwIfStopped } from "../job/stopping";
+import { describeOutcome } from "../connection/talosctl-command";
 import type { LiveRun } from "./saved-edits";
-import { isOverruled, overruleCommand } from "../overruling";
-import { pullWithRetries } from "../retry-pull";
+import { isOverruled, overruleCommand } from "../allow/overruling";
+import { pullWithRetries } from "../images/retry-pull";
 
 /**
  * Checks and logs the workloads that the manifests are about to change. After a Talos hop, no preview has seen them.

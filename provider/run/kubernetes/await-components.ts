@@ -1,16 +1,15 @@
-import { installerContents } from "../../model/images";
-import { controlPlaneNames, type KubernetesImages, type Node } from "../../model/node";
-import { pacedMs } from "../../ports";
-import { type PollResult, waitFor } from "../../verify/wait-for";
-import type { RunState } from "../run-state";
-import { type ComponentAt, readContainers } from "./component-containers";
 import { imageAt } from "../../model/changes/kubernetes-images";
 import type { PatchPart } from "../../model/changes/parts";
+import { installerContents } from "../../model/images";
+import { controlPlaneNames, type KubernetesImages, type Node } from "../../model/node";
 import { minorDistance } from "../../model/version";
-import { checkApiServer } from "./serving-api-servers";
-import { findFailedComponent } from "./failed-components";
-import { abortError } from "../stopping";
-import { awaitedNodes } from "../connection/known-nodes";
+import { pacedMs } from "../../ports";
+import { type PollResult, waitFor } from "../../verify/wait-for";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
+import { type ComponentAt, readContainers } from "../control-plane/component-containers";
+import { findFailedComponent } from "../control-plane/failed-components";
+import { checkApiServer } from "../control-plane/serving-api-servers";
 
 /** Even a cancelled run waits this long, so that it usually leaves every API server running. */
 const usualRestartMs = 90_000;
@@ -60,7 +59,7 @@ export async function awaitComponents(
     const server = await checkApiServer(run, node);
     return server.kind === "passed" ? checkPods(run, node.name, wanted) : server;
   };
-  awaitedNodes(run).add(node.name);
+  run.inFlight.awaitedNodes.add(node.name);
   const result = await waitFor(run.ports, {
     node: node.name,
     what: "its control-plane components to restart",
@@ -74,7 +73,7 @@ export async function awaitComponents(
     poll,
   });
   const missing = result.kind === "passed" ? result.value : result.lastReason;
-  if (missing === undefined) awaitedNodes(run).delete(node.name);
+  if (missing === undefined) run.inFlight.awaitedNodes.delete(node.name);
   return missing;
 }
 

@@ -1,11 +1,12 @@
-import { lineOf } from "../../model/text";
 import type { UpgradeNode } from "../../model/plan";
+import { lineOf } from "../../model/text";
 import type { Ports } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
-import { findNode, throwIfDeleted } from "../drain/cordon";
-import { followNode } from "../follow-node";
-import type { RunState } from "../run-state";
-import { findFailedComponent, failedComponentMs } from "./failed-components";
+import { findNode, throwIfDeleted } from "../cordon/cordon";
+import { followNode } from "../connection/follow-node";
+import { failedComponentMs } from "../owners/crash-loops";
+import type { RunState } from "../job/run-state";
+import { findFailedComponent } from "../control-plane/failed-components";
 
 type Target = Pick<UpgradeNode, "kind" | "node" | "address" | "to">;
 

@@ -4,8 +4,8 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
 import { configurationReader } from "../../observe/configuration-reader";
 import { unlessPortError, type ContainerFacts } from "../../ports";
-import type { RunState } from "../run-state";
-import { isCrashed, readContainers } from "./component-containers";
+import type { RunState } from "../job/run-state";
+import { isCrashed, readContainers } from "../control-plane/component-containers";
 
 /** A control-plane component whose image this hop has changed. */
 export interface ChangedComponent {

@@ -1,9 +1,9 @@
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import type { ChangedComponent } from "./broken-components";
 import type { Version } from "../../model/version";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { controlPlaneNames } from "../../model/node";
-import { readErrors } from "./component-containers";
+import { readErrors } from "../control-plane/component-containers";
 
 /** Returns COMPONENT_NOT_READY for the first of the components, after it has reported the errors in its log. */
 export async function componentError(

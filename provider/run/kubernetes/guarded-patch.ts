@@ -9,8 +9,8 @@ import { configurationReader, documentReaderOf } from "../../observe/configurati
 import { differingFields } from "../../observe/staged-configuration";
 import type { CommandOptions, CommandResult, VersionedConfiguration } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
-import { followNode, ownBootId } from "../follow-node";
-import type { RunState } from "../run-state";
+import { followNode, ownBootId } from "../connection/follow-node";
+import type { RunState } from "../job/run-state";
 
 interface Reading extends VersionedConfiguration {
   readonly address: string;

@@ -16,7 +16,7 @@ import {
 } from "../../preflight/manifest-edits";
 import { readStale } from "../../preflight/read-manifests";
 import { withRetry } from "../../verify/wait-for";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { type LiveRun, type SavedObject, isLive, writeSaved, readSaved } from "./saved-edits";
 import { appliesServerSide } from "../../preflight/manifest-sync";
 import type { ManifestPair } from "../../preflight/facts";

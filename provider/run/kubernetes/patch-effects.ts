@@ -5,11 +5,11 @@ import { type Node, controlPlaneNames } from "../../model/node";
 import type { Version } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { callFailedError } from "../../verify/wait-for";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { awaitComponents, awaitStaticPods, withApiServer } from "./await-components";
 import { awaitKubelet, findKubeletProblem } from "./await-kubelet";
 import { findBroken } from "./broken-components";
-import { hasFailedOn } from "./failed-components";
+import { hasFailedOn } from "../control-plane/failed-components";
 
 /** How a run checks each kind of patch. `applyPatch` and `revertPatch` write the images of all kinds in the same way. */
 interface PatchEffects {

@@ -2,21 +2,21 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { imageEntries, newImages } from "../../model/changes/kubernetes-images";
 import type { NodePatch } from "../../model/changes/parts";
 import { type KubernetesImages, lockAnnotation, type Node } from "../../model/node";
+import { type ChangedNode, changedNodes, type RecordedPatch } from "../../model/unresolved";
 import { configurationReader, readStaged } from "../../observe/configuration-reader";
+import { whyPatchIsIrreversible } from "../../plan/irreversible";
 import type { CommandOptions } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
-import { recordChange, updateChangedNode, updateControlPlane } from "../begun-hop";
-import { readNode } from "../drain/cordon";
-import { followNode, ownBootId } from "../follow-node";
-import type { RunState } from "../run-state";
-import { throwIfStopped } from "../stopping";
-import { describeRedactedOutcome } from "../talosctl-command";
-import { whyPatchIsIrreversible } from "../../plan/irreversible";
-import { type ChangedNode, type RecordedPatch, changedNodes } from "../../model/unresolved";
+import { recordChange, updateControlPlane } from "../hop/begun-hop";
+import { readNode } from "../cordon/cordon";
+import { followNode, ownBootId } from "../connection/follow-node";
+import { isBrokenVersion } from "../hop/hop-policy";
+import { requirePatchKept } from "../hop/other-writers";
+import type { RunState } from "../job/run-state";
+import { throwIfStopped } from "../job/stopping";
+import { describeRedactedOutcome } from "../connection/talosctl-command";
 import { guardedPatch } from "./guarded-patch";
-import { countServingApiServers } from "./serving-api-servers";
-import { requirePatchKept } from "../other-writers";
-import { isBrokenVersion } from "../hop-policy";
+import { countServingApiServers } from "../control-plane/serving-api-servers";
 
 interface PatchFailure {
   readonly outcome: string;
@@ -87,12 +87,12 @@ export function updatePatch(
   node: string,
   facts: Partial<RecordedPatch> & Pick<RecordedPatch, "kind">,
 ): void {
-  const known = changedNodes(run.progress.recordedHop).find(
+  const known = changedNodes(run.hopRecord.current).find(
     (each) => each.node === node && each.patched?.kind === facts.kind,
   );
   if (known?.patched === undefined) return;
   const patched = { ...known.patched, ...facts };
-  if (facts.kind === "kubelet") updateChangedNode(run, node, { patched });
+  if (facts.kind === "kubelet") run.hopRecord.amendNode(node, { patched });
   else updateControlPlane(run, (each) => (each === known ? { ...each, patched } : each));
 }
 
@@ -146,8 +146,8 @@ export function whyPatchStays(
   run: RunState,
   { node, from }: Pick<ChangedNode, "node" | "from">,
 ): string | undefined {
-  const { request, progress, snapshot } = run;
-  const { to = from } = progress.recordedHop?.kubernetes ?? progress.recordedHop ?? {};
+  const { request, hopRecord, snapshot } = run;
+  const { to = from } = hopRecord.current?.kubernetes ?? hopRecord.current ?? {};
   if (isBrokenVersion(run, from)) return "its previous version had failed too";
   if (snapshot.nodes.some(({ name, lock }) => name === node && lock !== undefined))
     return "it is locked";

@@ -1,6 +1,6 @@
 import { imageAt } from "../../model/changes/kubernetes-images";
 import type { Version } from "../../model/version";
-import { requireControlPlaneNode, type RunState } from "../run-state";
+import { requireControlPlaneNode, type RunState } from "../job/run-state";
 import { pullsAtOnce, runPool } from "../images/pool";
 
 /**

@@ -3,9 +3,9 @@ import { type CommandOptions, unlessPortError } from "../../ports";
 import { callFailedError } from "../../verify/wait-for";
 import { setImages } from "./patch-images";
 import { namesImage } from "../../model/images";
-import type { RunState } from "../run-state";
-import { describeOutcome } from "../talosctl-command";
-import { pullWithRetries } from "../retry-pull";
+import type { RunState } from "../job/run-state";
+import { describeOutcome } from "../connection/talosctl-command";
+import { pullWithRetries } from "../images/retry-pull";
 
 const commandMs = 300_000;
 

@@ -3,7 +3,7 @@ import { leaseAnnotation, type LeaseAnnotation } from "../../lease/lease-annotat
 import { fieldsOf, parseJson, textIn } from "../../model/fields";
 import { cachedDocuments } from "../../observe/configuration-reader";
 import { PortError } from "../../ports";
-import { requireControlPlaneNode, type RunState } from "../run-state";
+import { requireControlPlaneNode, type RunState } from "../job/run-state";
 import { decryptEdits, encryptEdits } from "./encrypt-edits";
 
 /** Encrypted: an edit may hold a password, and write access to the Lease must not become write access to other objects. */

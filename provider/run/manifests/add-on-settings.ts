@@ -8,7 +8,7 @@ import {
   noteRollouts,
 } from "./record-rollouts";
 import { readManifests } from "../kubernetes/keep-edits";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { isLive, readSaved, writeSaved, type SavedObject } from "../kubernetes/saved-edits";
 import { withRetry } from "../../verify/wait-for";
 import { unlessPortError } from "../../ports";
@@ -18,7 +18,7 @@ import { metadataOf } from "../../model/kubernetes-objects";
 import { withAddedAnnotations, templateOf, withTemplate } from "../../workloads/templates";
 import { describeWorkload } from "../../workloads/workload";
 import { foreignManagers, ownsPath } from "../../model/managed-fields";
-import { clusterNow } from "../cluster-time";
+import { clusterNow } from "../job/cluster-time";
 
 /** They share the 256 KiB of the Lease's annotations with the edits and the run record. */
 const maxBytes = 16 * 1_024;

@@ -7,19 +7,27 @@ import {
 import { configuredVersion, imageAt } from "../../model/changes/kubernetes-images";
 import { customRepositories, imageFlags } from "../../model/images";
 import type { UpgradeKubernetes } from "../../model/plan";
+import { controlPlaneOf } from "../../model/snapshot";
+import type { WorkloadRollout } from "../../model/unresolved";
 import type { Version } from "../../model/version";
+import { fallbackRefusals } from "../../plan/fallbacks";
+import { refusalError } from "../../plan/refusal";
 import { unlessPortError } from "../../ports";
+import { patchRejection } from "../../state/held-kubernetes";
 import { withRetry } from "../../verify/wait-for";
-import { updateKubernetesChange } from "../begun-hop";
+import { hasImageVersion, revisionOf, templateOf } from "../../workloads/templates";
 import { guardEtcd } from "../etcd/quorum";
-import { keepingEdits, checkManifests } from "../kubernetes/keep-edits";
+import { hopPolicy } from "../hop/hop-policy";
+import { checkManifests, keepingEdits } from "../kubernetes/keep-edits";
 import { readConfigured } from "../kubernetes/patch-images";
 import { replaceImages } from "../kubernetes/replace-images";
-import { requireControlPlaneVersion } from "../other-writers";
-import { requireControlPlaneNode, type RunState } from "../run-state";
-import { throwIfStopped, ignoringGracefulStops, abortError } from "../stopping";
-import { describeOutcome, type StartedCommand, waitForExit } from "../talosctl-command";
+import { requireControlPlaneVersion } from "../hop/other-writers";
+import { requireControlPlaneNode, type RunState } from "../job/run-state";
+import { abortError, ignoringGracefulStops, throwIfStopped } from "../job/stopping";
+import { describeOutcome, type StartedCommand, waitForExit } from "../connection/talosctl-command";
+import { restartForNewSettings, saveAddOnSettings } from "./add-on-settings";
 import { findUndone, holdFailedTemplates } from "./held-templates";
+import { tryNewProxy } from "./proxy-canary";
 import {
   noteRollouts,
   readObject,
@@ -27,9 +35,9 @@ import {
   recordedRollouts,
   recordRevisions,
 } from "./record-rollouts";
-import { setKubeProxyImage, isRestorable, restoreIfPossible } from "./restore-add-ons";
-import { revisionOf, templateOf, hasImageVersion } from "../../workloads/templates";
-import { startUpgradeK8s, type StartedUpgrade } from "./upgrade-k8s";
+import { isRestorable, restoreIfPossible, setKubeProxyImage } from "./restore-add-ons";
+import { undoUnfinishedTrial } from "./trial-template";
+import { type StartedUpgrade, startUpgradeK8s } from "./upgrade-k8s";
 import {
   concludeRollout,
   lastingFailureFinder,
@@ -37,15 +45,6 @@ import {
   requireRollouts,
   type RolloutFailure,
 } from "./verify-rollouts";
-import { patchRejection } from "../../state/held-kubernetes";
-import { refusalError } from "../../plan/refusal";
-import { fallbackRefusals } from "../../plan/fallbacks";
-import type { WorkloadRollout } from "../../model/unresolved";
-import { tryNewProxy } from "./proxy-canary";
-import { undoUnfinishedTrial } from "./trial-template";
-import { restartForNewSettings, saveAddOnSettings } from "./add-on-settings";
-import { controlPlaneOf } from "../../model/snapshot";
-import { hopPolicy } from "../hop-policy";
 
 const maxAttempts = 3;
 const retryDelayMs = 5_000;
@@ -107,8 +106,8 @@ export async function applyManifests(
       if (!isHeld) await restartForNewSettings(run);
     },
   });
-  const rollouts = begunRollouts(run.progress.recordedHop?.kubernetes);
-  updateKubernetesChange(run, { rollouts });
+  const rollouts = begunRollouts(run.hopRecord.current?.kubernetes);
+  run.hopRecord.amendKubernetes({ rollouts });
   await requireRollouts(run, rollouts);
 }
 
@@ -247,7 +246,7 @@ async function watchRollouts(
   const earlier = new Set(recordedRollouts(run).map(({ after }) => after?.digest));
   const observe = async (): Promise<readonly RolloutFailure[]> => {
     await noteRollouts(run);
-    const begun = begunRollouts(run.progress.recordedHop?.kubernetes);
+    const begun = begunRollouts(run.hopRecord.current?.kubernetes);
     return observeRollouts(
       run,
       begun.filter(({ after }) => !earlier.has(after?.digest)),

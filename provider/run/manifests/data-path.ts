@@ -4,21 +4,21 @@ import { type Probe, summarizeProbes, requireAnswer } from "../../verify/pod-net
 import { withRetry, waitFor } from "../../verify/wait-for";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
-import { hasChangedKubernetes } from "../begun-hop";
+import { hasChangedKubernetes } from "../hop/begun-hop";
 import { probeAcrossNodes } from "../observation/network-paths";
 import { describeProbe, isLossAllowed } from "../observation/node-losses";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { readUnsyncedFamilies } from "./proxy-sync";
 import { newestPods } from "./rollout-status";
 import type { DataPathBaseline } from "../../model/unresolved";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { unlessPortError } from "../../ports";
-import { checksFailedError } from "../checks";
+import { checksFailedError } from "../checks/checks";
 import { concludeRegression } from "../failure/regressions";
-import { overruleCommand } from "../overruling";
+import { overruleCommand } from "../allow/overruling";
 import { measureHealthPort, hasLostHealthPort } from "./proxy-health-port";
-import { hopPolicy } from "../hop-policy";
-import { nodesAwaitingRepair } from "../damage";
+import { hopPolicy } from "../hop/hop-policy";
+import { nodesAwaitingRepair } from "../hop/damage";
 
 /**
  * Measures how kube-proxy and the pod network work before a Kubernetes hop.
@@ -58,7 +58,7 @@ export async function findSyncFailure(
 ): Promise<string | undefined> {
   if (await hasLostHealthPort(run, newestPods(pods)))
     return "its pods are ready, but do not open their health port";
-  const { unsynced = [] } = run.progress.recordedHop?.kubernetes?.dataPath ?? {};
+  const { unsynced = [] } = run.hopRecord.current?.kubernetes?.dataPath ?? {};
   const families = await readUnsyncedFamilies(run, newestPods(pods));
   const family = families.find((each) => !unsynced.includes(each));
   return family && `its pods are ready, but cannot sync the ${family} rules of Services`;
@@ -76,7 +76,7 @@ export async function findNetworkFailure(
 /** What must work now. In a repair, that is what worked when it began, and only its end requires the rest. */
 function expectedPaths(run: RunState): Pick<DataPathBaseline, "workloads" | "isolatedNodes"> {
   const { excused } = hopPolicy(run);
-  const baseline = (excused ?? run.progress.recordedHop?.kubernetes)?.dataPath;
+  const baseline = (excused ?? run.hopRecord.current?.kubernetes)?.dataPath;
   const { workloads = [], isolatedNodes = [], reachedNodes = [] } = baseline ?? {};
   // The broken version may have cut off a node that had no pod to probe.
   const untested = [...nodesAwaitingRepair(run)].filter((node) => !reachedNodes.includes(node));
@@ -134,7 +134,7 @@ export async function awaitPodNetwork(
 
 /** In a Kubernetes hop, requires the pod network of all nodes, or of one with a new kubelet. Throws UpgradeError CHECKS_FAILED. */
 export async function requirePodNetwork(run: RunState, node?: string): Promise<void> {
-  if (run.progress.recordedHop?.kind !== "kubernetes") return;
+  if (run.hopRecord.current?.kind !== "kubernetes") return;
   const error = await awaitPodNetwork(run, node);
   if (error === undefined) return;
   // What an earlier run has verified may have worked for days.
@@ -159,7 +159,7 @@ function wasInterrupted({ unresolved: { hopAtStart: hop, failure } }: RunState):
 
 /** One of the nodes whose pods cannot be reached, if all of them have a new kubelet. */
 async function findIsolatedKubelet(run: RunState): Promise<string | undefined> {
-  const changed = new Set(run.progress.recordedHop?.nodes.map(({ node }) => node));
+  const changed = new Set(run.hopRecord.current?.nodes.map(({ node }) => node));
   const failed = (await unlessPortError(findFailedProbes(run))) ?? [];
   return failed.every(({ pod }) => changed.has(pod.node)) ? failed[0]?.pod.node : undefined;
 }

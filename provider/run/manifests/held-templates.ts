@@ -1,22 +1,19 @@
 import { msg } from "../../errors/message";
-import { acceptingNames, isReleased, commandToAllow } from "../../model/allow";
+import { acceptingNames, commandToAllow, isReleased } from "../../model/allow";
 import { isKubeProxy } from "../../model/changes/kubernetes-change";
 import { isTriedAgain, type Rejection } from "../../model/fallback";
 import { listed } from "../../model/text";
 import type { WorkloadRollout } from "../../model/unresolved";
 import { templateRejection } from "../../state/held-kubernetes";
+import { isRollback } from "../../state/repair";
 import { withRetry } from "../../verify/wait-for";
+import { areShipped, type ShippedWorkload } from "../../workloads/shipped-workloads";
+import { revisionOf, templateOf } from "../../workloads/templates";
 import { describeWorkload } from "../../workloads/workload";
-import { perRun, requireControlPlaneNode, type RunState } from "../run-state";
+import { hopPolicy } from "../hop/hop-policy";
+import { requireControlPlaneNode, type RunState } from "../job/run-state";
 import { readObject, recordedRollouts } from "./record-rollouts";
 import { isRestorable, restoreIfPossible } from "./restore-add-ons";
-import { revisionOf, templateOf } from "../../workloads/templates";
-import { areShipped, type ShippedWorkload } from "../../workloads/shipped-workloads";
-import { isRollback } from "../../state/repair";
-import { hopPolicy } from "../hop-policy";
-
-/** The holds that this run has added, which its later hops must respect too. */
-const added = perRun((): Rejection[] => []);
 
 /**
  * Whether the manifests would install a pod template that has failed. Such a template comes with Talos or the machine
@@ -31,7 +28,7 @@ export async function holdFailedTemplates(
   const suspects = recordedRollouts(run).filter((each) => each.isSuspect && !isKubeProxy(each));
   if (areShipped(suspects, workloads)) await holdSuspects(run, suspects);
 
-  for (const rejection of [...added(run), ...(run.unresolved.heldTemplates ?? [])]) {
+  for (const rejection of [...run.progress.addedHolds, ...(run.unresolved.heldTemplates ?? [])]) {
     if (isReleased(rejection, run.request)) continue;
     // The way back is no occasion for another try.
     const isRetry = isTriedAgain(rejection, run.request) && !isRollback(run.plannedHop);
@@ -51,7 +48,7 @@ async function holdSuspects(run: RunState, suspects: readonly WorkloadRollout[])
   if (restorable.length === 0 && (await findUndone(run, suspects)) === undefined) return;
   const rejection = templateRejection(requireControlPlaneNode(run).name, failed, suspects);
   run.record.note({ kind: "rejected", rejection });
-  added(run).push(rejection);
+  run.progress.addedHolds.push(rejection);
   for (const rollout of restorable) await restoreIfPossible(run, rollout);
 }
 

@@ -1,9 +1,9 @@
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { requirePodsHealthy } from "../observation/detect-regressions";
 import { type PodFacts, lastRunMsOf } from "../../workloads/pod";
 import { usualStartMs } from "../observation/pod-faults";
 import { workingMs } from "../observation/pod-history";
-import { minSteadyMs } from "../observation/pod-symptoms";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
 
 /**
  * The check between two changes of the whole cluster. Operators exit whenever they lose their API server, so whether they

@@ -16,8 +16,8 @@ import { templateOf, revisionOf, hasImageVersion } from "../../workloads/templat
 import { workloadOf } from "../../workloads/workload";
 import { whyPatchStays } from "../kubernetes/patch-images";
 import { workingMs } from "../observation/pod-history";
-import { minSteadyMs } from "../observation/pod-symptoms";
-import type { RunState } from "../run-state";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
+import type { RunState } from "../job/run-state";
 import { noteRollouts, readObject, recordedRollouts } from "./record-rollouts";
 import { resumeKubeProxy } from "./restore-add-ons";
 import {
@@ -29,7 +29,7 @@ import {
   requireRollouts,
   explainTimeout,
 } from "./verify-rollouts";
-import { abortError } from "../stopping";
+import { abortError } from "../job/stopping";
 import { isUnobserved, hasSettled } from "./rollout-status";
 import { UpgradeError } from "../../errors/upgrade-error";
 import {
@@ -42,8 +42,8 @@ import { differences } from "../../preflight/manifest-differences";
 import { probeHealthPort } from "./proxy-health-port";
 import { pauseNote } from "./paused-rollout";
 import { requireNoPodDown } from "./pods-down";
-import { requireChecksOfChange } from "../checks";
-import { hopPolicy } from "../hop-policy";
+import { requireChecksOfChange } from "../checks/checks";
+import { hopPolicy } from "../hop/hop-policy";
 import { expectsHealthPort } from "./proxy-sync";
 
 /** For a crash loop to show, and to last. */
@@ -228,8 +228,8 @@ async function removePod(run: RunState, pod: PodFacts): Promise<ReplacedPod> {
 }
 
 /** A pod of someone else's template says nothing about the new version. */
-function findOverwrite({ progress }: RunState, daemonSet: Fields): UpgradeError | undefined {
-  const { from = "", to = "" } = progress.recordedHop?.kubernetes ?? {};
+function findOverwrite({ hopRecord }: RunState, daemonSet: Fields): UpgradeError | undefined {
+  const { from = "", to = "" } = hopRecord.current?.kubernetes ?? {};
   if (hasImageVersion(revisionOf(templateOf(daemonSet)), to)) return undefined;
   const outcome = "someone else has changed the DaemonSet kube-proxy during its trial";
   const remedy = "Suspend the tool that manages it, or give it the new version there.";

@@ -1,10 +1,10 @@
 import { pacedMs } from "../../ports";
 import type { PodResponse } from "../../ports/pod-proxy";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { type PodFacts, restartCount } from "../../workloads/pod";
 import { queryLivez, sampleProxies, expectsHealthPort } from "./proxy-sync";
 import { workingMs } from "../observation/pod-history";
-import { minSteadyMs } from "../observation/pod-symptoms";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
 
 /** `closed`: the node has refused the connection. A firewall or a missing permission gives `unknown`. */
 type PortState = "open" | "closed" | "unknown";

@@ -3,7 +3,7 @@ import { type IpFamily, ipFamilies } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import type { PodResponse } from "../../ports/pod-proxy";
 import type { PodFacts } from "../../workloads/pod";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 
 /** Bounds the requests in a cluster of any size. */
 const maxPods = 3;
@@ -28,8 +28,8 @@ export function sampleProxies(pods: readonly PodFacts[]): readonly PodFacts[] {
   return pods.filter(({ ready }) => ready).slice(0, maxPods);
 }
 
-export function expectsHealthPort({ progress }: RunState): boolean {
-  return progress.recordedHop?.kubernetes?.dataPath?.hasHealthPort === true;
+export function expectsHealthPort({ hopRecord }: RunState): boolean {
+  return hopRecord.current?.kubernetes?.dataPath?.hasHealthPort === true;
 }
 
 /**

@@ -5,27 +5,17 @@ import { disables } from "../../model/node";
 import type { WorkloadRollout } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
-import type { WorkloadRef } from "../../workloads/workload";
-import { updateKubernetesChange } from "../begun-hop";
-import { perRun, type RunState } from "../run-state";
-import { mountedConfigMaps, revisionOf, templateOf } from "../../workloads/templates";
 import { type ShippedWorkload, shippedWorkloads } from "../../workloads/shipped-workloads";
-
-/** One of Talos' add-ons as this run has read it before the manifests. */
-export interface SavedAddOn {
-  readonly template: Fields;
-  readonly configMaps: readonly Fields[];
-}
-
-/** By the digest of the template. After a kill, only the revisions that Kubernetes keeps are left. */
-const saved = perRun(() => new Map<string, SavedAddOn>());
+import { mountedConfigMaps, revisionOf, templateOf } from "../../workloads/templates";
+import type { WorkloadRef } from "../../workloads/workload";
+import type { RunState, SavedAddOn } from "../job/run-state";
 
 export function findSavedAddOn(run: RunState, digest: string): SavedAddOn | undefined {
-  return saved(run).get(digest);
+  return run.progress.savedAddOns.get(digest);
 }
 
-export function recordedRollouts({ progress }: RunState): readonly WorkloadRollout[] {
-  return progress.recordedHop?.kubernetes?.rollouts ?? [];
+export function recordedRollouts({ hopRecord }: RunState): readonly WorkloadRollout[] {
+  return hopRecord.current?.kubernetes?.rollouts ?? [];
 }
 
 /** The workloads in the manifests that Talos serves now. Throws UpgradeError CLUSTER_CALL_FAILED. */
@@ -60,7 +50,7 @@ export async function recordRevisions(
     return Promise.all(workloads.map((workload) => readRollout(run, workload)));
   };
   const what = "the workloads of Talos' manifests to be read";
-  updateKubernetesChange(run, { rollouts: await withRetry(run.ports, { what, request }) });
+  run.hopRecord.amendKubernetes({ rollouts: await withRetry(run.ports, { what, request }) });
 }
 
 async function readRollout(run: RunState, workload: ShippedWorkload): Promise<WorkloadRollout> {
@@ -73,7 +63,7 @@ async function readRollout(run: RunState, workload: ShippedWorkload): Promise<Wo
   const before = revisionOf(template);
   if (isOfTalos) {
     const configMaps = await readConfigMaps(run, template);
-    saved(run).set(before.digest, { template, configMaps });
+    run.progress.savedAddOns.set(before.digest, { template, configMaps });
   }
   const { desired, ready } = replicaCounts(workload.kind, live);
   return { ...workload, isOfTalos, before, unavailable: Math.max(0, desired - ready) };
@@ -106,5 +96,5 @@ export async function noteRollouts(run: RunState): Promise<void> {
     if (after === undefined || after.digest === rollout.before?.digest) return rollout;
     return { ...rollout, after };
   });
-  updateKubernetesChange(run, { rollouts: await Promise.all(rollouts) });
+  run.hopRecord.amendKubernetes({ rollouts: await Promise.all(rollouts) });
 }

@@ -11,7 +11,7 @@ import { listed } from "../../model/text";
 import type { TemplateRevision, WorkloadRollout } from "../../model/unresolved";
 import { callFailedError, withRetry, type PollResult, waitFor } from "../../verify/wait-for";
 import { describeWorkload, type WorkloadRef, workloadOf } from "../../workloads/workload";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import {
   configMapReference,
   findSavedAddOn,
@@ -29,7 +29,7 @@ import {
 import { isPausedByRun, resumed, pauseNote } from "./paused-rollout";
 import { withUpdatesAsApplied } from "../../model/managed-fields";
 import { findChangedSettings } from "./add-on-settings";
-import { minSteadyMs } from "../observation/pod-symptoms";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
 
 /** A rollout that a run may undo. */
 export interface RestorableRollout extends WorkloadRollout {

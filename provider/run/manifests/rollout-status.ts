@@ -10,7 +10,7 @@ import {
 } from "../../workloads/failing-pods";
 import { lastRunMsOf, type PodFacts, restartCount } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
-import { minSteadyMs } from "../observation/pod-symptoms";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
 import { resumed } from "./paused-rollout";
 
 export interface RolloutFacts

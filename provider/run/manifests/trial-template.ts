@@ -1,6 +1,6 @@
 import { readObject, configMapReference, noteRollouts, recordedRollouts } from "./record-rollouts";
 import type { Version } from "../../model/version";
-import { type RunState, requireControlPlaneNode } from "../run-state";
+import { type RunState, requireControlPlaneNode } from "../job/run-state";
 import {
   kubeProxyWorkload,
   isKubeProxy,
@@ -30,7 +30,7 @@ import { callFailedError, withRetry } from "../../verify/wait-for";
 import { fieldsOf, type Fields } from "../../model/fields";
 import { requireRollouts } from "./verify-rollouts";
 import { lowestVersion } from "../../model/version";
-import { hopPolicy } from "../hop-policy";
+import { hopPolicy } from "../hop/hop-policy";
 
 /** talosctl adds it to what it applies. An apply without it would remove it. */
 const inventoryAnnotation = "config.k8s.io/owning-inventory";

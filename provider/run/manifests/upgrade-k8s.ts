@@ -4,9 +4,9 @@ import type { UpgradeKubernetes } from "../../model/plan";
 import { apiServerVersionsOf } from "../../model/snapshot";
 import { highestVersion, lowestVersion, minorDistance, type Version } from "../../model/version";
 import type { CommandResult, Reporter, UpgradeKubernetesCommand } from "../../ports";
-import { requireControlPlaneNode, type RunState } from "../run-state";
-import { throwIfStopped } from "../stopping";
-import { describeOutcome, startCommand, type StartedCommand } from "../talosctl-command";
+import { requireControlPlaneNode, type RunState } from "../job/run-state";
+import { throwIfStopped } from "../job/stopping";
+import { describeOutcome, startCommand, type StartedCommand } from "../connection/talosctl-command";
 
 const checksMs = 300_000;
 const maxCheckAttempts = 3;

@@ -15,15 +15,15 @@ import { describeWorkload, workloadOf } from "../../workloads/workload";
 import { concludeRegression } from "../failure/regressions";
 import { workingMs } from "../observation/pod-history";
 import { pollPods } from "../observation/pod-regressions";
-import { minSteadyMs } from "../observation/pod-symptoms";
-import type { RunState } from "../run-state";
-import { abortError } from "../stopping";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
 import { findNetworkFailure, findSyncFailure, isNodeUp } from "./data-path";
 import { readObject, recordedRollouts } from "./record-rollouts";
 import { findRolloutProblem, type RolloutProblem } from "./rollout-status";
 import { revisionOf, templateOf } from "../../workloads/templates";
 import { unlessPortError } from "../../ports";
-import { overruleCommand } from "../overruling";
+import { overruleCommand } from "../allow/overruling";
 
 const intervalMs = 3_000;
 /** Longer than kube-proxy's retry of a sync, and than the backoff of a container's first two crashes. */

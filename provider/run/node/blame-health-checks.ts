@@ -1,12 +1,12 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { type FailedCheck, runHealthChecks } from "../../health-checks/run-health-checks";
 import { unlessPortError } from "../../ports";
-import { hasChangedKubernetes } from "../begun-hop";
+import { hasChangedKubernetes } from "../hop/begun-hop";
 import { hasKind } from "../failure/error-kinds";
-import type { ObservedRegression } from "../failure/judge";
-import { concludeRegression, judgedNodes } from "../failure/regressions";
-import { unchangedNodes } from "../observation/changed-nodes";
-import type { RunState } from "../run-state";
+import { concludeRegression } from "../failure/regressions";
+import { unchangedNodes } from "../hop/changed-nodes";
+import type { ObservedRegression } from "../owners/judge";
+import type { RunState } from "../job/run-state";
 import { outcomeOf } from "./changed-turns";
 
 /** Without nodes, it concerns what a Kubernetes hop has changed for the whole cluster. */
@@ -27,8 +27,8 @@ export function healthCheckRegression(nodes: readonly string[]): ObservedRegress
  */
 export async function blameHealthChecks(run: RunState, error: UpgradeError): Promise<void> {
   // A node that is already known to be broken also fails the checks.
-  if (!hasKind(error, "health-check") || judgedNodes(run, "reverted").length > 0) return;
-  const { recordedHop: hop } = run.progress;
+  if (!hasKind(error, "health-check") || run.regressions.judgedNodes("reverted").length > 0) return;
+  const hop = run.hopRecord.current;
   const nodes = (hop?.nodes ?? []).filter(({ node }) => outcomeOf(run, node) === "passed");
   const suspects = nodes.toReversed().map(({ node }) => [node]);
   if (suspects.length === 0 && hop?.kind === "kubernetes" && hasChangedKubernetes(run))

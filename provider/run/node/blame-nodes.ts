@@ -3,13 +3,14 @@ import type { Evidence } from "../../model/regression";
 import type { ChangedNode } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import { hasKind, isOfHealth } from "../failure/error-kinds";
-import { needsRollbackTest, type ObservedRegression } from "../failure/judge";
-import { concludedRegressions, concludeRegression, judgedNodes } from "../failure/regressions";
-import { runsChange } from "../observation/changed-nodes";
-import { isRolledBack, type RunState } from "../run-state";
-import { changedTurn, type TurnOutcome, outcomeOf } from "./changed-turns";
+import { concludeRegression } from "../failure/regressions";
+import { runsChange } from "../hop/changed-nodes";
+import { needsRollbackTest, type ObservedRegression } from "../owners/judge";
+import type { TurnOutcome } from "../owners/turns";
+import { isRolledBack, type RunState } from "../job/run-state";
+import { changedTurn, outcomeOf } from "./changed-turns";
+import { findFault, isAnotherNodeFailing, isHealthyNow, recoversOnOldSystem } from "./node-faults";
 import type { NodeTurn } from "./node-turn";
-import { isAnotherNodeFailing, isHealthyNow, recoversOnOldSystem, findFault } from "./node-faults";
 import { wasInterrupted } from "./resumed-turn";
 
 /** Only its own rollback shows whether a node would work without its change. */
@@ -63,10 +64,10 @@ async function hasFailedVerification(turn: NodeTurn, error: unknown): Promise<bo
 
 /** After a wait has found the cluster unhealthy, reports each changed node that has a part in it. */
 export async function blameChangedNodes(run: RunState, error: UpgradeError): Promise<void> {
-  const { recordedHop: hop } = run.progress;
+  const hop = run.hopRecord.current;
   if (hop === undefined || hop.kind === "kubernetes") return;
   // A node that is already known to be broken also fails the pods and checks of others.
-  if (!isOfHealth(error) || judgedNodes(run, "reverted").length > 0) return;
+  if (!isOfHealth(error) || run.regressions.judgedNodes("reverted").length > 0) return;
   const nodes = await unlessPortError(run.ports.kubernetes.nodes());
   const unready = new Set(nodes?.filter(({ ready }) => !ready).map(({ name }) => name));
   for (const changed of hop.nodes.toReversed()) {
@@ -101,14 +102,15 @@ export async function confirmSideBySide(
   run: RunState,
   restored: readonly NodeTurn[],
 ): Promise<boolean> {
-  const others = concludedRegressions(run)
+  const others = run.regressions
+    .concluded()
     .filter((each) => each.signal === "workloads" && needsRollbackTest(each))
     .filter(({ nodes }) => !nodes.some((node) => isRolledBack(run, node)));
   if (others.length === 0) return false;
   for (const turn of restored) if ((await findFault(turn)) !== undefined) return false;
   let hasConfirmed = false;
   for (const regression of others) {
-    const changed = run.progress.recordedHop?.nodes.find(({ node }) => node === regression.subject);
+    const changed = run.hopRecord.current?.nodes.find(({ node }) => node === regression.subject);
     const turn = changed && changedTurn(run, changed);
     const persists = turn !== undefined && (await findFault(turn)) !== undefined;
     const withChange = persists ? "keeps-failing" : "works";

@@ -9,18 +9,17 @@ import { unlessPortError } from "../../ports";
 import { isPullFailing } from "../../workloads/failing-pods";
 import type { PodFacts } from "../../workloads/pod";
 import { isSystemTemplate, templateKey } from "../../workloads/workload";
-import { hasChangedKubernetes } from "../begun-hop";
+import { hasChangedKubernetes } from "../hop/begun-hop";
 import { hasKind, isOfHealth, kindOfCode } from "../failure/error-kinds";
-import { isRollbackDue, type ObservedRegression } from "../failure/judge";
-import { concludedRegressions, concludeRegression } from "../failure/regressions";
-import { addressOf, readFromNode } from "../follow-node";
+import { concludeRegression } from "../failure/regressions";
+import { readFromNode } from "../connection/follow-node";
 import { patchEffects } from "../kubernetes/patch-effects";
 import { concludeRollout, observeRollouts } from "../manifests/verify-rollouts";
-import { runsChange } from "../observation/changed-nodes";
+import { runsChange } from "../hop/changed-nodes";
 import { pollPods } from "../observation/pod-regressions";
-import { wasHealthy } from "../observation/working-templates";
-import type { RunState } from "../run-state";
-import { isTestablePod } from "../workloads/earlier-problems";
+import { isRollbackDue, type ObservedRegression } from "../owners/judge";
+import type { RunState } from "../job/run-state";
+import { excuseOf } from "../workloads/excuses";
 import { mayBeSlow } from "../workloads/start-times";
 import { findLosses } from "../workloads/workload-baseline";
 import { healthCheckRegression } from "./blame-health-checks";
@@ -52,7 +51,8 @@ export function regressionOfCode(code: string, nodes: readonly string[]): Observ
 
 /** After a wait of a Kubernetes hop has found the cluster unhealthy, reports the parts of the change that are involved. */
 export async function blameKubernetesParts(run: RunState, error: UpgradeError): Promise<void> {
-  const { recordedHop: hop, patched } = run.progress;
+  const hop = run.hopRecord.current;
+  const { patched } = run.progress;
   if (hop?.kind !== "kubernetes" || !isOfHealth(error)) return;
   // What an earlier run has verified may have worked for days.
   const wasInterrupted = run.unresolved.failure === undefined;
@@ -75,7 +75,7 @@ export async function blameKubernetesParts(run: RunState, error: UpgradeError): 
     .filter((each) => each.patched?.kind === "kubelet")
     .map(({ node }) => node);
   // A broken kubelet also fails the add-ons of its node.
-  if (kubelets.length === 0 && !concludedRegressions(run).some(isRollbackDue))
+  if (kubelets.length === 0 && !run.regressions.concluded().some(isRollbackDue))
     for (const failure of (await unlessPortError(observeRollouts(run, rollouts))) ?? [])
       if (failure.kind === "failing") concludeRollout(run, failure);
 
@@ -96,7 +96,7 @@ async function blameComponents(run: RunState, changed: ChangedNode, to: Version)
   if (live === undefined || part === undefined) return;
   if (!(await patchEffects[part.kind].isDown(run, live, to))) return;
   // A component also restarts when the owner of the machine configurations sets another version.
-  const target = { node: live.name, address: addressOf(run, live) };
+  const target = { node: live.name, address: run.addresses.of(live) };
   const active = await unlessPortError(
     readFromNode(run.ports, target, (address) => talos.machineConfiguration(address)),
   );
@@ -116,7 +116,10 @@ async function locateLosses(
   await pollPods(run, "ending");
   const losses = await findLosses(run, [...run.progress.workloadBaselines.keys()], {});
   const hasRegressed = (pod: PodFacts): boolean =>
-    wasHealthy(run, pod) && isTestablePod(run, pod) && !isPullFailing(pod) && !mayBeSlow(run, pod);
+    excuseOf(run, pod) === undefined &&
+    run.workloads.isTestable(pod) &&
+    !isPullFailing(pod) &&
+    !mayBeSlow(run, pod);
   return losses.flatMap(({ node, workloads, resources, unhealthy }) => {
     const unready = workloads.flatMap(({ unreadyPods }) => unreadyPods);
     const hosts = unready

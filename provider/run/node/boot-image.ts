@@ -7,9 +7,9 @@ import { type CommandResult, pacedMs, unlessPortError, type UpgradeCommand } fro
 import { awaitNodeConditions } from "../conditions/node-conditions";
 import { requireNoCoveredPod } from "../drain/drain-guards";
 import { isSafeNow, obstacleReader, quorumAtRisk } from "../etcd/quorum";
-import { perRun, isReverting } from "../run-state";
-import { waitForExit, startCommand, type StartedCommand } from "../talosctl-command";
-import { followNode, bootIdWithRetry } from "../follow-node";
+import { jobCache, isReverting } from "../job/run-state";
+import { waitForExit, startCommand, type StartedCommand } from "../connection/talosctl-command";
+import { followNode, bootIdWithRetry } from "../connection/follow-node";
 import { recordStaticPods } from "../workloads/static-pods";
 import { type Reboot, waitForReboot } from "./wait-for-reboot";
 import { installsWithReboot, type NodeTurn, installedImage } from "./node-turn";
@@ -23,7 +23,7 @@ import { describeReboot } from "./silent-reboot";
 const maxAttempts = 5;
 
 /** Whether a node on the legacy path downloaded its installer too slowly for a talosctl that waits. */
-const downloads = perRun(() => ({ areSlow: false }));
+const downloads = jobCache(() => ({ areSlow: false }));
 
 /**
  * Reboots a drained node into its image. If another upgrade is in progress, or a slow download cost talosctl its
@@ -69,7 +69,7 @@ async function rebootWithRetries(turn: NodeTurn): Promise<void> {
     const reboot = await whileRebooting(run, describeReboot(turn), () => rebootOnce(turn));
     if (reboot.kind === "booted") {
       turn.change = { ...turn.change, address: reboot.address };
-      run.progress.addresses.noteFound(node, reboot.address);
+      run.addresses.noteFound(node, reboot.address);
       return;
     }
     if (tries === maxAttempts) throw notBootedError(turn, reboot);
@@ -90,8 +90,9 @@ async function isStillSafe({ run, node, change }: NodeTurn): Promise<boolean> {
 }
 
 /** Waits until a drained node may go down again. */
-export async function awaitSafe({ run, node, replaced }: NodeTurn): Promise<void> {
-  await awaitNodeConditions(run, node, "drained");
+export async function awaitSafe(turn: NodeTurn): Promise<void> {
+  const { run, node, replaced } = turn;
+  await awaitNodeConditions(turn, "drained");
   // The node may have been uncordoned or locked in the meantime.
   await requireNoCoveredPod(run.ports, { node: node.name, replaced });
 }

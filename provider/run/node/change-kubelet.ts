@@ -10,7 +10,7 @@ import type { NodeTurn } from "./node-turn";
 import { requireImage } from "../images/pull-image";
 import { awaitStaticPods } from "../kubernetes/await-components";
 import { requirePodNetwork } from "../manifests/data-path";
-import { requirePatchKept } from "../other-writers";
+import { requirePatchKept } from "../hop/other-writers";
 
 /**
  * Gives the node its new kubelet, and waits until that runs. Returns the time from which it did.

@@ -1,22 +1,19 @@
 import { pulumiUp } from "../../errors/commands";
 import { joinMessages, type Message, msg } from "../../errors/message";
 import { quoteWithAdvice, UpgradeError } from "../../errors/upgrade-error";
-import { warnOfError } from "../warn-of-error";
 import { listed } from "../../model/text";
-import { cordon } from "../drain/cordon";
-import { withdrawTraffic } from "../drain/withdraw-traffic";
-import { perRun, type RunState } from "../run-state";
-import type { NodeTurn } from "./node-turn";
-import { hasPendingPods } from "../workloads/own-pods";
-import { uncordon } from "./return-to-service";
-import { isActive, needsEviction, type PodFacts } from "../../workloads/pod";
-import { isCrashLooping } from "../../workloads/failing-pods";
-import { clusterNow } from "../cluster-time";
-import { liveScheduler, namespacesOf } from "../drain/assess";
 import { unlessPortError } from "../../ports";
-
-/** The failed nodes that are schedulable, because their pods can run nowhere else. */
-const neededNodes = perRun(() => new Set<string>());
+import { isCrashLooping } from "../../workloads/failing-pods";
+import { isActive, needsEviction, type PodFacts } from "../../workloads/pod";
+import { clusterNow } from "../job/cluster-time";
+import { liveScheduler, namespacesOf } from "../drain/assess";
+import { cordon } from "../cordon/cordon";
+import { withdrawTraffic } from "../drain/withdraw-traffic";
+import type { RunState } from "../job/run-state";
+import { warnOfError } from "../job/warn-of-error";
+import { hasPendingPods } from "../workloads/own-pods";
+import type { NodeTurn } from "./node-turn";
+import { uncordon } from "./return-to-service";
 
 /** After a failure, keeps a broken node out of service unless its pods need it, and uncordons any other. Only warns. */
 export async function settleService(turn: NodeTurn, isBroken: boolean): Promise<void> {
@@ -24,7 +21,7 @@ export async function settleService(turn: NodeTurn, isBroken: boolean): Promise<
   try {
     if (isBroken && (await contain(turn))) return;
     await uncordon(turn, { staysProtected: false });
-    if (isBroken) neededNodes(run).add(node.name);
+    if (isBroken) run.summary.neededNodes.add(node.name);
   } catch (failure) {
     if (!(failure instanceof UpgradeError)) throw failure;
     warnOfError(run, `${node.name}:`, failure, quoteWithAdvice);
@@ -81,7 +78,7 @@ export function containmentAdvice(run: RunState): Message | undefined {
   const contained = [...run.progress.nodes.outOfService].filter(
     (node) => !uncordoned.some(({ name, cordonState }) => name === node && cordonState),
   );
-  const needed = [...neededNodes(run)];
+  const needed = [...run.summary.neededNodes];
   const lines: Message[] = [];
   if (contained.length > 0)
     lines.push(

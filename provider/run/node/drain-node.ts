@@ -1,35 +1,36 @@
-import type { Node } from "../../model/node";
+import { readVolumeClients } from "../../disruption/volume-servers";
 import { readFailClosedWebhooks } from "../../disruption/webhooks";
-import { type KubernetesApi, type PdbFacts } from "../../ports";
+import { forceEntry } from "../../model/allow";
+import { hasPreparingHook } from "../../model/request";
+import { nameOf } from "../../model/text";
+import type { KubernetesApi, PdbFacts } from "../../ports";
 import { unlessForbidden } from "../../storage/attached-volumes";
 import { withRetry } from "../../verify/wait-for";
-import { releaseWorkers } from "../drain/autoscalers";
-import { readIdlePods } from "../drain/await-work";
-import { hasPreparingHook } from "../../model/request";
-import { drain, type DrainTask, allowancesOf } from "../drain/drain";
-import { requireDrainAllowed } from "../drain/drain-guards";
-import { evictablePods, evictionCounts, type ReplacedPods } from "../drain/pods";
-import { readPredecessors } from "../drain/eviction-order";
-import { taintWaitingNodes } from "../drain/taints";
+import type { PodFacts } from "../../workloads/pod";
+import { noteEffect } from "../allow/allow-effects";
 import { refreshNodeConditions } from "../conditions/node-conditions";
-import { type RunState, isReverting } from "../run-state";
-import { beforeDown, stopError } from "../stopping";
-import { storeBeforeEviction } from "../workloads/stored-baselines";
+import { releaseWorkers } from "../cordon/autoscalers";
+import { hasSingleNode } from "../cordon/cordon";
+import { taintWaitingNodes } from "../cordon/taints";
+import type { SurgeTask } from "../drain/await-replacements";
+import { readIdlePods } from "../drain/await-work";
+import { allowancesOf, drain, type DrainTask } from "../drain/drain";
+import { requireDrainAllowed } from "../drain/drain-guards";
+import { readPredecessors } from "../drain/eviction-order";
+import { evictablePods } from "../drain/pods";
+import { withReplacements } from "../drain/surge";
 import { evictSurplusMembers } from "../drain/surplus-members";
+import { type TrafficWithdrawal, withdrawTraffic } from "../drain/withdraw-traffic";
+import { isReverting, type RunState } from "../job/run-state";
+import { beforeDown, stopError } from "../job/stopping";
+import { guardMovedPods } from "../observation/moved-pods";
+import type { ReplacedPods } from "../owners/turns";
+import { failsWithChange } from "../workloads/excuses";
 import { awaitSwitchovers } from "../workloads/primaries";
 import { awaitDetached } from "../workloads/protect-storage";
-import { hasSingleNode } from "../drain/cordon";
-import { type TrafficWithdrawal, withdrawTraffic } from "../drain/withdraw-traffic";
-import { withReplacements } from "../drain/surge";
-import type { PodFacts } from "../../workloads/pod";
-import { isLastWorkingReplica, guardMovedPods } from "../observation/moved-pods";
-import { readVolumeClients } from "../../disruption/volume-servers";
-import type { SurgeTask } from "../drain/await-replacements";
-import { failsWithChange } from "../damage";
-import { recordUndrainedPods } from "../workloads/terminated-pods";
-import { noteEffect } from "../allow-effects";
-import { forceEntry } from "../../model/allow";
-import { nameOf } from "../../model/text";
+import { storeBeforeEviction } from "../workloads/stored-baselines";
+import { readUndrainedPods } from "../workloads/terminated-pods";
+import type { NodeTurn } from "./node-turn";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
 export function checkDrainAllowed(run: RunState, node: string): Promise<void> {
@@ -50,22 +51,23 @@ export function checkDrainAllowed(run: RunState, node: string): Promise<void> {
 }
 
 /** Drains a cordoned node, and waits until its primaries and volumes have moved. */
-export async function drainUnlessSingle(run: RunState, target: Node): Promise<ReplacedPods> {
-  const node = target.name;
+export async function drainUnlessSingle(turn: NodeTurn): Promise<ReplacedPods> {
+  const { run } = turn;
+  const node = turn.node.name;
   const { ports } = run;
   const request = (): Promise<boolean> => hasSingleNode(ports.kubernetes);
   if (await withRetry(ports, { node, what: "the nodes to be listed", request })) {
     ports.reporter.info(`${node}: is the only node, so its pods shut down with it`, "progress");
-    await refreshNodeConditions(run, target, "undrained");
-    await recordUndrainedPods(run, node);
+    await refreshNodeConditions(turn, "undrained");
+    turn.undrainedPods = new Set([...turn.undrainedPods, ...(await readUndrainedPods(run, node))]);
     return new Map();
   }
   ports.reporter.emit({ kind: "phase-started", of: "node", name: node, does: "drains" });
   if (!isReverting(run)) await taintWaitingNodes(run);
-  await refreshNodeConditions(run, target, "cordoned");
+  await refreshNodeConditions(turn, "cordoned");
   await storeBeforeEviction(run, node);
   const traffic = await withdrawTraffic(run, node);
-  const replaced = await movePods(run, node, traffic);
+  const replaced = await movePods(turn, traffic);
   ports.reporter.emit({ kind: "status", node, text: "drained" });
   await awaitSwitchovers(run, node, () => stopError(run, beforeDown(node)));
   await awaitDetached(run, node);
@@ -74,11 +76,9 @@ export async function drainUnlessSingle(run: RunState, target: Node): Promise<Re
   return replaced;
 }
 
-async function movePods(
-  run: RunState,
-  node: string,
-  traffic: TrafficWithdrawal,
-): Promise<ReplacedPods> {
+async function movePods(turn: NodeTurn, traffic: TrafficWithdrawal): Promise<ReplacedPods> {
+  const { run } = turn;
+  const node = turn.node.name;
   const { kubernetes } = run.ports;
   const volumeClients = await withRetry(run.ports, {
     node,
@@ -87,7 +87,7 @@ async function movePods(
   });
   const evicted = new Set<string>();
   const deleted = new Set<string>();
-  const findFailure: SurgeTask["findFailure"] = () => guardMovedPods(run, node);
+  const findFailure: SurgeTask["findFailure"] = () => guardMovedPods(turn);
   const task = {
     node,
     evicted,
@@ -97,10 +97,10 @@ async function movePods(
     findFailure,
   };
   try {
-    return await withReplacements(run, task, () => drainNode(run, task));
+    return await withReplacements(run, task, () => drainNode(turn, task));
   } finally {
     const { notes } = run.progress;
-    const counts = evictionCounts(run);
+    const counts = run.summary.evictions;
     if (evicted.size > 0) counts.set(node, (counts.get(node) ?? 0) + evicted.size);
     if (deleted.size > 0) {
       const names = [...deleted].toSorted().join(", ");
@@ -110,7 +110,7 @@ async function movePods(
 }
 
 async function drainNode(
-  run: RunState,
+  { run, drain: facts }: NodeTurn,
   shared: SurgeTask & Pick<DrainTask, "deleted">,
 ): Promise<ReplacedPods> {
   const { ports, request, progress } = run;
@@ -144,7 +144,8 @@ async function drainNode(
     replaced,
     onForced: (pod: PodFacts, pdb: PdbFacts) =>
       noteEffect(run, forceEntry(nameOf(pdb)), `deleted ${nameOf(pod)}`),
-    mustStay: (pod: PodFacts) => isLastWorkingReplica(run, pod),
+    // Until its replacements on the changed nodes work, or are tested.
+    mustStay: ({ uid }: PodFacts) => !isReverting(run) && facts.lastWorking.has(uid),
     isFailing: (pod: PodFacts) => failsWithChange(run, pod),
   };
   const evictOnly = ({ uid }: PodFacts): Promise<void> => {

@@ -4,8 +4,7 @@ import { asWaiting } from "../../verify/wait-for";
 import { isActive, needsEviction } from "../../workloads/pod";
 import { liveScheduler } from "../drain/assess";
 import { moveFailingPods } from "../observation/move-pods";
-import { judgedNodes } from "../failure/regressions";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { checkDrainAllowed } from "./drain-node";
 
 /**
@@ -13,7 +12,7 @@ import { checkDrainAllowed } from "./drain-node";
  * them traffic. PDBs and the settings of the drain apply. A failure is only a warning.
  */
 export async function evacuateIsolatedNodes(run: RunState): Promise<void> {
-  const isolated = judgedNodes(run, "evacuated");
+  const isolated = run.regressions.judgedNodes("evacuated");
   const contained = isolated.filter((node) => run.progress.nodes.outOfService.has(node));
   for (const node of contained) {
     await evacuate(run, node).catch((error: unknown) => {

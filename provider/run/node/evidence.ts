@@ -11,17 +11,13 @@ import { getOrCreate } from "../../model/memoize";
 import type { Node } from "../../model/node";
 import { timeOfDay } from "../../ports";
 import { withinDeadline } from "../../ports/waiting";
-import { addressOf } from "../follow-node";
-import { perRun, type RunState } from "../run-state";
+import { jobCache, type RunState } from "../job/run-state";
 import { collectEvidence } from "./collect-evidence";
 
 const lookupMs = 10_000;
 
-const evidence = perRun(() => ({
-  /** By node and boot. */
-  attempts: new Map<string, Promise<void>>(),
-  advice: new Array<Message>(),
-}));
+/** By node and boot. */
+const attempts = jobCache(() => new Map<string, Promise<void>>());
 
 /** Stores a node's logs and events with the backup, once per boot. Call it before any remedy. Never throws. */
 export async function saveEvidence(run: RunState, node: string): Promise<void> {
@@ -30,12 +26,12 @@ export async function saveEvidence(run: RunState, node: string): Promise<void> {
     const known = [...run.snapshot.nodes, ...run.snapshot.unreadable, ...run.before.nodes];
     const found = known.find(({ name }) => name === node);
     if (found === undefined) return;
-    const target = { name: node, address: addressOf(run, found) };
+    const target = { name: node, address: run.addresses.of(found) };
     const boot = await withinDeadline(clock, lookupMs, talos.bootId(target.address)).then(
       (id) => id.slice(0, 8),
       () => "unreachable",
     );
-    await getOrCreate(evidence(run).attempts, `${node} ${boot}`, () => save(run, target, boot));
+    await getOrCreate(attempts(run), `${node} ${boot}`, () => save(run, target, boot));
   } catch (error) {
     reporter.warn(`${node}: cannot save its logs: ${reasonOf(error)}`);
   }
@@ -43,7 +39,7 @@ export async function saveEvidence(run: RunState, node: string): Promise<void> {
 
 /** Appends the commands that show what this run has saved. */
 export function withEvidence(run: RunState, error: UpgradeError): UpgradeError {
-  const { advice } = evidence(run);
+  const advice = run.summary.savedLogs;
   if (advice.length === 0) return error;
   const { moreAdvice } = error.values;
   const commands = joinMessages(advice, "\n");
@@ -69,7 +65,7 @@ async function save(
   if (location === undefined) return;
   const what = boot === "unreachable" ? "pods and events" : `logs (boot ${boot})`;
   const advice = msg`To see the saved ${what} of ${node.name}, which may contain secrets, ${readAdvice(run, location)}`;
-  evidence(run).advice.push(advice);
+  run.summary.savedLogs.push(advice);
   // The run may be killed before it reports its error.
   ports.reporter.info(advice, "progress");
 }

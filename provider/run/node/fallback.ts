@@ -10,8 +10,8 @@ import {
 } from "../../model/fallback";
 import { PortError, type Ports } from "../../ports";
 import { waitFor } from "../../verify/wait-for";
-import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
+import type { RunState } from "../job/run-state";
+import { stopError } from "../job/stopping";
 import { baselinePatch, emptyBaseline, releaseBaseline } from "../workloads/stored-baselines";
 import type { NodeTurn } from "./node-turn";
 import { isOfBoot } from "../failure/error-kinds";

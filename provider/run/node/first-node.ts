@@ -6,9 +6,9 @@ import { isOlder } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { isServing } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { controlPlaneOf } from "../../model/snapshot";
-import { hopPolicy } from "../hop-policy";
+import { hopPolicy } from "../hop/hop-policy";
 
 type Candidates = readonly [UpgradeNode, ...UpgradeNode[]];
 

@@ -3,8 +3,7 @@ import { changeAnnotation } from "../../model/node";
 import { unlessPortError } from "../../ports";
 import { dueCopies } from "../../state/recorded-nodes";
 import { asWaiting } from "../../verify/wait-for";
-import { updateChangedNode } from "../begun-hop";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 
 /**
  * Call between two changes. Moves the entries of earlier nodes to their Nodes. One that cannot be written stays in the run
@@ -13,17 +12,17 @@ import type { RunState } from "../run-state";
  * @throws UpgradeError LEASE_LOST.
  */
 export async function copyEntriesToNodes(run: RunState): Promise<void> {
-  for (const { node, text, digest } of dueCopies(run.progress.recordedHop?.nodes ?? [])) {
+  for (const { node, text, digest } of dueCopies(run.hopRecord.current?.nodes ?? [])) {
     const write = run.ports.kubernetes.annotateNode(node, { [changeAnnotation]: text });
     if (await unlessPortError(write.then(() => true)))
-      updateChangedNode(run, node, { copy: digest });
+      run.hopRecord.amendNode(node, { copy: digest });
   }
 }
 
 /** Call once the upgrade is verified. A copy that stays has no effect, because no record lists it. */
 export async function removeCopies(run: RunState): Promise<void> {
   const { kubernetes, reporter } = run.ports;
-  const written = run.progress.recordedHop?.nodes.filter(({ copy }) => copy !== undefined) ?? [];
+  const written = run.hopRecord.current?.nodes.filter(({ copy }) => copy !== undefined) ?? [];
   const found = run.snapshot.nodes.filter(({ storedChange }) => storedChange !== undefined);
   const names = new Set([...written.map(({ node }) => node), ...found.map(({ name }) => name)]);
   try {

@@ -1,7 +1,7 @@
 import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { type NodeEvent, type Ports, timeOfDay } from "../../ports";
-import { isStop } from "../stopping";
+import { isStop } from "../job/stopping";
 import { isPatch } from "../../model/changes/parts";
 import { describePrevious } from "../../model/changes/part-traits";
 

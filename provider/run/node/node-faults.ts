@@ -15,14 +15,13 @@ import { asWaiting } from "../../verify/wait-for";
 import { isPullFailing } from "../../workloads/failing-pods";
 import { isServing, needsEviction } from "../../workloads/pod";
 import { isSystemTemplate, templateKey } from "../../workloads/workload";
-import { expectationOf } from "../checks";
-import { followNode } from "../follow-node";
-import { hasFailedOn } from "../kubernetes/failed-components";
-import { checkApiServer } from "../kubernetes/serving-api-servers";
-import { nodesRunningChange, unchangedNodes } from "../observation/changed-nodes";
-import { wasHealthy } from "../observation/working-templates";
-import type { RunState } from "../run-state";
-import { isTestablePod } from "../workloads/earlier-problems";
+import { expectationOf } from "../checks/checks";
+import { followNode } from "../connection/follow-node";
+import { hasFailedOn } from "../control-plane/failed-components";
+import { checkApiServer } from "../control-plane/serving-api-servers";
+import { nodesRunningChange, unchangedNodes } from "../hop/changed-nodes";
+import type { RunState } from "../job/run-state";
+import { excuseOf } from "../workloads/excuses";
 import { awaitOwnPods } from "../workloads/own-pods";
 import { mayBeSlow } from "../workloads/start-times";
 import { findLosses, probeRecovery } from "../workloads/workload-baseline";
@@ -79,14 +78,17 @@ async function hasFailingPods({ run, change: { node } }: NodeTurn): Promise<bool
     if (!failing.every((pod) => changed.has(pod.node))) return false;
     return failing.some(
       (pod) =>
-        pod.node === node && needsEviction(pod) && wasHealthy(run, pod) && isTestablePod(run, pod),
+        pod.node === node &&
+        needsEviction(pod) &&
+        excuseOf(run, pod) === undefined &&
+        run.workloads.isTestable(pod),
     );
   });
 }
 
 /** For a DaemonSet's pod or a static pod, which was ready here before the change. */
 async function failsOnlyHere(run: RunState, { unreadyPods }: Shortfall): Promise<boolean> {
-  const pod = unreadyPods.find((each) => !isPullFailing(each) && isTestablePod(run, each));
+  const pod = unreadyPods.find((each) => !isPullFailing(each) && run.workloads.isTestable(each));
   if (pod === undefined) return unreadyPods.length === 0;
   const unchanged = unchangedNodes(run).filter((node) => node !== pod.node);
   const controls = (await run.ports.kubernetes.podsIn(pod.namespace)).filter(

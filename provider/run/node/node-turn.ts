@@ -1,48 +1,18 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { AllowFields } from "../../model/allow";
+import { findPart, isPatch, plannedParts } from "../../model/changes/parts";
 import { extensionsWithout } from "../../model/images";
-import type { InstallationState } from "../../model/fallback";
 import type { Node } from "../../model/node";
 import { takesLegacyPath, type UpgradeNode } from "../../model/plan";
 import { finishes, installationValues } from "../../plan/pending-installations";
-import type { ReplacedPods } from "../drain/pods";
-import { type RunState, isReverting } from "../run-state";
-import { type ExpectedSystem, expectedSystem } from "../follow-node";
-import { findPart, type NodeChange, plannedParts, isPatch } from "../../model/changes/parts";
+import { expectedSystem } from "../connection/follow-node";
+import type { ExpectedSystem, TurnState } from "../owners/turns";
+import { isReverting, type RunState } from "../job/run-state";
 
-/** One node's change or its rollback, and what its phases have done so far. */
-export interface NodeTurn {
+/** One node's change or its rollback. */
+export interface NodeTurn extends TurnState {
   /** Its `direction` says whether the turn applies its parts or reverts them. */
   readonly run: RunState;
-  readonly parts: NodeChange;
-  /** The node as it was when the change was planned. */
-  readonly node: Node;
-  readonly expected: ExpectedSystem;
-  /** The timeout of each of the pull, the installation and the reboot. */
-  readonly deadlineMs: number;
-  /** Where the turn takes the node, with the address at which it last responded. */
-  change: UpgradeNode;
-  /** The boot that the reboot ends; empty if the turn has none. */
-  bootId: string;
-  /** What this or an earlier run has installed in that boot. Undefined if the boot entry is untouched. */
-  installation: Exclude<InstallationState, "legacy"> | undefined;
-  /** The node has already come back on its old system after an unconfirmed installation. */
-  isSecondInstallation: boolean;
-  /** The Node has the attempt annotation of this turn, and has not been seen to boot. */
-  isAttemptOpen: boolean;
-  /** It has booted the requested system, or was sent its patch. */
-  hasBooted: boolean;
-  /** An earlier run has left it out of service. */
-  readonly wasContained: boolean;
-  /** It was uncordoned for pods that can run nowhere else. */
-  hasPinnedPods: boolean;
-  /** The afterNode hooks that are due. */
-  openHooks: "none" | "all" | "webhooks";
-  /** Secret. Kept for a rollback, if the reboot activates a staged configuration. */
-  previousConfiguration?: string | undefined;
-  /** Present until the cordon is restored. The only node of a cluster gets just the annotation. */
-  cordon: { readonly wasCordoned: boolean } | undefined;
-  replaced: ReplacedPods;
 }
 
 /** @throws UpgradeError NODE_LEFT_KUBERNETES, INSTALLATION_PENDING. */
@@ -78,6 +48,9 @@ export function newTurn(
     openHooks: "none",
     cordon: undefined,
     replaced: new Map(),
+    undrainedPods: new Set(),
+    conditions: {},
+    drain: { interruptions: new Map(), lastWorking: new Set() },
   };
 }
 

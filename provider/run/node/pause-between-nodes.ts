@@ -1,17 +1,14 @@
 import { fieldsOf, listOf } from "../../model/fields";
 import { describeDuration } from "../../model/text";
 import { waitFor, withRetry } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
-import { stopError } from "../stopping";
-import { clusterNow } from "../cluster-time";
+import { clusterNow } from "../job/cluster-time";
+import type { RunState } from "../job/run-state";
+import { stopError } from "../job/stopping";
 
 const intervalMs = 10_000;
 
-/** The time of day at which this run's latest node had recovered. */
-const pause = perRun((): { since?: number } => ({}));
-
 export function startPause(run: RunState): void {
-  pause(run).since = clusterNow(run);
+  run.waits.lastRecoveryAt = clusterNow(run);
 }
 
 /**
@@ -22,7 +19,7 @@ export function startPause(run: RunState): void {
 export async function pauseBefore(run: RunState, node: string): Promise<void> {
   const { ports, request } = run;
   if (request.nodePauseMs === undefined) return;
-  const since = pause(run).since ?? (await lastReadyTransition(run, node));
+  const since = run.waits.lastRecoveryAt ?? (await lastReadyTransition(run, node));
   const leftMs = request.nodePauseMs - Math.max(0, clusterNow(run) - since);
   if (leftMs <= 0) return;
   const until = ports.clock.now() + leftMs;

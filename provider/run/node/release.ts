@@ -1,18 +1,17 @@
+import { UpgradeError } from "../../errors/upgrade-error";
 import { runsWrongSystem } from "../../model/containment";
 import type { Node } from "../../model/node";
-import { restoreCordon } from "../drain/cordon";
-import { runHooks } from "../hooks";
-import type { RunState } from "../run-state";
-import { awaitOwnPods, hasPendingPods, requireOwnPods } from "../workloads/own-pods";
-import { successOutcome } from "./return-to-service";
-import { confirmRecovery, probeRecovery, recordBaseline } from "../workloads/workload-baseline";
-import { isStop } from "../stopping";
-import { saveEvidence } from "./evidence";
-import { UpgradeError } from "../../errors/upgrade-error";
-import { requireNoLoss, requirePodsHealthy } from "../observation/detect-regressions";
+import { restoreCordon } from "../cordon/cordon";
 import { hasKind } from "../failure/error-kinds";
-import { recordedRegressions } from "../failure/regressions";
-import { hopPolicy } from "../hop-policy";
+import { runHooks } from "../notify/hooks";
+import { hopPolicy } from "../hop/hop-policy";
+import { requireNoLoss, requirePodsHealthy } from "../observation/detect-regressions";
+import type { RunState } from "../job/run-state";
+import { isStop } from "../job/stopping";
+import { awaitOwnPods, hasPendingPods, requireOwnPods } from "../workloads/own-pods";
+import { confirmRecovery, probeRecovery, recordBaseline } from "../workloads/workload-baseline";
+import { saveEvidence } from "./evidence";
+import { successOutcome } from "./return-to-service";
 
 /**
  * Returns the nodes that earlier runs have contained to service, once their own pods are ready. The run's health check
@@ -48,9 +47,9 @@ function awaitsRepair(run: RunState, { name, fallback }: Node): boolean {
 }
 
 function hasRegression(run: RunState, node: string): boolean {
-  return recordedRegressions(run).some(
-    ({ nodes, impact }) => impact !== "workload" && nodes.includes(node),
-  );
+  return run.regressions
+    .recorded()
+    .some(({ nodes, impact }) => impact !== "workload" && nodes.includes(node));
 }
 
 async function releaseUnlessBroken(run: RunState, node: Node): Promise<void> {

@@ -1,19 +1,18 @@
-import { coredns } from "../../verify/checks";
-import { waitForChecks } from "../checks";
-import { protectedWorkers } from "../drain/autoscalers";
-import { restoreCordon } from "../drain/cordon";
-import { factsOfNode, notifyWebhooks, runCommandHooks } from "../hooks";
-import { pendingTurns } from "../progress";
-import { type RunState, isReverting } from "../run-state";
-import type { NodeTurn } from "./node-turn";
-import { awaitOwnPods, requireOwnPods } from "../workloads/own-pods";
-import { awaitNodeReady, verifyClusterAfterNode, awaitApiServer } from "./verify-node";
-import { confirmRecovery, probeRecovery } from "../workloads/workload-baseline";
-import { unlessPortError } from "../../ports";
-import { staysObserved } from "../observation/changed-nodes";
-import { haveRunSteadily } from "../observation/pod-symptoms";
 import { isPatch } from "../../model/changes/parts";
 import { patchTraits } from "../../model/changes/patch-traits";
+import { unlessPortError } from "../../ports";
+import { coredns } from "../../verify/checks";
+import { haveRunSteadily } from "../../workloads/pod-symptoms";
+import { waitForChecks } from "../checks/checks";
+import { restoreCordon } from "../cordon/cordon";
+import { factsOfNode, notifyWebhooks, runCommandHooks } from "../notify/hooks";
+import { staysObserved } from "../hop/changed-nodes";
+import { pendingTurns } from "../job/progress";
+import { isReverting, type RunState } from "../job/run-state";
+import { awaitOwnPods, requireOwnPods } from "../workloads/own-pods";
+import { confirmRecovery, probeRecovery } from "../workloads/workload-baseline";
+import type { NodeTurn } from "./node-turn";
+import { awaitApiServer, awaitNodeReady, verifyClusterAfterNode } from "./verify-node";
 
 /** What a verification has left for after the uncordon, because some pods can run only on this node. */
 export interface Verification {
@@ -95,7 +94,7 @@ export async function uncordon(
   if (turn.cordon === undefined) return;
   const { wasCordoned } = turn.cordon;
   turn.cordon = undefined;
-  if (staysProtected && node.role === "worker") protectedWorkers(run).add(node.name);
+  if (staysProtected && node.role === "worker") run.inFlight.protectedWorkers.add(node.name);
   try {
     await restoreCordon(run.ports, node.name, { wasCordoned, staysProtected });
   } finally {

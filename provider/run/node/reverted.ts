@@ -1,10 +1,10 @@
 import { hasCode, UpgradeError } from "../../errors/upgrade-error";
 import { unlessPortError } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
-import { followNode, hasOldSystem, ownBootId, readSystem } from "../follow-node";
-import { isStop } from "../stopping";
+import { followNode, hasOldSystem, ownBootId, readSystem } from "../connection/follow-node";
+import { isStop } from "../job/stopping";
 import type { NodeTurn } from "./node-turn";
-import { throwIfDeleted } from "../drain/cordon";
+import { throwIfDeleted } from "../cordon/cordon";
 import { hasPart } from "../../model/changes/parts";
 
 /**

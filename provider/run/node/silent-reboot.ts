@@ -1,17 +1,17 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { controlPlaneOf } from "../../model/snapshot";
+import { timeOfDay } from "../../ports";
 import { createStatusReporter } from "../../verify/wait-status";
-import type { Reboot } from "../connection/guard-run";
-import { isReverting } from "../run-state";
+import type { SilentReboot } from "../owners/work-in-flight";
+import { isReverting } from "../job/run-state";
 import { fallbackOf, previousSystem } from "./fallback";
 import type { NodeTurn } from "./node-turn";
 import { notBack } from "./wait-for-reboot";
-import { timeOfDay } from "../../ports";
 
 const reason = "it is unreachable";
 
 /** What the run reports if the whole cluster falls silent during this turn's reboot. */
-export function describeReboot(turn: NodeTurn): Reboot {
+export function describeReboot(turn: NodeTurn): SilentReboot {
   const { run, node, change } = turn;
   const isOnlyEndpoint = node.role === "controlplane" && controlPlaneOf(run.snapshot).length === 1;
   const action = isReverting(run) ? "rollback" : "reboot";

@@ -3,7 +3,7 @@ import { componentPatch } from "../../model/configuration-patch";
 import type { Node } from "../../model/node";
 import { describeDuration } from "../../model/text";
 import { isAtLeastMinor } from "../../model/version";
-import { perRun, type RunState } from "../run-state";
+import { jobCache, type RunState } from "../job/run-state";
 import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 const flag = "shutdown-watch-termination-grace-period";
@@ -11,7 +11,7 @@ const flag = "shutdown-watch-termination-grace-period";
 /** The grace period that kube-apiserver uses up while it has open watches (kubernetes/kubernetes#131052). */
 const slowMs = 30_000;
 
-const advice = perRun(() => ({ isGiven: false }));
+const advice = jobCache(() => ({ isGiven: false }));
 
 /** Recommends the flag once per run, as a warning, which the report keeps. */
 export function reportSlowShutdown(run: RunState, node: Node, shutdownMs: number): void {

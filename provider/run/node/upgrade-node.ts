@@ -6,10 +6,10 @@ import { timeOfDay } from "../../ports";
 import { maxPassAgeMs } from "../../verify/await-conditions";
 import { asWaiting } from "../../verify/wait-for";
 import { describeWorkload, workloadName, type WorkloadRef } from "../../workloads/workload";
-import { recordActivation } from "../begun-hop";
+import { recordActivation } from "../hop/begun-hop";
 import { awaitNodeConditions, observeHookEffects } from "../conditions/node-conditions";
 import { warnOfRemainingWork } from "../drain/await-work";
-import { cordon } from "../drain/cordon";
+import { cordon } from "../cordon/cordon";
 import { requireNoCoveredPod } from "../drain/drain-guards";
 import { awaitOtherReplicas, unavailableWorkloads } from "../drain/last-replicas";
 import { pullingAhead, pullReplicaImages } from "../drain/pull-replica-images";
@@ -18,10 +18,10 @@ import { certainOutages, countingDetachedPods, reattachPods } from "../drain/sur
 import { watchPauses } from "../drain/watch-pauses";
 import { renewBackup, renewBackupBeforeDrain } from "../etcd/backup";
 import { isOfBoot } from "../failure/error-kinds";
-import { concludeRegression, judgedNodes } from "../failure/regressions";
-import { factsOfNode, runHooks } from "../hooks";
+import { concludeRegression } from "../failure/regressions";
+import { factsOfNode, runHooks } from "../notify/hooks";
 import { requireImage } from "../images/pull-image";
-import { countServingApiServers } from "../kubernetes/serving-api-servers";
+import { countServingApiServers } from "../control-plane/serving-api-servers";
 import { recordApiServer } from "../observation/api-server-signal";
 import {
   requireChangedNodesHealthy,
@@ -31,15 +31,15 @@ import {
 import { awaitMovedPods, requireEvictedWorkloads, testMovedPods } from "../observation/moved-pods";
 import { completeNodeBaseline, recordNodeBaseline } from "../observation/node-losses";
 import { awaitTestablePods, watchPodsDuringTurn } from "../observation/watch-pods";
-import { perRun, type RunState } from "../run-state";
-import { beforeDown, isStop, throwIfStopped } from "../stopping";
+import type { RunState } from "../job/run-state";
+import { beforeDown, isStop, throwIfStopped } from "../job/stopping";
 import { locatePrimaries } from "../workloads/primaries";
 import { removeTerminatedPods } from "../workloads/terminated-pods";
 import { recordBaseline } from "../workloads/workload-baseline";
 import { blameFailedTurn } from "./blame-nodes";
 import { bootImage } from "./boot-image";
 import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
-import { keepPreviousConfiguration, noteOutcome, prepareClearance } from "./changed-turns";
+import { keepPreviousConfiguration } from "./changed-turns";
 import { settleService } from "./containment";
 import { checkDrainAllowed, drainUnlessSingle } from "./drain-node";
 import { saveEvidence } from "./evidence";
@@ -59,13 +59,6 @@ import {
 } from "./return-to-service";
 import { explainFailure, requireNotReverted } from "./reverted";
 import { awaitNodeReady } from "./verify-node";
-
-const drainedNodes = perRun(() => new Set<string>());
-
-/** Whether the pods have left the node in its current turn. */
-export function hasBeenDrained(run: RunState, node: string): boolean {
-  return drainedNodes(run).has(node);
-}
 
 /**
  * Upgrades one node, after naming the workloads whose last ready replica runs on it.
@@ -131,7 +124,7 @@ async function upgradeAndWatch(
     await pullReplicaImages(run, node, workloads);
     await upgradeNode(run, change, deadlineMs);
   } finally {
-    drainedNodes(run).delete(node);
+    run.turns.drained.delete(node);
     endWatch();
     endPodWatch();
     reporter.emit({ kind: "phase-started", of: "node", name: node, does: undefined });
@@ -223,11 +216,11 @@ async function changeKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
   if (isDrained) await returnToService(turn, await verify(turn));
   // A drained node gets some of its pods only now.
   await verifyRemainingPods(turn, isDrained ? 0 : run.ports.clock.now() - startedAt);
-  if (isDrained) await requireEvictedWorkloads(run, node);
+  if (isDrained) await requireEvictedWorkloads(turn);
   else run.ports.reporter.emit({ kind: "node-upgraded", node, version: to, component: "kubelet" });
   await closeHooks(turn, successOutcome(to, "kubelet"));
   startPause(run);
-  noteOutcome(turn, "passed");
+  run.turns.end(turn, "passed");
 }
 
 async function check(turn: NodeTurn): Promise<void> {
@@ -235,8 +228,8 @@ async function check(turn: NodeTurn): Promise<void> {
   await requireImage(run, change, deadlineMs);
   await awaitTestablePods(run, node.name);
   await requireChangedNodesHealthy(run);
-  const clearEarlierNodes = prepareClearance(run);
-  const reads = await awaitNodeConditions(run, node, isInPlace(change) ? "in-place" : "before");
+  const clearEarlierNodes = run.turns.prepareClearance();
+  const reads = await awaitNodeConditions(turn, isInPlace(change) ? "in-place" : "before");
   clearEarlierNodes();
   throwIfStopped(run, beforeDown(node.name));
   await copyEntriesToNodes(run);
@@ -254,7 +247,7 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   const { run, node, change, deadlineMs } = turn;
   turn.openHooks = "all";
   await runHooks(run, { moment: "beforeNode", ...factsOfNode(change) });
-  await observeHookEffects(run, node);
+  await observeHookEffects(turn);
   await renewBackupBeforeDrain(run, node);
   // Talos removes an image that it has not used for an hour, and the waits may have taken longer (v1.13.0
   // controllers/cri/image_gc.go).
@@ -266,11 +259,11 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
 
   await renewBackup(run);
   const observedAt = timeOfDay(run.ports.clock);
-  await awaitNodeConditions(run, node, "drained");
+  await awaitNodeConditions(turn, "drained");
   if (timeOfDay(run.ports.clock) - observedAt > maxPassAgeMs) {
     // The conditions may have waited for a changed node that has rebooted by itself.
     await requireChangedNodesHealthy(run);
-    await awaitNodeConditions(run, node, "drained");
+    await awaitNodeConditions(turn, "drained");
   }
   await requireNoCoveredPod(run.ports, { node: node.name, replaced: turn.replaced });
   await warnOfRemainingWork(run, node.name);
@@ -285,30 +278,30 @@ async function cordonAndDrain(turn: NodeTurn): Promise<boolean> {
   turn.cordon = { wasCordoned: true };
   turn.cordon = { wasCordoned: await cordon(run.ports, node.name) };
   try {
-    turn.replaced = await drainUnlessSingle(run, node);
-    drainedNodes(run).add(node.name);
+    turn.replaced = await drainUnlessSingle(turn);
+    run.turns.drained.add(node.name);
   } catch (error) {
     if (hasCode(error, "CHANGED_NODE_UNHEALTHY")) return false;
     throw error;
   }
-  return awaitMovedPods(run, node.name);
+  return awaitMovedPods(turn);
 }
 
 /** Returns the drained node to service, so that the failing pod can be tried on it. Throws unless the change is innocent. */
 async function tryWayBack(turn: NodeTurn): Promise<void> {
   const { run, node } = turn;
-  drainedNodes(run).delete(node.name);
+  run.turns.drained.delete(node.name);
   run.ports.reporter.warn(
     `${node.name}: returns to service for now, because one of its pods fails on a changed node`,
   );
   try {
     await uncordon(turn, { staysProtected: false });
-    await testMovedPods(run, node.name);
+    await testMovedPods(turn);
   } finally {
     // Until the verdict, the pod that a surge has detached keeps serving.
     await reattachPods(run.ports, node.name).catch((error: unknown) => void asWaiting(error));
   }
-  await awaitNodeConditions(run, node, "before");
+  await awaitNodeConditions(turn, "before");
 }
 
 /** Only a reboot shows whether an unconfirmed installation has happened. If not, the new boot allows another. */
@@ -318,7 +311,7 @@ async function reboot(turn: NodeTurn): Promise<void> {
   turn.installation = undefined;
   turn.isSecondInstallation = true;
   await awaitNodeReady(turn.run, turn.change, turn.bootId);
-  await awaitNodeConditions(turn.run, turn.node, "drained");
+  await awaitNodeConditions(turn, "drained");
   await requireNoCoveredPod(turn.run.ports, { node: turn.node.name, replaced: turn.replaced });
   await install(turn);
   await bootImage(turn);
@@ -328,7 +321,7 @@ async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Pro
   const { run, change } = turn;
   await startObservation(run, change.node);
   if (!hasAllPods) {
-    await requireEvictedWorkloads(run, change.node);
+    await requireEvictedWorkloads(turn);
     await requireNotReverted(turn);
   }
   await closeHooks(turn, successOutcome(change.to));
@@ -336,8 +329,8 @@ async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Pro
     run.record.note({ kind: "activation-verified", node: change.node });
   startPause(run);
   await clearAfterUpgrade(run, change.node);
-  await removeTerminatedPods(run, change.node);
-  noteOutcome(turn, "passed");
+  await removeTerminatedPods(run, change.node, turn.undrainedPods);
+  run.turns.end(turn, "passed");
 }
 
 /** Everything that happens after a phase has failed. A failure in here must not replace that error. */
@@ -347,14 +340,16 @@ async function undo(turn: NodeTurn, error: unknown): Promise<void> {
   const regression = await blameFailedTurn(turn, error);
   if (regression !== undefined) concludeRegression(run, regression);
   const isChanged = turn.hasBooted || isOfBoot(error);
-  const isContained = judgedNodes(run, "contained").includes(node.name);
-  const isSuspected = isContained || judgedNodes(run, "suspected").includes(node.name);
+  const isContained = run.regressions.judgedNodes("contained").includes(node.name);
+  const isSuspected = isContained || run.regressions.judgedNodes("suspected").includes(node.name);
   // The logs also explain a failed installation.
   if (!isStop(error) && (isChanged ? isSuspected : turn.isAttemptOpen))
     await saveEvidence(run, node.name);
   const awaitsRollback =
-    isChanged && run.request.rollbackOnFailure && judgedNodes(run, "reverted").includes(node.name);
-  if (isChanged) noteOutcome(turn, awaitsRollback ? "awaits-rollback" : "failed");
+    isChanged &&
+    run.request.rollbackOnFailure &&
+    run.regressions.judgedNodes("reverted").includes(node.name);
+  if (isChanged) run.turns.end(turn, awaitsRollback ? "awaits-rollback" : "failed");
   if (!awaitsRollback) await settleService(turn, isContained);
   await closeHooks(turn, error instanceof UpgradeError ? error.code : "failed");
 }

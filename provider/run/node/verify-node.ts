@@ -3,16 +3,16 @@ import { bootRemedy, describeStage, readPendingServices } from "../../ports/pend
 import type { Ports } from "../../ports";
 import { checks } from "../../verify/checks";
 import { type PollResult, waitFor } from "../../verify/wait-for";
-import { checksFailedError, waitForChecks } from "../checks";
-import { findNode, throwIfDeleted } from "../drain/cordon";
-import type { RunState } from "../run-state";
+import { checksFailedError, waitForChecks } from "../checks/checks";
+import { findNode, throwIfDeleted } from "../cordon/cordon";
+import type { RunState } from "../job/run-state";
 import type { NamedResult } from "../../verify/check";
 import type { PodFacts } from "../../workloads/pod";
 import { failedDaemonPodRemover, removeFailedDaemonPods } from "../workloads/failed-daemon-pods";
 import { isTalosLagging } from "../workloads/static-pods";
-import { checkApiServer } from "../kubernetes/serving-api-servers";
+import { checkApiServer } from "../control-plane/serving-api-servers";
 import type { NodeTurn } from "./node-turn";
-import { unlessComponentFailed } from "../kubernetes/failed-components";
+import { unlessComponentFailed } from "../control-plane/failed-components";
 
 const intervalMs = 2_000;
 

@@ -1,28 +1,28 @@
 import type { ErrorCode } from "../../errors/catalogue";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { type Obstacle, mergeObstacles } from "../../model/etcd-health";
+import { mergeObstacles, type Obstacle } from "../../model/etcd-health";
 import type { MachineStage } from "../../model/node";
-import { type UpgradeNode, takesLegacyPath } from "../../model/plan";
+import { takesLegacyPath, type UpgradeNode } from "../../model/plan";
+import { describeDuration } from "../../model/text";
+import { isAtLeastMinor } from "../../model/version";
 import { PortError, type Ports } from "../../ports";
-import { type PollResult, firstLineOf, waitFor } from "../../verify/wait-for";
-import { throwIfDeleted } from "../drain/cordon";
+import { firstLineOf, type PollResult, waitFor } from "../../verify/wait-for";
+import { throwIfDeleted } from "../cordon/cordon";
+import {
+  checkBoot,
+  followMachine,
+  followNode,
+  newNameAt,
+  otherNodeAt,
+} from "../connection/follow-node";
+import type { ExpectedSystem } from "../owners/turns";
 import {
   describeOutcome,
+  hasLostConnection,
   isBusy,
   isDisconnected,
   type StartedCommand,
-  hasLostConnection,
-} from "../talosctl-command";
-import {
-  type ExpectedSystem,
-  followMachine,
-  followNode,
-  checkBoot,
-  newNameAt,
-  otherNodeAt,
-} from "../follow-node";
-import { isAtLeastMinor } from "../../model/version";
-import { describeDuration } from "../../model/text";
+} from "../connection/talosctl-command";
 
 const intervalMs = 5_000;
 const notStartedCodes: readonly ErrorCode[] = ["LEASE_LOST", "LEASE_UNPROVEN", "FILE_UNUSABLE"];

@@ -1,29 +1,21 @@
 import { getOrCreate } from "../../model/memoize";
 import { startWait } from "../../model/progress-event";
 import { describeDuration } from "../../model/text";
+import { findMachine } from "../../model/unresolved";
 import { pacedMs } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import { defaultWatchMs, watchDuration } from "../../workloads/kubelet-watch";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
-import { isDeleted } from "../drain/cordon";
-import { perRun, type RunState } from "../run-state";
-import { throwIfStopped } from "../stopping";
-import { requireChangedNodesHealthy } from "../observation/detect-regressions";
+import { isDeleted } from "../cordon/cordon";
 import { updatePatch, whyPatchStays } from "../kubernetes/patch-images";
-import { findMachine } from "../../model/unresolved";
+import { requireChangedNodesHealthy } from "../observation/detect-regressions";
+import type { RunState } from "../job/run-state";
+import { throwIfStopped } from "../job/stopping";
 
 const intervalMs = 2_000;
 /** Every kubelet is observed alone for as long as a probe with Kubernetes' defaults needs to fail. */
 const aloneMs = defaultWatchMs;
-
-/** By node, the observation periods that have not ended. */
-const openWatches = perRun(
-  () => new Map<string, { readonly pods: readonly PodFacts[]; readonly until: number }>(),
-);
-
-/** By Kubernetes version, the templates whose pods have kept working under its kubelet. */
-const provenTemplates = perRun(() => new Map<string, Set<string>>());
 
 /**
  * Observes the pods that have kept running through the restart of a node's kubelet. They stay ready until their probes
@@ -41,12 +33,12 @@ export async function watchKubelet(run: RunState, node: string, runningMs = 0): 
 
 /** Observes the kubelets until all their periods have ended. Throws as `watchKubelet`. */
 export async function finishKubeletWatches(run: RunState): Promise<void> {
-  for (const [node, { until }] of openWatches(run)) await observeUntil(run, until, node);
+  for (const [node, { until }] of run.inFlight.kubeletWatches) await observeUntil(run, until, node);
 }
 
 /** Observes the running kubelets whose periods an earlier run has not finished. Throws as `watchKubelet`. */
 export async function resumeKubeletWatches(run: RunState): Promise<void> {
-  const { recordedHop: hop } = run.progress;
+  const hop = run.hopRecord.current;
   if (hop?.kind !== "kubernetes" || !hop.isUpgrade) return;
   for (const changed of hop.nodes.filter(({ patched }) => !patched?.isWatched)) {
     const isRunning = findMachine(changed, run.snapshot.nodes)?.kubeletVersion === hop.to;
@@ -57,7 +49,7 @@ export async function resumeKubeletWatches(run: RunState): Promise<void> {
 
 /** The first kubelet and the first worker go alone. So do all others if no rollback would undo a fault that has spread. */
 function mayOverlap(run: RunState, node: string): boolean {
-  const changed = run.progress.recordedHop?.nodes ?? [];
+  const changed = run.hopRecord.current?.nodes ?? [];
   if (!run.request.rollbackOnFailure || changed.some((each) => whyPatchStays(run, each)))
     return false;
   const isWorker = changed.some((each) => each.node === node && !each.isControlPlane);
@@ -68,10 +60,10 @@ function mayOverlap(run: RunState, node: string): boolean {
 /** Returns when the period ends. */
 async function openWatch(run: RunState, node: string, runningMs = 0): Promise<number> {
   const pods = await readPods(run, node);
-  const proven = provenTemplates(run).get(run.progress.recordedHop?.to ?? "");
+  const proven = run.waits.provenTemplates.get(run.hopRecord.current?.to ?? "");
   const { clock } = run.ports;
   const until = clock.now() + pacedMs(clock, watchDuration(pods, proven, runningMs));
-  openWatches(run).set(node, { pods, until });
+  run.inFlight.kubeletWatches.set(node, { pods, until });
   return until;
 }
 
@@ -95,17 +87,17 @@ async function observeUntil(run: RunState, until: number, node: string): Promise
   } finally {
     endWait();
   }
-  for (const [name, watch] of openWatches(run))
+  for (const [name, watch] of run.inFlight.kubeletWatches)
     if (watch.until <= until) await closeWatch(run, name, watch.pods);
 }
 
 async function closeWatch(run: RunState, node: string, pods: readonly PodFacts[]): Promise<void> {
-  const version = run.progress.recordedHop?.to ?? "";
-  openWatches(run).delete(node);
+  const version = run.hopRecord.current?.to ?? "";
+  run.inFlight.kubeletWatches.delete(node);
   // A node that was removed meanwhile has not shown that the kubelet works.
   if (await isDeleted(run.ports.kubernetes, node)) return;
   updatePatch(run, node, { kind: "kubelet", isWatched: true });
-  const proven = getOrCreate(provenTemplates(run), version, () => new Set<string>());
+  const proven = getOrCreate(run.waits.provenTemplates, version, () => new Set<string>());
   const remaining = new Set((await readPods(run, node)).map(({ uid }) => uid));
   for (const pod of pods) if (remaining.has(pod.uid)) proven.add(templateKey(pod));
 }

@@ -1,15 +1,15 @@
 import { redact } from "../../errors/redact";
 import { isFailing, isSameRegression, type Regression } from "../../model/regression";
 import { describeRegression } from "../../state/describe-run";
-import { perRun, type RunState } from "../run-state";
+import { jobCache, type RunState } from "../job/run-state";
 import { post } from "./run-messages";
 import { distinctWebhooks, type Notification } from "./webhooks";
 
-const announced = perRun(() => new Map<string, Regression>());
+const announced = jobCache(() => new Map<string, Regression>());
 
 /** A broken node fails many workloads at once. The run's error names the rest. */
 const maxPosted = 3;
-const posted = perRun(() => new Set<string>());
+const posted = jobCache(() => new Set<string>());
 
 export function hasAnnouncedRegression(run: RunState): boolean {
   return announced(run).size > 0;

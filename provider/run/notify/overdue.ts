@@ -1,31 +1,19 @@
 import { redact } from "../../errors/redact";
 import { describeWait, type ProgressEvent } from "../../model/progress-event";
 import { describeDuration } from "../../model/text";
-import { meanDurations } from "../run-result";
-import { perRun, type RunState } from "../run-state";
+import { timeOfDay } from "../../ports";
+import type { Absence } from "../owners/job-summary";
+import { meanDurations } from "../job/run-result";
+import type { RunState } from "../job/run-state";
+import { hasAnnouncedRegression } from "./announce-regression";
 import { post } from "./run-messages";
 import { distinctWebhooks } from "./webhooks";
-import { hasAnnouncedRegression } from "./announce-regression";
-import { timeOfDay } from "../../ports";
 
 /** Bounds of the time after which a node is due. A measured duration includes the drain, which can take hours. */
 const minExpectedMs = 2 * 60_000;
 const maxExpectedMs = 10 * 60_000;
 const graceMs = 4 * 60_000;
 const pollMs = 10_000;
-
-/** A node between the start of its shutdown and the end of its turn. */
-interface Absence {
-  readonly since: number;
-  isUp: boolean;
-  isInHook: boolean;
-  lastWait?: string;
-}
-
-const watches = perRun(() => ({
-  absences: new Map<string, Absence>(),
-  overdue: new Set<string>(),
-}));
 
 /** A copy of the run that follows its own progress events, and reports each node that is not verified in time. */
 export function withOverdueWatch(begun: RunState): RunState {
@@ -43,13 +31,13 @@ export function withOverdueWatch(begun: RunState): RunState {
 
 /** False while alerts may be real: after a node was overdue, during a regression, and in a retry that has not got past its failure. */
 export function areAlertsExpected(run: RunState): boolean {
-  if (watches(run).overdue.size > 0 || hasAnnouncedRegression(run)) return false;
+  if (run.summary.overdue.size > 0 || hasAnnouncedRegression(run)) return false;
   const { nodes, begun } = run.progress;
   return run.unresolved.failure === undefined || nodes.inFlight.size > 0 || begun.length > 0;
 }
 
 function follow(run: RunState, event: ProgressEvent): void {
-  const { absences } = watches(run);
+  const { absences } = run.summary;
   if (event.kind === "phase-started") {
     if (event.of === "node") followPhase(run, event.name, event.does);
     if (event.of === "cluster" && event.does === undefined) absences.clear();
@@ -65,7 +53,7 @@ function follow(run: RunState, event: ProgressEvent): void {
 }
 
 function followPhase(run: RunState, node: string, phase: string | undefined): void {
-  const { absences, overdue } = watches(run);
+  const { absences, overdue } = run.summary;
   if (phase === undefined) absences.delete(node);
   // The run has moved on to another node, so those whose turn has ended were only slow.
   if (phase === "drains" && !overdue.has(node)) {
@@ -77,7 +65,7 @@ function followPhase(run: RunState, node: string, phase: string | undefined): vo
 }
 
 function beginAbsence(run: RunState, node: string): void {
-  const { absences } = watches(run);
+  const { absences } = run.summary;
   if (absences.has(node)) return;
   const absence = { since: timeOfDay(run.ports.clock), isUp: false, isInHook: false };
   absences.set(node, absence);
@@ -86,7 +74,7 @@ function beginAbsence(run: RunState, node: string): void {
 
 async function watchAbsence(run: RunState, node: string, absence: Absence): Promise<void> {
   const { clock, reporter } = run.ports;
-  const { absences, overdue } = watches(run);
+  const { absences, overdue } = run.summary;
   const { address, role } = run.snapshot.nodes.find(({ name }) => name === node) ?? {};
   const kind = role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
   const measuredMs = meanDurations(run.progress.timings)[kind] ?? run.durations?.[kind] ?? 0;

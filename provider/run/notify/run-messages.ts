@@ -4,7 +4,7 @@ import { renderScreen } from "../../errors/screen";
 import { subjectsOf, type UpgradeError } from "../../errors/upgrade-error";
 import { isRebootOnly } from "../../model/plan";
 import type { HookMoment } from "../../model/request";
-import { perRun, type RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { deliverFailure, forgetFailures } from "./sent-failures";
 import {
   deliver,
@@ -14,15 +14,13 @@ import {
   type Webhook,
 } from "./webhooks";
 
-const deliveries = perRun((): Promise<unknown>[] => []);
-
 /** Sends a message of this run, without waiting for it. */
 export function post(
   run: RunState,
   webhook: Webhook,
   message: Omit<Notification, "cluster">,
 ): void {
-  deliveries(run).push(deliver(run.ports, webhook, { ...sender(run), ...message }));
+  run.summary.deliveries.push(deliver(run.ports, webhook, { ...sender(run), ...message }));
 }
 
 function sender({ clusterName, stack }: RunState): Pick<Notification, "cluster" | "stack"> {
@@ -35,7 +33,7 @@ export function notifyWebhook(run: RunState, webhook: Webhook, facts: HookFacts)
 
 /** Ends the notifications of a run that has succeeded. Never throws. */
 export async function finishNotifications(run: RunState): Promise<void> {
-  await Promise.all(deliveries(run));
+  await Promise.all(run.summary.deliveries);
   if (distinctWebhooks(run.request.hooks.afterRun).length > 0)
     await forgetFailures(run.sentFailures);
 }
@@ -50,13 +48,13 @@ export async function notifyFailure(
   const where = from === to ? `on ${to}` : `on the way from ${from} to ${to}`;
   const summary = `${describeRun(run)} stopped ${where}`;
   const text = redact(renderScreen(error.text, run.stack));
-  await Promise.all(deliveries(run));
+  await Promise.all(run.summary.deliveries);
   await deliverFailure(run.ports, distinctWebhooks(run.request.hooks.afterRun), {
     notification: { ...sender(run), ...facts, summary, error: text },
     identity: [to, error.code, ...subjectsOf(error)],
     sent: run.sentFailures,
     // A receiver that has heard of this run waits for its end.
-    isRequired: deliveries(run).length > 0 || run.progress.upgraded.size > 0,
+    isRequired: run.summary.deliveries.length > 0 || run.progress.upgraded.size > 0,
   });
 }
 

@@ -3,7 +3,7 @@ import type { AlertSilence } from "../../model/request";
 import { timeOfDay } from "../../ports";
 import type { ExternalRequest, ExternalResponse } from "../../ports/external";
 import { isRefusedByApiServer, sendRequest } from "../../ports/services";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 
 // Short, so that it expires soon after a run that was killed.
 const lengthMs = 600_000;

@@ -4,12 +4,12 @@ import { controlPlaneOf } from "../../model/snapshot";
 import { type ChangedNode, changedNodes } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
-import { continuedHop } from "../begun-hop";
-import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
-import { addressOf, locateNode } from "../follow-node";
-import type { RunState } from "../run-state";
-import { abortError } from "../stopping";
-import { type HopStage, isDowngraded, runsChange } from "./changed-nodes";
+import { continuedHop } from "../hop/begun-hop";
+import { reportRegression, reportWorking } from "../failure/regressions";
+import { locateNode } from "../connection/follow-node";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
+import { type HopStage, isDowngraded, runsChange } from "../hop/changed-nodes";
 import { lossError } from "./loss-error";
 import { isLossAllowed } from "./node-losses";
 import type { Selection, Signal, SignalReport } from "./signal";
@@ -30,9 +30,9 @@ const freshMs = 60_000;
  */
 export async function recordApiServer(run: RunState, node: Node): Promise<void> {
   if (node.role !== "controlplane" || controlPlaneOf(run.snapshot).length < 2) return;
-  const { apiServers } = run.progress;
+  const { apiServers } = run;
   const isSuspect =
-    findRegression(run, { signal, subject: node.name }) !== undefined ||
+    run.regressions.find({ signal, subject: node.name }) !== undefined ||
     changedServers(run, "under-way").some((changed) => changed.node === node.name);
   const doesRespond = !apiServers.isOutOfReach && (await responds(run, node));
   if (doesRespond || !isSuspect) apiServers.noteBeforeChange(node.name, doesRespond);
@@ -40,7 +40,7 @@ export async function recordApiServer(run: RunState, node: Node): Promise<void> 
 
 /** The control-plane nodes that run the hop's change. */
 function changedServers(run: RunState, stage: HopStage): readonly ChangedNode[] {
-  const { recordedHop } = run.progress;
+  const recordedHop = run.hopRecord.current;
   const hop = stage === "ending" ? recordedHop : continuedHop(run);
   if (hop === undefined) return [];
   const entries = hop.kind === "kubernetes" ? (hop.kubernetes?.controlPlane ?? []) : hop.nodes;
@@ -69,7 +69,7 @@ async function examine(
   run: RunState,
   entries: readonly ChangedNode[],
 ): Promise<readonly SignalReport[]> {
-  const { apiServers } = run.progress;
+  const { apiServers } = run;
   for (const changed of entries.toReversed()) {
     const node = run.snapshot.nodes.find(({ name }) => name === changed.node);
     if (node === undefined || !apiServers.isExpected(node.name)) continue;
@@ -80,7 +80,7 @@ async function examine(
       : await awaitResponse(run, node, regression);
     if (control !== undefined) return [toReport(run, changed, "needs-rollback")];
     // A machine that cannot reach the server has not seen an earlier failure end.
-    const known = findRegression(run, regression);
+    const known = run.regressions.find(regression);
     if (known !== undefined && apiServers.isOutOfReach && !isLossAllowed(run, loss))
       return [toReport(run, changed, "untested")];
     reportWorking(run, regression);
@@ -94,7 +94,7 @@ async function awaitResponse(
   node: Node,
   regression: Regression,
 ): Promise<Node | undefined> {
-  const { apiServers } = run.progress;
+  const { apiServers } = run;
   const passed = { kind: "passed", value: undefined } as const;
   let control: Node | undefined;
   const poll = async (): Promise<PollResult<undefined>> => {
@@ -107,7 +107,7 @@ async function awaitResponse(
     }
     // The checks of the nodes report one that is down or still starting.
     if (!(await isReady(run, node))) return passed;
-    reportRegression(run, findRegression(run, regression) ?? regression);
+    reportRegression(run, run.regressions.find(regression) ?? regression);
     return {
       kind: "waiting",
       reason: `it does not respond, although that of ${control.name} does`,
@@ -131,23 +131,23 @@ async function findControl(run: RunState, silent: Node): Promise<Node | undefine
 }
 
 async function isReady(run: RunState, node: Node): Promise<boolean> {
-  const status = await unlessPortError(run.ports.talos.machineStatus(addressOf(run, node)));
+  const status = await unlessPortError(run.ports.talos.machineStatus(run.addresses.of(node)));
   return status?.stage === "running" && status.ready;
 }
 
 async function responds(run: RunState, node: Node): Promise<boolean> {
   const { kubernetes, clock } = run.ports;
-  const address = addressOf(run, node);
+  const address = run.addresses.of(node);
   let result = await unlessPortError(kubernetes.probeApiServer(address));
   const current = result === undefined ? await locateNode(run, node) : address;
   if (current !== address) result = await unlessPortError(kubernetes.probeApiServer(current));
-  if (result === true) run.progress.apiServers.noteResponse(node.name, clock.now());
+  if (result === true) run.apiServers.noteResponse(node.name, clock.now());
   return result === true;
 }
 
 async function retest(run: RunState, regression: Regression): Promise<SignalReport | undefined> {
   if (regression.signal !== signal) return undefined;
-  const changed = changedNodes(run.progress.recordedHop).find(
+  const changed = changedNodes(run.hopRecord.current).find(
     ({ node, patched }) => node === regression.subject && patched?.kind !== "kubelet",
   );
   const node = run.snapshot.nodes.find(({ name }) => name === regression.subject);

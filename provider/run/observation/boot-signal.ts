@@ -2,24 +2,23 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { isSameMachine } from "../../model/node";
 import type { Evidence, Regression } from "../../model/regression";
 import { describeDuration } from "../../model/text";
-import { type KubernetesNodeFacts } from "../../ports";
+import type { KubernetesNodeFacts } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
-import { updateChangedNode } from "../begun-hop";
-import { findNode } from "../drain/cordon";
-import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
-import { readNodesWithRetry } from "../retried-reads";
-import type { RunState } from "../run-state";
-import { abortError } from "../stopping";
+import { clusterNow } from "../job/cluster-time";
+import { findNode } from "../cordon/cordon";
+import { reportRegression, reportWorking } from "../failure/regressions";
+import { isOverruled, overruleCommand, warnOverruled } from "../allow/overruling";
+import { readNodesWithRetry } from "../connection/retried-reads";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
 import {
   changingNodes,
   describeChange,
   type ObservedNode,
   observedNodes,
   unchangedNodes,
-} from "./changed-nodes";
+} from "../hop/changed-nodes";
 import type { Selection, Signal, SignalReport } from "./signal";
-import { isOverruled, overruleCommand, warnOverruled } from "../overruling";
-import { clusterNow } from "../cluster-time";
 
 /** A changed node must not reboot by itself. */
 export const bootSignal: Signal = { observe };
@@ -36,7 +35,7 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   if (changed.length === 0) return [];
   const needsWait = (observed: ObservedNode, nodes: Nodes): boolean =>
     hasRebooted(observed, nodes) ||
-    findRegression(run, { signal, subject: observed.node }) !== undefined;
+    run.regressions.find({ signal, subject: observed.node }) !== undefined;
   const watched = await readNodesWithRetry(run, { source: "watch" });
   if (!changed.some((observed) => needsWait(observed, watched))) return [];
   // The watch may lag.
@@ -81,12 +80,12 @@ function recordUnrequestedBoot(
   { node, verified }: ObservedNode,
   bootId: string,
 ): void {
-  updateChangedNode(run, node, { verified: { ...verified, bootId }, reversibleWith: undefined });
+  run.hopRecord.amendNode(node, { verified: { ...verified, bootId }, reversibleWith: undefined });
 }
 
 /** The first boot has lasted at most since the node's change. A fault that repeats shows again within twice that time. */
 function requiredUptimeMs(run: RunState, { node, before }: ObservedNode): number {
-  const recorded = findRegression(run, { signal, subject: node })?.steadyMs;
+  const recorded = run.regressions.find({ signal, subject: node })?.steadyMs;
   if (recorded !== undefined) return recorded;
   if (before === undefined) return maxStableMs;
   // The clock of the machine that recorded the change may be ahead.

@@ -16,16 +16,16 @@ import {
   restartCount,
 } from "../../workloads/pod";
 import { templateKey, workloadName } from "../../workloads/workload";
+import { clusterNow } from "../job/cluster-time";
 import { evictFailingPod } from "../drain/evict-failing";
-import type { RunState } from "../run-state";
-import { abortError } from "../stopping";
-import { unchangedNodes } from "./changed-nodes";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
+import { expectedStartMs } from "../workloads/start-times";
+import { unchangedNodes } from "../hop/changed-nodes";
 import { isPulling, maxBackoffMs } from "./lasting-faults";
 import { type Placement, setTaints, steerPodsAway, whyProtected } from "./move-pods";
 import { isOnItsWay, isTestedByRevert, type PodFault, usualStartMs } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
-import { expectedStartMs, knownStartMs } from "../workloads/start-times";
-import { clusterNow } from "../cluster-time";
 
 const intervalMs = 2_000;
 
@@ -177,7 +177,7 @@ interface Trial {
 /** Whether a ready pod has needed no longer than its predecessors. Pulls and volumes precede its start. */
 function hasStartedPromptly(run: RunState, pod: PodFacts): boolean {
   const startMs = (pod.readyChangedAt ?? 0) - (lastStartedAt(pod) ?? Infinity);
-  const usualMs = usualStartMs + (pod.probeFailureMs ?? 0) + 2 * knownStartMs(run, pod);
+  const usualMs = usualStartMs + (pod.probeFailureMs ?? 0) + 2 * run.workloads.knownStartMs(pod);
   return restartCount(pod) <= 1 && startMs <= usualMs;
 }
 
@@ -225,11 +225,11 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
   return { outcome: "untested", detail: `the test timed out: ${result.lastReason}` };
 }
 
-function works({ snapshot, progress }: RunState, { name, node }: PodFacts): TestResult {
+function works({ snapshot, hopRecord, progress }: RunState, { name, node }: PodFacts): TestResult {
   const observed = snapshot.nodes.find((each) => each.name === node)?.talosVersion;
   const version = progress.upgraded.get(node)?.to ?? observed ?? "";
   const isOfKubernetes =
-    progress.recordedHop?.kind === "kubernetes" || progress.restoredVersions.size > 0;
+    hopRecord.current?.kind === "kubernetes" || progress.restoredVersions.size > 0;
   const system = isOfKubernetes ? "" : `, which runs Talos ${version}`;
   const detail = `pod ${name} of the same template works on ${node}${system} without the change`;
   return { outcome: "works", detail };

@@ -1,24 +1,22 @@
-import type { UpgradeError } from "../../errors/upgrade-error";
 import type { Regression } from "../../model/regression";
 import { changedNodes } from "../../model/unresolved";
 import { createQueue } from "../../ports/waiting";
 import { withRetry } from "../../verify/wait-for";
-import { continuedHop, updateChangedNode } from "../begun-hop";
-import { findNode } from "../drain/cordon";
-import { isCleared, isConfirmed, judge } from "../failure/judge";
+import { continuedHop } from "../hop/begun-hop";
+import { findNode } from "../cordon/cordon";
 import { concludeRegression, reportRegression } from "../failure/regressions";
-import { hopPolicy } from "../hop-policy";
-import { listPodsWithRetry } from "../retried-reads";
-import { isReverting, perRun, type RunState } from "../run-state";
+import { hopPolicy } from "../hop/hop-policy";
+import { isCleared, isConfirmed, judge } from "../owners/judge";
+import { listPodsWithRetry } from "../connection/retried-reads";
+import { isReverting, jobCache, type RunState } from "../job/run-state";
 import { apiServerSignal, observeApiServer } from "./api-server-signal";
 import { bootSignal } from "./boot-signal";
-import { observedNodes, unobservedNodes } from "./changed-nodes";
+import { observedNodes, unobservedNodes } from "../hop/changed-nodes";
 import { endpointSignal } from "./endpoint-signal";
 import { lossSignal, observeLoss } from "./loss-signal";
 import { steerPodsAway } from "./move-pods";
 import { reportUnchecked } from "./node-losses";
 import { acceptPods } from "./pod-faults";
-import { acceptRestarts } from "./pod-history";
 import { toReports } from "./pod-regressions";
 import { findKnownFaults, podSignal } from "./pod-signal";
 import { pressureSignal } from "./pressure-signal";
@@ -34,24 +32,18 @@ const signals: readonly Signal[] = [
   endpointSignal,
 ];
 
-interface Memory {
-  /** Parallel workers take turns, so that a pod is tested once. */
-  readonly queue: ReturnType<typeof createQueue>;
-  /** Once one of them has met a regression, the others stop with the same error. */
-  error?: UpgradeError;
-}
-
-const memory = perRun((): Memory => ({ queue: createQueue() }));
+/** Parallel workers take turns, so that a pod is tested once. */
+const queue = jobCache(createQueue);
 
 /** Puts a node that has passed its verification under observation. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export async function startObservation(run: RunState, node: string): Promise<void> {
-  const recorded = run.progress.recordedHop?.nodes.flatMap(
+  const recorded = run.hopRecord.current?.nodes.flatMap(
     ({ verified }) => verified?.unhealthy ?? [],
   );
   const request = async (): Promise<void> => {
     const { bootId = "", systemUuid = "" } = (await findNode(run.ports.kubernetes, node)) ?? {};
     const unhealthy = await acceptPods(run, node, recorded ?? []);
-    updateChangedNode(run, node, {
+    run.hopRecord.amendNode(node, {
       verified: { bootId, systemUuid, unhealthy },
     });
   };
@@ -61,7 +53,8 @@ export async function startObservation(run: RunState, node: string): Promise<voi
 /** Call once a node's control plane has restarted. From then on, an exit of one of its components counts. */
 export async function acceptStaticPods(run: RunState, node: string): Promise<void> {
   const pods = await listPodsWithRetry(run, { node });
-  for (const pod of pods.filter(({ isMirror }) => isMirror)) acceptRestarts(run, pod);
+  for (const pod of pods.filter(({ isMirror }) => isMirror))
+    run.pods.acceptRestarts(pod, run.ports.clock.now());
 }
 
 /**
@@ -87,7 +80,7 @@ export function requirePodsHealthy(run: RunState, selection: Selection): Promise
 /** An earlier run may have ended before its hop's last comparison passed. The next hop would overwrite the way back. */
 export async function endEarlierObservation(run: RunState): Promise<void> {
   const isOtherHop = continuedHop(run) === undefined && hopPolicy(run).verifiesEarlierRunsFirst;
-  if (!isOtherHop || changedNodes(run.progress.recordedHop).length === 0) return;
+  if (!isOtherHop || changedNodes(run.hopRecord.current).length === 0) return;
   // An operator may have power-cycled the nodes before requesting a fixed release.
   await observeSignals(run, { stage: "ending" }, (signal) => signal !== bootSignal);
 }
@@ -95,7 +88,7 @@ export async function endEarlierObservation(run: RunState): Promise<void> {
 /** The last comparison of a hop. Throws as `requireChangedNodesHealthy`. */
 export async function endObservation(run: RunState): Promise<void> {
   await requireChangedNodesHealthy(run, { stage: "ending" });
-  if (run.progress.recordedHop?.kind !== "kubernetes")
+  if (run.hopRecord.current?.kind !== "kubernetes")
     reportUnchecked(run, observedNodes(run, "ending"));
 }
 
@@ -140,7 +133,7 @@ export async function retestRegression(
 }
 
 export function hasMetRegression(run: RunState): boolean {
-  return memory(run).error !== undefined;
+  return run.regressions.error !== undefined;
 }
 
 function observeSignals(
@@ -148,14 +141,14 @@ function observeSignals(
   selection: Selection,
   isDue: (signal: Signal) => boolean,
 ): Promise<void> {
-  return memory(run).queue(async () => {
-    const { error } = memory(run);
+  return queue(run)(async () => {
+    const { error } = run.regressions;
     if (error !== undefined) throw error;
     if (isReverting(run)) return;
     for (const node of unobservedNodes(run)) await startObservation(run, node);
     // A kubelet changes neither the boot nor the devices of its node.
     const relevant =
-      run.progress.recordedHop?.kind === "kubernetes"
+      run.hopRecord.current?.kind === "kubernetes"
         ? [apiServerSignal, pressureSignal, podSignal]
         : signals;
     for (const signal of relevant)
@@ -170,7 +163,7 @@ async function requireCleared(run: RunState, reports: readonly SignalReport[]): 
   const error = confirmed?.toError("confirmed") ?? remaining[0]?.toError("open");
   if (error === undefined) return;
   for (const report of remaining) concludeRegression(run, report);
-  memory(run).error ??= error;
+  run.regressions.error ??= error;
   if (confirmed !== undefined) {
     // The other remedies wait until no node is in flight.
     const avoided = new Set(remaining.flatMap((report) => judge(report).avoided));

@@ -2,10 +2,10 @@ import type { Evidence, Regression } from "../../model/regression";
 import type { ChangedNode } from "../../model/unresolved";
 import type { KubernetesEndpoint } from "../../ports/endpoints";
 import { waitFor } from "../../verify/wait-for";
-import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
-import type { RunState } from "../run-state";
-import { abortError } from "../stopping";
-import { observedNodes } from "./changed-nodes";
+import { reportRegression, reportWorking } from "../failure/regressions";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
+import { observedNodes } from "../hop/changed-nodes";
 import { lossError } from "./loss-error";
 import { isLossAllowed } from "./node-losses";
 import type { Selection, Signal, SignalReport } from "./signal";
@@ -31,7 +31,7 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
       impact: "cluster",
       evidence: { withChange: "fails", withoutChange: "untested" },
     };
-    const known = findRegression(run, failing);
+    const known = run.regressions.find(failing);
     const hasWorked =
       known !== undefined ||
       endpoint.workedAtStart ||
@@ -50,9 +50,7 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
 
 async function retest(run: RunState, regression: Regression): Promise<SignalReport | undefined> {
   const endpoint = run.endpoints?.find(({ name }) => name === regression.subject);
-  const suspect = run.progress.recordedHop?.nodes.find(({ node }) =>
-    regression.nodes.includes(node),
-  );
+  const suspect = run.hopRecord.current?.nodes.find(({ node }) => regression.nodes.includes(node));
   if (regression.signal !== signal || endpoint === undefined || suspect === undefined)
     return undefined;
   // An earlier node may be the one that the endpoint needs, so a failure does not clear the change.

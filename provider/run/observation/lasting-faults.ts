@@ -6,8 +6,8 @@ import { callFailedError, type PollResult, retryTimeoutMs, waitFor } from "../..
 import { isStalled } from "../../workloads/failing-pods";
 import { type PodFacts, restartCount } from "../../workloads/pod";
 import { templateKey, workloadName } from "../../workloads/workload";
-import type { RunState } from "../run-state";
-import { abortError } from "../stopping";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
 import {
   deadlineMsOf,
   describeFault,
@@ -20,7 +20,7 @@ import { historyOf, unchangedMs } from "./pod-history";
 import { pollPods } from "./pod-regressions";
 import type { Selection } from "./signal";
 import { isOnlyApiServer } from "../failure/only-api-server";
-import { unlessComponentFailed } from "../kubernetes/failed-components";
+import { unlessComponentFailed } from "../control-plane/failed-components";
 
 const intervalMs = 2_000;
 /** Just over the kubelet's longest backoff. A pod that was waiting for another has been started again by then. */

@@ -1,15 +1,14 @@
 import { type Fields, fieldsOf, listOf } from "../../model/fields";
+import { isSelected } from "../../model/kubernetes-objects";
+import type { Evidence } from "../../model/regression";
 import type { ChangedNode } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import { evaluateNetwork, type NetworkEvidence } from "../../verify/pod-network";
-import type { RunState } from "../run-state";
+import type { PodFacts } from "../../workloads/pod";
+import type { RunState } from "../job/run-state";
+import { runsChange, unchangedNodes } from "../hop/changed-nodes";
 import { earlierControls, probeControls } from "./network-paths";
 import { describeProbe, isNetworkUnproven, type NodeLoss } from "./node-losses";
-import { isSelected } from "../../model/kubernetes-objects";
-import type { PodFacts } from "../../workloads/pod";
-import { runsChange, unchangedNodes } from "./changed-nodes";
-import type { Evidence } from "../../model/regression";
-import { findRegression } from "../failure/regressions";
 import { readInventory } from "./read-inventory";
 
 /** What is known of a lasting loss without the change. */
@@ -26,7 +25,7 @@ export async function readLossControl(
   loss: NodeLoss,
 ): Promise<LossControl> {
   if (!runsChange(run, changed)) return untested;
-  const known = findRegression(run, { signal: loss.signal, subject: changed.node });
+  const known = run.regressions.find({ signal: loss.signal, subject: changed.node });
   if (known?.evidence.withoutChange === "works")
     return { withoutChange: "works", detail: "an earlier run has traced it to the change" };
   if (loss.network !== undefined) return probeOtherPaths(run, changed, loss.network);
@@ -74,14 +73,14 @@ async function probeOtherPaths(
 }
 
 async function readPolicies(
-  { ports, progress }: RunState,
+  { ports, hopRecord }: RunState,
   { namespace, labels }: PodFacts,
 ): Promise<NetworkEvidence["policies"][number]> {
   const selection = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", namespace };
   const policies = await unlessPortError(ports.kubernetes.objects(selection));
   if (policies === undefined) return "unreadable";
   const hopStart = Math.min(
-    ...(progress.recordedHop?.nodes.flatMap(({ before }) => before?.at ?? []) ?? []),
+    ...(hopRecord.current?.nodes.flatMap(({ before }) => before?.at ?? []) ?? []),
   );
   const selecting = policies.filter(({ spec }) =>
     isSelected(fieldsOf(fieldsOf(spec)["podSelector"]), labels),

@@ -1,8 +1,8 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { AcceptableLoss, ChangedNode } from "../../model/unresolved";
-import type { RunState } from "../run-state";
-import { describeChange, runsChange } from "./changed-nodes";
-import { overruleCommand } from "../overruling";
+import type { RunState } from "../job/run-state";
+import { describeChange, runsChange } from "../hop/changed-nodes";
+import { overruleCommand } from "../allow/overruling";
 
 interface LastingLoss {
   readonly changed: ChangedNode;

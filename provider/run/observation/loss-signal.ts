@@ -1,25 +1,22 @@
-import { getOrCreate } from "../../model/memoize";
 import { isSameMachine } from "../../model/node";
 import { type Evidence, lossSignals, type Regression } from "../../model/regression";
 import type { ChangedNode, NodeBaseline } from "../../model/unresolved";
 import { PortError, unlessPortError } from "../../ports";
 import { requestLimiter } from "../../ports/requests";
 import { type NoAnswer, type PollResult, waitFor, withRetry } from "../../verify/wait-for";
-import { updateChangedNode } from "../begun-hop";
-import { clusterNow } from "../cluster-time";
-import { findNode } from "../drain/cordon";
-import { isCleared, isConfirmed } from "../failure/judge";
-import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
-import { addressOf } from "../follow-node";
-import { isReverting, isRolledBack, perRun, type RunState } from "../run-state";
-import { abortError } from "../stopping";
+import { clusterNow } from "../job/cluster-time";
+import { findNode } from "../cordon/cordon";
+import { reportRegression, reportWorking } from "../failure/regressions";
+import { isCleared, isConfirmed } from "../owners/judge";
+import { isReverting, isRolledBack, jobCache, type RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
 import {
   changingNodes,
   isDowngraded,
   isReplaced,
   observedNodes,
   runsChange,
-} from "./changed-nodes";
+} from "../hop/changed-nodes";
 import { readLossControl } from "./loss-controls";
 import { lossError } from "./loss-error";
 import { listKnownTargets } from "./network-paths";
@@ -54,13 +51,7 @@ const nodesPerRound = 3;
 /** Probes that hang must leave connections for the renewal of the Lease. */
 const concurrentNodes = 3;
 
-const memory = perRun(() => ({
-  /** When each node was last compared. */
-  comparedAt: new Map<string, number>(),
-  /** When each baseline was first compared in this run, which follows the boot if this run has changed the node. */
-  firstComparedAt: new Map<string, number>(),
-  limit: requestLimiter(concurrentNodes),
-}));
+const limit = jobCache(() => requestLimiter(concurrentNodes));
 
 /** A changed node that can be compared. */
 interface Subject extends ChangedNode {
@@ -82,7 +73,7 @@ export function observeLoss(
   node: string,
   address?: string,
 ): Promise<readonly SignalReport[]> {
-  const changed = run.progress.recordedHop?.nodes.filter((each) => each.node === node) ?? [];
+  const changed = run.hopRecord.current?.nodes.filter((each) => each.node === node) ?? [];
   const subjects = subjectsOf(run, changed).map((each) => ({
     ...each,
     address: address ?? each.address,
@@ -95,14 +86,17 @@ export function observeLoss(
  * network yet is compared as soon as it has a pod.
  */
 async function observe(run: RunState, { stage }: Selection): Promise<readonly SignalReport[]> {
-  const { comparedAt } = memory(run);
-  const lastTime = ({ node }: Subject): number => comparedAt.get(node) ?? 0;
+  const { comparisons } = run;
+  const lastTime = ({ node }: Subject): number => comparisons.lastComparedAt(node) ?? 0;
   const all = subjectsOf(run, observedNodes(run, stage)).toSorted(
     (a, b) => lastTime(a) - lastTime(b),
   );
   const due: Subject[] = [];
   for (const [index, subject] of all.entries()) {
-    const isItsTurn = stage === "ending" || index < nodesPerRound || !comparedAt.has(subject.node);
+    const isItsTurn =
+      stage === "ending" ||
+      index < nodesPerRound ||
+      comparisons.lastComparedAt(subject.node) === undefined;
     if (isItsTurn || (await canShowNetwork(run, subject))) due.push(subject);
   }
   return examineAll(run, due);
@@ -122,7 +116,7 @@ function subjectsOf(run: RunState, changed: readonly ChangedNode[]): readonly Su
     if (before === undefined || live === undefined) return [];
     if (isDowngraded(run, each)) return [];
     if (!run.progress.upgraded.has(each.node) && isReplaced(each, live)) return [];
-    return { ...each, before, address: addressOf(run, live) };
+    return { ...each, before, address: run.addresses.of(live) };
   });
 }
 
@@ -169,7 +163,7 @@ async function examine(run: RunState, subject: Subject): Promise<readonly Case[]
     `${node}: its pod network is no longer checked, because a NetworkPolicy has changed and ${loss.symptom}`,
   );
   const withoutNetwork = { ...before, network: undefined };
-  updateChangedNode(run, node, { before: withoutNetwork });
+  run.hopRecord.amendNode(node, { before: withoutNetwork });
   return examine(run, { ...subject, before: withoutNetwork });
 }
 
@@ -213,7 +207,7 @@ async function awaitComparison(run: RunState, subject: Subject): Promise<Compari
     if (isIntact(last, loss) || clock.now() - since >= limitMs)
       return { kind: "passed", value: undefined };
     const seen = toRegression(subject, loss, { withChange: "fails", withoutChange: "untested" });
-    reportRegression(run, findRegression(run, seen) ?? seen, since);
+    reportRegression(run, run.regressions.find(seen) ?? seen, since);
     return { kind: "waiting", reason: loss.symptom };
   };
   await waitFor(run.ports, {
@@ -266,16 +260,14 @@ function graceMs(
   }
   if (signal !== "pod-network" || upgraded === undefined) return lateLossMs;
   // A node without pods has passed its verification before its network had to work.
-  const bootedAt = memory(run).firstComparedAt.get(before.bootId) ?? since;
+  const bootedAt = run.comparisons.firstComparedAt(before) ?? since;
   return Math.max(lateLossMs, bootedAt + convergenceMs - since);
 }
 
 function compare(run: RunState, subject: Subject): Promise<Comparison> {
   const { node, before } = subject;
-  const { comparedAt, limit } = memory(run);
-  getOrCreate(memory(run).firstComparedAt, before.bootId, () => run.ports.clock.now());
-  comparedAt.set(node, run.ports.clock.now());
-  return limit(() => compareSameMachine(run, subject));
+  run.comparisons.noteComparison(node, before, run.ports.clock.now());
+  return limit(run)(() => compareSameMachine(run, subject));
 }
 
 /** Since the last snapshot, another machine may have taken the node's name. */

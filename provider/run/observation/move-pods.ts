@@ -11,9 +11,9 @@ import { needsEviction, type PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
 import { liveScheduler } from "../drain/assess";
 import { evictFailingPod } from "../drain/evict-failing";
-import { removeTaints } from "../drain/taints";
-import type { RunState } from "../run-state";
-import { changingNodes, unchangedNodes } from "./changed-nodes";
+import { removeTaints } from "../cordon/taints";
+import type { RunState } from "../job/run-state";
+import { changingNodes, unchangedNodes } from "../hop/changed-nodes";
 
 const intervalMs = 2_000;
 

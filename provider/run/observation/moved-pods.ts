@@ -1,50 +1,35 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { getOrCreate } from "../../model/memoize";
 import { groupBy, listed, nameOf } from "../../model/text";
 import { pacedMs, unlessPortError } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
 import { templateKey, workloadKey, workloadOf } from "../../workloads/workload";
-import { isReverting, perRun, type RunState } from "../run-state";
-import { abortError } from "../stopping";
+import type { TurnState } from "../owners/turns";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
+import { excuseOf } from "../workloads/excuses";
 import { storeBaselines } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
-import { observedNodes } from "./changed-nodes";
+import { observedNodes } from "../hop/changed-nodes";
+import { requirePodsHealthy } from "./detect-regressions";
 import { maxBackoffMs } from "./lasting-faults";
 import { readPlacement } from "./move-pods";
-import { requirePodsHealthy } from "./detect-regressions";
 import {
   deadlineMsOf,
   describeFault,
   hasCrashed,
-  isExempt,
   isOnItsWay,
   type PodFault,
   type PodObservation,
 } from "./pod-faults";
 import { unchangedMs } from "./pod-history";
 import { byTemplate, pollPods } from "./pod-regressions";
-import { minSteadyMs } from "./pod-symptoms";
 import { isWatching } from "./watch-pods";
-import { wasHealthy } from "./working-templates";
 
-/** What the drain of one node has seen in one hop. */
-interface DrainMemory {
-  /** How often each template has returned the node to service. */
-  readonly interruptions: Map<string, number>;
-  /** The UIDs of its pods whose siblings all fail on changed nodes. */
-  lastWorking: ReadonlySet<string>;
-  listedAt: number;
-}
-
-const drains = perRun(() => new Map<string, DrainMemory>());
-
-function memoryOf(run: RunState, drained: string): DrainMemory {
-  return getOrCreate(drains(run), `${drained} ${run.plannedHop?.to ?? ""}`, () => ({
-    interruptions: new Map(),
-    lastWorking: new Set(),
-    listedAt: run.ports.clock.now(),
-  }));
+/** The turn of the node that is drained. */
+interface Drain extends Pick<TurnState, "node" | "drain"> {
+  readonly run: RunState;
 }
 
 /** A pod that recovers each time the node returns to service fails because of the drain. */
@@ -64,9 +49,11 @@ function isDisplaced(run: RunState, pod: PodFacts, drained: string): boolean {
 }
 
 /** The pods of the node's workloads. The faults also include any crash that no other node's absence can explain. */
-async function observeMovedPods(run: RunState, drained: string): Promise<PodObservation> {
+async function observeMovedPods(turn: Drain): Promise<PodObservation> {
+  const { run } = turn;
+  const drained = turn.node.name;
   const { pods, faults, hosts, observed } = await pollPods(run, "under-way");
-  const { interruptions } = memoryOf(run, drained);
+  const { interruptions } = turn.drain;
   const isOnlyDrain = [...run.progress.nodes.inFlight].every((node) => node === drained);
   const isRelevant = (fault: PodFault): boolean => {
     const { pod } = fault;
@@ -79,13 +66,16 @@ async function observeMovedPods(run: RunState, drained: string): Promise<PodObse
 }
 
 /** Undefined if no pod can have moved to a changed node, if it is too early to list again, or if that fails. */
-async function observeIfDue(run: RunState, drained: string): Promise<PodObservation | undefined> {
+async function observeIfDue(turn: Drain): Promise<PodObservation | undefined> {
+  const { run } = turn;
+  const drained = turn.node.name;
   if (!hasOtherChangedNode(run, drained)) return undefined;
-  const memory = memoryOf(run, drained);
+  const memory = turn.drain;
   const now = run.ports.clock.now();
+  memory.listedAt ??= now;
   if (!isWatching(run, drained) && now - memory.listedAt < listIntervalMs) return undefined;
   memory.listedAt = now;
-  return unlessPortError(observeMovedPods(run, drained));
+  return unlessPortError(observeMovedPods(turn));
 }
 
 /** The faults of the node's workloads that have used up their time. */
@@ -101,15 +91,14 @@ function overdueFaults(
  * Call in each poll of a drain. It keeps the last working replicas on the node, and returns the error that interrupts the
  * drain if one of the node's workloads keeps failing on a changed node.
  */
-export async function guardMovedPods(
-  run: RunState,
-  drained: string,
-): Promise<UpgradeError | undefined> {
-  const observation = await observeIfDue(run, drained);
+export async function guardMovedPods(turn: Drain): Promise<UpgradeError | undefined> {
+  const { run } = turn;
+  const drained = turn.node.name;
+  const observation = await observeIfDue(turn);
   if (observation === undefined) return undefined;
-  memoryOf(run, drained).lastWorking = findLastWorking(observation);
+  turn.drain.lastWorking = findLastWorking(observation);
   const overdue = overdueFaults(run, drained, observation);
-  countInterruption(run, drained, overdue);
+  countInterruption(turn, overdue);
   return overdue[0] && failingPodError(overdue[0]);
 }
 
@@ -118,13 +107,15 @@ function failingPodError({ pod }: PodFault): UpgradeError {
   return new UpgradeError("CHANGED_NODE_UNHEALTHY", { values });
 }
 
-async function hasFailingMovedPod(run: RunState, node: string): Promise<boolean> {
-  const observation = await observeIfDue(run, node);
+async function hasFailingMovedPod(turn: Drain): Promise<boolean> {
+  const { run } = turn;
+  const node = turn.node.name;
+  const observation = await observeIfDue(turn);
   return observation !== undefined && overdueFaults(run, node, observation).length > 0;
 }
 
-function countInterruption(run: RunState, drained: string, faults: readonly PodFault[]): void {
-  const { interruptions } = memoryOf(run, drained);
+function countInterruption(turn: Drain, faults: readonly PodFault[]): void {
+  const { interruptions } = turn.drain;
   for (const template of byTemplate(faults).keys())
     interruptions.set(template, (interruptions.get(template) ?? 0) + 1);
 }
@@ -143,11 +134,6 @@ function findLastWorking({ pods, faults }: PodObservation): ReadonlySet<string> 
   return new Set(last);
 }
 
-/** Whether the drain must leave the pod until its replacements on the changed nodes work, or are tested. */
-export function isLastWorkingReplica(run: RunState, { node, uid }: PodFacts): boolean {
-  return !isReverting(run) && memoryOf(run, node).lastWorking.has(uid);
-}
-
 /** By default, a surge gives up on a Deployment at the pod's deadline, so the drain ends a little earlier. */
 const shareOfDeadline = 0.9;
 
@@ -162,14 +148,16 @@ function isOverdue(run: RunState, fault: PodFault): boolean {
  *
  * @throws UpgradeError RUN_STOPPED, LEASE_LOST, CLUSTER_CALL_FAILED.
  */
-export async function awaitMovedPods(run: RunState, drained: string): Promise<boolean> {
+export async function awaitMovedPods(turn: Drain): Promise<boolean> {
+  const { run } = turn;
+  const drained = turn.node.name;
   if (!hasOtherChangedNode(run, drained)) return true;
   const { clock } = run.ports;
   const { recoveryMs } = run.request.timeouts;
   const started = clock.now();
   let awaited: readonly PodFault[] = [];
   const poll = async (): Promise<PollResult<boolean>> => {
-    const observation = await observeMovedPods(run, drained);
+    const observation = await observeMovedPods(turn);
     awaited = awaitedPods(run, observation);
     if (awaited.length === 0 || (await needsDrainedNode(run, drained, observation)))
       return { kind: "passed", value: true };
@@ -196,14 +184,14 @@ export async function awaitMovedPods(run: RunState, drained: string): Promise<bo
   });
   // A slow pod may need the node's afterNode command. The wait after the reboot gives it more time.
   const haveStarted = result.kind === "passed" ? result.value : isOnlySlow();
-  if (!haveStarted) countInterruption(run, drained, awaited);
+  if (!haveStarted) countInterruption(turn, awaited);
   return haveStarted;
 }
 
 /** One pod that has stayed ready on a changed node is enough for the others of its template that are still starting. */
 function awaitedPods(run: RunState, { pods, faults, hosts }: PodObservation): readonly PodFault[] {
   const ready = pods.filter(
-    (pod) => pod.ready && hosts.has(pod.node) && wasHealthy(run, pod) && !isExempt(run, pod),
+    (pod) => pod.ready && hosts.has(pod.node) && excuseOf(run, pod) === undefined,
   );
   const steady = ready.filter(
     (pod) => unchangedMs(run, pod) >= pacedMs(run.ports.clock, minSteadyMs),
@@ -241,13 +229,15 @@ async function needsDrainedNode(
  *
  * @throws UpgradeError as `requireChangedNodesHealthy`.
  */
-export async function testMovedPods(run: RunState, drained: string): Promise<void> {
+export async function testMovedPods(turn: Drain): Promise<void> {
+  const { run } = turn;
+  const drained = turn.node.name;
   // After a kill, the next run must wait for these pods, and not take them for broken before.
   await storeBaselines(run, [drained]);
   const includes = (pod: PodFacts): boolean =>
     run.progress.nodes.inFlight.size === 0 || isDisplaced(run, pod, drained);
   await requirePodsHealthy(run, { stage: "under-way", includes });
-  memoryOf(run, drained).lastWorking = new Set();
+  turn.drain.lastWorking = new Set();
 }
 
 /**
@@ -255,9 +245,11 @@ export async function testMovedPods(run: RunState, drained: string): Promise<voi
  *
  * @throws UpgradeError as `requireChangedNodesHealthy` and `requireRecovery`.
  */
-export async function requireEvictedWorkloads(run: RunState, node: string): Promise<void> {
-  const endsEarly = (): Promise<boolean> => hasFailingMovedPod(run, node);
+export async function requireEvictedWorkloads(turn: Drain): Promise<void> {
+  const { run } = turn;
+  const node = turn.node.name;
+  const endsEarly = (): Promise<boolean> => hasFailingMovedPod(turn);
   if ((await requireRecovery(run, [node], "NODE_HAS_LESS", { endsEarly })) === "recovered") return;
-  await testMovedPods(run, node);
+  await testMovedPods(turn);
   await requireRecovery(run, [node]);
 }

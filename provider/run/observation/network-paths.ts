@@ -6,21 +6,19 @@ import { unlessPortError } from "../../ports";
 import type { Direction, NetworkPath, Probe } from "../../verify/pod-network";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
-import { findRegression } from "../failure/regressions";
-import { addressOf, locateNode } from "../follow-node";
-import { perRun, type RunState } from "../run-state";
-import { unchangedNodes } from "./changed-nodes";
-import { isExempt } from "./pod-faults";
+import { locateNode } from "../connection/follow-node";
+import { exemptionOf } from "../owners/excuse";
+import { jobCache, type RunState } from "../job/run-state";
+import { unchangedNodes } from "../hop/changed-nodes";
 
 // These bound the requests for one node, in a cluster of any size.
 const maxPods = 4;
 const maxServers = 2;
 
-const memory = perRun(() => ({
+const memory = jobCache(() => ({
   /** Templates that did not respond before a change, usually because of a network policy. They are tried last. */
   blocked: new Set<string>(),
-  /** What was measured before the latest drain. */
-  latest: [] as readonly Probe[],
+
   isForbidden: false,
 }));
 
@@ -47,7 +45,7 @@ export async function measureNetwork(
     const pods = role === "worker" ? own : onePerNode(run, onWorkers);
     probes.push(...(await sendProbes(run, pathsBetween([""], pods))));
   }
-  memory(run).latest = probes;
+  run.comparisons.latestProbes = probes;
   memory(run).isForbidden ||= probes.some(({ result }) => result === "forbidden");
   for (const { pod, result } of probes)
     if (result === "unreachable") memory(run).blocked.add(templateKey(pod));
@@ -112,7 +110,7 @@ async function probeOtherPods(
   node: string,
   servers: readonly string[],
 ): Promise<readonly Probe[]> {
-  const known = findRegression(run, { signal: "pod-network", subject: node });
+  const known = run.regressions.find({ signal: "pod-network", subject: node });
   if (known?.evidence.withChange !== "keeps-failing") return [];
   const pods = choosePods(run, await listTargets(run, node), templateKey);
   const probes = await sendProbes(run, pathsBetween(servers, pods));
@@ -161,7 +159,7 @@ export function earlierControls(
   failed: readonly Probe[],
 ): readonly Probe[] {
   const unchanged = unchangedNodes(run);
-  return memory(run).latest.filter(
+  return run.comparisons.latestProbes.filter(
     ({ server, pod }) =>
       pod.node !== node &&
       unchanged.includes(pod.node) &&
@@ -176,9 +174,9 @@ function sendProbes(run: RunState, paths: readonly NetworkPath[]): Promise<Probe
     const server =
       servers.length > 1 ? servers.find(({ name }) => name === path.server) : undefined;
     const { kubernetes, clock } = run.ports;
-    const { apiServers } = run.progress;
+    const { apiServers } = run;
     const result = await unlessPortError(
-      kubernetes.probePod(path.pod, server && addressOf(run, server)),
+      kubernetes.probePod(path.pod, server && run.addresses.of(server)),
     );
     if (result !== undefined && result !== "unknown" && path.server !== "")
       apiServers.noteResponse(path.server, clock.now());
@@ -212,7 +210,7 @@ function isRemote(run: RunState, { server, pod }: NetworkPath): boolean {
 
 /** A node that is down for its upgrade, has failed or awaits its repair says nothing about the other end of a path. */
 function isUsable(
-  { progress: { nodes, recordedHop: hop, upgraded }, snapshot }: RunState,
+  { progress: { nodes, upgraded }, hopRecord: { current: hop }, snapshot }: RunState,
   node: string,
 ): boolean {
   if (nodes.statusOf(node) !== "in-service") return false;
@@ -232,7 +230,10 @@ function otherServers(run: RunState, excluded: readonly string[]): readonly stri
 
 async function listTargets(run: RunState, node?: string): Promise<readonly PodFacts[]> {
   const pods = await run.ports.kubernetes.listPods({ node }, "watch");
-  return pods.filter((pod) => pod.httpProbe !== undefined && isServing(pod) && !isExempt(run, pod));
+  return pods.filter(
+    (pod) =>
+      pod.httpProbe !== undefined && isServing(pod) && exemptionOf(run.request, pod) === undefined,
+  );
 }
 
 /** The pods on these nodes that are expected to respond. Throws PortError. */
@@ -246,8 +247,8 @@ export async function listKnownTargets(
 }
 
 /** The templates whose pods have responded to another node. One that was measured on a drained node may now run on a changed one. */
-function knownTemplates({ progress }: RunState): ReadonlySet<string> {
-  const recorded = progress.recordedHop?.nodes.flatMap(({ before }) => before ?? []) ?? [];
+function knownTemplates({ hopRecord, progress }: RunState): ReadonlySet<string> {
+  const recorded = hopRecord.current?.nodes.flatMap(({ before }) => before ?? []) ?? [];
   const baselines = [...recorded, ...progress.nodeBaselines.values()];
   return new Set(baselines.flatMap(({ network }) => network?.templates ?? []));
 }

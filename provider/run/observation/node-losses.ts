@@ -12,10 +12,9 @@ import {
   summarizeProbes,
 } from "../../verify/pod-network";
 import { withRetry } from "../../verify/wait-for";
-import { clusterNow } from "../cluster-time";
-import { findRegression } from "../failure/regressions";
-import { isOverruled } from "../overruling";
-import { perRun, type RunState } from "../run-state";
+import { clusterNow } from "../job/cluster-time";
+import { isOverruled } from "../allow/overruling";
+import { jobCache, type RunState } from "../job/run-state";
 import { isProxyForbidden, measureNetwork, probeNetwork } from "./network-paths";
 import { readInventory } from "./read-inventory";
 
@@ -37,12 +36,7 @@ export interface Comparison {
   readonly noAnswer?: string | undefined;
 }
 
-/** The first two sets hold the `bootId` of baselines, which differs in each hop. */
-const memory = perRun(() => ({
-  networkChecked: new Set<string>(),
-  inventoryChecked: new Set<string>(),
-  reported: new Set<string>(),
-}));
+const reportedLines = jobCache(() => new Set<string>());
 
 /** What the node lacked of its baseline when it was last compared. */
 export function recordedLoss(
@@ -50,7 +44,7 @@ export function recordedLoss(
   node: string,
 ): (Regression & { readonly signal: LossSignal }) | undefined {
   for (const signal of lossSignals) {
-    const regression = findRegression(run, { signal, subject: node });
+    const regression = run.regressions.find({ signal, subject: node });
     if (regression !== undefined) return { ...regression, signal };
   }
   return undefined;
@@ -58,13 +52,13 @@ export function recordedLoss(
 
 /** Reads what the node is compared with after its change. Call before its drain. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export async function recordNodeBaseline(run: RunState, node: Node): Promise<void> {
-  const { ports, progress } = run;
-  const earlier = progress.recordedHop?.nodes.find((each) => each.node === node.name);
+  const { ports, hopRecord, progress } = run;
+  const earlier = hopRecord.current?.nodes.find((each) => each.node === node.name);
   // A change that repairs the node must bring back what it has lost. A node that a killed run has drained shows less.
   const isKept =
     recordedLoss(run, node.name) !== undefined || earlier?.before?.bootId === node.bootId;
   const hasCausedPressure =
-    findRegression(run, { signal: "node-pressure", subject: node.name }) !== undefined;
+    run.regressions.find({ signal: "node-pressure", subject: node.name }) !== undefined;
   const before = (isKept ? earlier?.before : undefined) ?? {
     pressure: hasCausedPressure ? undefined : node.pressure,
     endpoints: run.endpoints?.filter(({ workedAtStart }) => workedAtStart).map(({ name }) => name),
@@ -99,7 +93,7 @@ export async function completeNodeBaseline(run: RunState, node: Node): Promise<v
 
 /** Whether `allow` accepts this kind of loss in this upgrade, or with the version of the current hop. */
 export function isLossAllowed(run: RunState, signal: AcceptableLoss): boolean {
-  const entry = acceptLossEntry(signal, run.progress.recordedHop?.to ?? "");
+  const entry = acceptLossEntry(signal, run.hopRecord.current?.to ?? "");
   return isOverruled(run, signal) || run.request.acceptedLosses?.includes(entry) === true;
 }
 
@@ -128,8 +122,8 @@ export async function compareNode(
   const isNetworkIntact = network === "intact";
   const isInventoryIntact = losses.length === 0 && unchecked.length === 0;
   if (isNetworkIntact && !before.network?.usesEndpoint)
-    memory(run).networkChecked.add(before.bootId);
-  if (isInventoryIntact) memory(run).inventoryChecked.add(before.bootId);
+    run.comparisons.noteIntact("network", before);
+  if (isInventoryIntact) run.comparisons.noteIntact("inventory", before);
   const loss = typeof network === "string" ? losses[0] : network;
   const noAnswer = unanswered.length === 0 || (await isDown(run, name)) ? undefined : unanswered[0];
   return { loss, isNetworkIntact, isInventoryIntact, noAnswer };
@@ -175,16 +169,17 @@ export function describeProbe({ server, pod, result }: Probe): string {
 /** Whether no pod has shown yet that the node's network still works, although one did before. */
 export function isNetworkUnproven(run: RunState, { before }: ChangedNode): boolean {
   const hadPaths = before?.network !== undefined && before.network.templates.length > 0;
-  return hadPaths && !memory(run).networkChecked.has(before.bootId);
+  return hadPaths && !run.comparisons.wasIntact("network", before);
 }
 
 /** Names, in one line, what this run could not compare on the changed nodes. */
 export function reportUnchecked(run: RunState, changed: readonly ChangedNode[]): void {
-  const { networkChecked, inventoryChecked } = memory(run);
-  const missingIn = (checked: ReadonlySet<string>): readonly string[] =>
-    changed.filter(({ before }) => !checked.has(before?.bootId ?? "")).map(({ node }) => node);
+  const missingIn = (part: "network" | "inventory"): readonly string[] =>
+    changed
+      .filter(({ before }) => !run.comparisons.wasIntact(part, before))
+      .map(({ node }) => node);
   const needsNetwork = run.snapshot.nodes.length > 1 && !isLossAllowed(run, "pod-network");
-  const [network, inventory] = [missingIn(networkChecked), missingIn(inventoryChecked)];
+  const [network, inventory] = [missingIn("network"), missingIn("inventory")];
   const parts: string[] = [];
   if (needsNetwork && network.length > 0)
     parts.push(`the pod network of ${listed(network)} (${whyNetworkIsUnchecked(run, changed)})`);
@@ -200,7 +195,7 @@ function whyNetworkIsUnchecked(run: RunState, changed: readonly ChangedNode[]): 
 }
 
 function reportOnce(run: RunState, level: "info" | "warn", line: string): void {
-  const { reported } = memory(run);
+  const reported = reportedLines(run);
   if (!reported.has(line)) run.ports.reporter[level](line);
   reported.add(line);
 }

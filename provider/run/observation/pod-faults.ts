@@ -1,16 +1,13 @@
 import { knownAddOns } from "../../add-ons/catalogue";
 import { willFinish } from "../../add-ons/match";
-import { isLossAccepted } from "../../disruption/startup/exemptions";
 import { clusterWideChange } from "../../model/changes/kubernetes-change";
-import { installerContents } from "../../model/images";
-import { isSelected } from "../../model/kubernetes-objects";
-import { getOrCreate } from "../../model/memoize";
 import { hasClusterChanges } from "../../model/plan";
 import { groupBy, nameOf } from "../../model/text";
 import { minorDistance } from "../../model/version";
 import { isRollback } from "../../state/repair";
 import { describeUnreadyPod, isStalled } from "../../workloads/failing-pods";
 import { isActive, lastRunMsOf, type PodFacts, restartCount } from "../../workloads/pod";
+import { minSteadyMs, type Symptom, symptomOf } from "../../workloads/pod-symptoms";
 import {
   isNodeBound,
   isStateful,
@@ -18,43 +15,24 @@ import {
   workloadKey,
   workloadOf,
 } from "../../workloads/workload";
-import { continuedHop } from "../begun-hop";
-import { clusterNow } from "../cluster-time";
-import { pendingDamage } from "../damage";
-import { findPodRegression, isTestable } from "../failure/regressions";
+import { continuedHop } from "../hop/begun-hop";
+import { clusterNow } from "../job/cluster-time";
+import { pendingDamage } from "../hop/damage";
+import { isTestable } from "../failure/regressions";
 import { whyPatchStays } from "../kubernetes/patch-images";
-import { hasPodExpired } from "../late-failures";
-import { pendingKubernetes } from "../progress";
-import { perRun, type RunState } from "../run-state";
-import {
-  extraPatienceMs,
-  isAsUnsteadyAsBefore,
-  predatesUpgrade,
-  unsteadinessOf,
-} from "../workloads/earlier-problems";
+import { exemptionOf } from "../owners/excuse";
+import { pendingKubernetes } from "../job/progress";
+import type { RunState } from "../job/run-state";
+import { excuseOf, extraPatienceMs, isNewComponent, isTemplateExcused } from "../workloads/excuses";
 import { expectedStartMs, needsOperator } from "../workloads/start-times";
 import {
   awaitingRepair,
   isClusterObserved,
   type ObservedNode,
   unrecordedNodes,
-} from "./changed-nodes";
-import {
-  hasTemplateRestarted,
-  historyOf,
-  restartClock,
-  restartHistory,
-  trackPods,
-  workingMs,
-} from "./pod-history";
-import { minSteadyMs, type Symptom, symptomOf } from "./pod-symptoms";
-import {
-  lacksReadyPods,
-  recordUnhealthy,
-  trackTemplates,
-  unhealthyTemplates,
-  wasHealthy,
-} from "./working-templates";
+} from "../hop/changed-nodes";
+import { historyOf, workingMs } from "./pod-history";
+import { lacksReadyPods, trackTemplates } from "./working-templates";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
@@ -87,7 +65,7 @@ export async function observePods(
   const unrecorded = changed.length > 0 ? await unrecordedNodes(run) : [];
   const hosts = new Set([...changed.map(({ node }) => node), ...unrecorded]);
   for (const template of changed.flatMap(({ verified }) => verified.unhealthy))
-    recordUnhealthy(run, template);
+    run.workloads.noteUnhealthy(template);
   const testedSince = controlPlaneTestStart(run);
   const isEveryNode = isClusterObserved(run) || testedSince !== undefined;
   const others = isEveryNode ? run.snapshot.nodes.map(({ name }) => name) : [];
@@ -97,7 +75,7 @@ export async function observePods(
     ...others.filter((name) => !run.progress.nodes.inFlight.has(name) && !damage?.nodes.has(name)),
   ]);
   const pods = await listConfirmed(run, observed);
-  trackPods(run, pods);
+  run.pods.track(pods, run.ports.clock.now(), run.progress.nodes.inFlight);
   await trackTemplates(run, pods, hosts);
   const postponed = awaitingRepair(run);
   const hasGoneBack =
@@ -106,10 +84,10 @@ export async function observePods(
     !hasClusterChanges(run.planned.plan);
   const faults: PodFault[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
-    const isNew = isNewComponent(run, siblings[0]);
-    if (!(isNew || wasHealthy(run, siblings[0])) || postponed.has(template)) continue;
+    if (isTemplateExcused(run, siblings[0]) || postponed.has(template)) continue;
+    const isNew = isNewComponent(run.hopRecord.current, siblings[0]);
     // What has failed everywhere, or was the reason for a downgrade, must recover wherever it runs now.
-    const known = findPodRegression(run, siblings[0]);
+    const known = run.regressions.ofPod(siblings[0]);
     const isEverywhere = known !== undefined && (known.nodes.length === 0 || hasGoneBack);
     const nodes = isEverywhere || isNew ? new Set(siblings.map(({ node }) => node)) : observed;
     faults.push(...findFaults(run, siblings, nodes));
@@ -133,29 +111,24 @@ function controlPlaneTestStart(run: RunState): number | undefined {
   return isDeclared ? clusterWideChange(hop)?.at : undefined;
 }
 
-/** A control-plane component that a repair has replaced must work, whatever its predecessor did and its node still runs. */
-function isNewComponent({ progress: { recordedHop: hop } }: RunState, pod: PodFacts): boolean {
-  if (hop?.kind !== "kubernetes" || !hop.isRepair || !hop.isUpgrade) return false;
-  return pod.isMirror && pod.images.some((image) => installerContents(image).version === hop.to);
-}
-
 function findFaults(
   run: RunState,
   siblings: readonly [PodFacts, ...PodFacts[]],
   hosts: ReadonlySet<string>,
 ): readonly PodFault[] {
-  const exposed = siblings.filter((pod) => hosts.has(pod.node) && !isExempt(run, pod));
+  const exposed = siblings.filter(
+    (pod) => hosts.has(pod.node) && exemptionOf(run.request, pod) === undefined,
+  );
   const longestWorkingMs = Math.max(...exposed.map((pod) => workingMs(run, pod)));
   const isShort = lacksReadyPods(run, siblings);
   return exposed.flatMap((pod): PodFault | [] => {
-    if (isAsUnsteadyAsBefore(run, pod) || hasPodExpired(run, pod)) return [];
-    if (predatesUpgrade(run, pod)) return [];
+    if (excuseOf(run, pod) !== undefined) return [];
     const { verifiedRestarts, wasReadyMs } = historyOf(run, pod);
     const symptom = symptomOf(pod, verifiedRestarts, clusterNow(run));
     if (symptom === "none") {
       // Without a reboot, a sibling's uptime may be from before the change.
       const upMs =
-        run.progress.recordedHop?.kind === "kubernetes" ? workingMs(run, pod) : longestWorkingMs;
+        run.hopRecord.current?.kind === "kubernetes" ? workingMs(run, pod) : longestWorkingMs;
       const isUnsteady = pod.ready && upMs < requiredWorkingMs(run, pod);
       return isUnsteady ? { pod, symptom: "unsteady" } : [];
     }
@@ -172,7 +145,7 @@ const maxShortRunMs = 300_000;
 
 /** A first crash is a reason to wait until the container has outlived it. */
 function requiredWorkingMs(run: RunState, pod: PodFacts): number {
-  const known = findPodRegression(run, pod);
+  const known = run.regressions.ofPod(pod);
   const steadyMs = Math.max(known?.steadyMs ?? 0, mayFailToSync(run, pod) ? cacheSyncMs : 0);
   const { expectedRestarts, restarts, since, newKubelet } = historyOf(run, pod);
   const hasExited = restarts > expectedRestarts + explainedExits(run, pod);
@@ -189,14 +162,14 @@ const cacheSyncMs = 135_000;
 
 /** Whether the pod has restarted under the new API servers. That is waited for last, when the time has usually passed. */
 function mayFailToSync(run: RunState, pod: PodFacts): boolean {
-  if (pod.isMirror || !hasTemplateRestarted(run, pod) || !run.progress.hasUnverifiedKubernetes)
+  if (pod.isMirror || !run.pods.hasTemplateRestarted(pod) || !run.progress.hasUnverifiedKubernetes)
     return false;
   return isClusterObserved(run) && pendingKubernetes(run) === undefined;
 }
 
 /** The control plane's components also exit during a reboot of etcd's leader, and under a kubelet of another minor. */
 function explainedExits(
-  { progress: { recordedHop: hop }, snapshot }: RunState,
+  { hopRecord: { current: hop }, snapshot }: RunState,
   pod: PodFacts,
 ): number {
   if (!pod.isMirror) return 0;
@@ -220,7 +193,7 @@ export function deadlineMsOf(run: RunState, { pod, symptom }: PodFault): number 
     case "starting":
       return Math.max(recoveryMs, expectedStartMs(run, pod));
     case "no-longer-ready":
-      if (unsteadinessOf(run, pod) !== undefined) return recoveryMs;
+      if (run.workloads.storedFor(templateKey(pod)) !== undefined) return recoveryMs;
       if (isTestedByRevert(run, { pod, symptom })) return Math.min(maxFlapMs(pod), recoveryMs);
       return isStateful(workloadOf(pod)) ? recoveryMs : Math.min(maxUnreadyMs, recoveryMs);
     case "crashing":
@@ -246,7 +219,7 @@ export function hasRevertibleKubelet(run: RunState, pod: PodFacts): boolean {
   const key = { signal: "pods", subject: templateKey(pod) } as const;
   if (!run.request.rollbackOnFailure || !isTestable(run, key)) return false;
   if (extraPatienceMs(run, pod) > 0) return false;
-  const changed = run.progress.recordedHop?.nodes.find(({ node }) => node === pod.node);
+  const changed = run.hopRecord.current?.nodes.find(({ node }) => node === pod.node);
   return changed?.patched !== undefined && whyPatchStays(run, changed) === undefined;
 }
 
@@ -276,9 +249,6 @@ export function describeFault({ pod, symptom }: PodFault): string {
 /** Every new pod is unready for a while. Nothing is decided within this time. */
 export const usualStartMs = 30_000;
 
-/** When the watch first showed each pod with a symptom, by UID. */
-const suspectSince = perRun(() => new Map<string, number>());
-
 /** A stale watch shows a pod as failing long after it has started, so the nodes of suspect pods are read live. */
 async function listConfirmed(
   run: RunState,
@@ -290,20 +260,15 @@ async function listConfirmed(
   const isSuspect = (pod: PodFacts): boolean => {
     if (!hosts.has(pod.node)) return false;
     const symptom = symptomOf(pod, historyOf(run, pod).verifiedRestarts, clusterNow(run));
-    if (symptom === "none" || isExempt(run, pod) || !wasHealthy(run, pod)) return false;
+    if (symptom === "none" || excuseOf(run, pod) !== undefined) return false;
     if (hasCrashed({ pod, symptom })) return true;
-    const ageMs = clock.now() - getOrCreate(suspectSince(run), pod.uid, () => clock.now());
+    const ageMs = run.pods.suspectedMs(pod, clock.now());
     return ageMs >= Math.min(usualStartMs, run.request.timeouts.recoveryMs);
   };
   const watched = (await kubernetes.listPods({}, "watch")).filter(isObserved);
   const nodes = new Set(watched.filter(isSuspect).map(({ node }) => node));
   const live = await Promise.all([...nodes].map((node) => kubernetes.listPods({ node })));
   return [...watched.filter(({ node }) => !nodes.has(node)), ...live.flat().filter(isObserved)];
-}
-
-/** Whether `brokenPods` or an entry of `allow` says that the pod may fail. */
-export function isExempt({ request }: RunState, pod: PodFacts): boolean {
-  return isSelected(request.brokenPods, pod.labels) || isLossAccepted(request, workloadOf(pod));
 }
 
 /** The run record has room for this many templates per node. */
@@ -320,13 +285,14 @@ export async function acceptPods(
 ): Promise<readonly string[]> {
   const { ready: expected = {} } = run.progress.workloadBaselines.get(node) ?? {};
   for (const pod of await run.ports.kubernetes.listPods({ node }, "watch")) {
-    if (isClusterObserved(run)) restartClock(run, pod);
-    else restartHistory(run, pod);
+    if (isClusterObserved(run)) run.pods.noteNewKubelet(pod, run.ports.clock.now());
+    else run.pods.noteReboot(pod, run.ports.clock.now());
     const workload = workloadOf(pod);
     const wasUnready = isNodeBound(workload) && !(workloadKey(workload) in expected);
-    if (isActive(pod) && !pod.ready && wasUnready) recordUnhealthy(run, templateKey(pod));
+    if (isActive(pod) && !pod.ready && wasUnready) run.workloads.noteUnhealthy(templateKey(pod));
   }
-  return unhealthyTemplates(run)
+  return run.workloads
+    .unhealthyTemplates()
     .filter((template) => !recorded.includes(template))
     .slice(0, maxRecorded);
 }

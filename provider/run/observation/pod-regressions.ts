@@ -1,9 +1,10 @@
 import { shellQuote } from "../../errors/shell-quote";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { lossEntry, commandToAllow } from "../../model/allow";
+import { commandToAllow, lossEntry } from "../../model/allow";
 import { type Evidence, type Regression, withoutEvidence } from "../../model/regression";
 import { groupBy, nameOf } from "../../model/text";
 import type { PodFacts } from "../../workloads/pod";
+import { minSteadyMs, steadyMsFor } from "../../workloads/pod-symptoms";
 import {
   isKind,
   isNodeBound,
@@ -11,16 +12,11 @@ import {
   workloadName,
   workloadOf,
 } from "../../workloads/workload";
-import { isConfirmed, type ObservedRegression } from "../failure/judge";
-import {
-  findPodRegression,
-  recordedRegressions,
-  reportRegression,
-  reportWorking,
-} from "../failure/regressions";
-import type { RunState } from "../run-state";
+import { reportRegression, reportWorking } from "../failure/regressions";
+import { isConfirmed, type ObservedRegression } from "../owners/judge";
+import type { RunState } from "../job/run-state";
 import { expectedStartMs } from "../workloads/start-times";
-import { awaitingRepair, describeChange, type HopStage, observedNodes } from "./changed-nodes";
+import { awaitingRepair, describeChange, type HopStage, observedNodes } from "../hop/changed-nodes";
 import {
   describeFault,
   isOnItsWay,
@@ -31,11 +27,10 @@ import {
   usualStartMs,
 } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
-import { minSteadyMs, steadyMsFor } from "./pod-symptoms";
 import type { SignalReport } from "./signal";
 
 export function podRegressions(run: RunState): readonly Regression[] {
-  return recordedRegressions(run).filter(({ signal }) => signal === "pods");
+  return run.regressions.recorded().filter(({ signal }) => signal === "pods");
 }
 
 export function byTemplate(faults: readonly PodFault[]): ReadonlyMap<string, TemplateFaults> {
@@ -60,7 +55,7 @@ export function isUsualStart(run: RunState, fault: PodFault): boolean {
 function reportFaults(run: RunState, faults: TemplateFaults): void {
   const [first, ...others] = faults.filter(({ symptom }) => symptom !== "unsteady");
   const { pod } = first ?? faults[0];
-  const known = findPodRegression(run, pod);
+  const known = run.regressions.ofPod(pod);
   const seen = toRegression(run, first ? [first, ...others] : faults, {
     withChange: first ? "fails" : "unknown",
     withoutChange: "untested",
@@ -104,7 +99,7 @@ export function toRegression(
       ? 2 * wasReadyMs + minSteadyMs
       : steadyMsFor(fault.pod);
   });
-  const steadyMs = Math.max(findPodRegression(run, pod)?.steadyMs ?? 0, ...times);
+  const steadyMs = Math.max(run.regressions.ofPod(pod)?.steadyMs ?? 0, ...times);
   return {
     signal: "pods",
     subject: templateKey(pod),
@@ -145,7 +140,7 @@ export function toReports(run: RunState, findings: readonly PodFinding[]): reado
 }
 
 function errorValues(run: RunState, { regression, pod }: PodFinding, all: readonly PodFinding[]) {
-  const { recordedHop: hop } = run.progress;
+  const hop = run.hopRecord.current;
   const [node = pod.node] = regression.nodes;
   const host = hop?.nodes.find((each) => each.node === regression.nodes[0]);
   const ofCluster = hop?.kubernetes && `Kubernetes ${hop.kubernetes.to}`;

@@ -1,10 +1,17 @@
 import {
+  begunRollouts,
+  clusterWideChange,
+  describeRollout,
+  isSameWorkload,
+} from "../../model/changes/kubernetes-change";
+import {
   type Evidence,
   type Regression,
   updateEvidence,
   withoutEvidence,
 } from "../../model/regression";
 import { hasFinished, isActive, lastRunMsOf, type PodFacts } from "../../workloads/pod";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
 import {
   isNodeBound,
   isSystemTemplate,
@@ -12,20 +19,14 @@ import {
   workloadName,
   workloadOf,
 } from "../../workloads/workload";
-import { continuedHop } from "../begun-hop";
-import { isConfirmed, judge } from "../failure/judge";
-import {
-  findPodRegression,
-  isTestable,
-  openMsOf,
-  recoveryAfterRevert,
-  reportRegression,
-} from "../failure/regressions";
-import { listPodsWithRetry } from "../retried-reads";
-import { isRolledBack, perRun, type RunState } from "../run-state";
-import { recordFailingReplacement } from "../workloads/crashing-pods";
-import { extraPatienceMs, recordFailureWithoutChange } from "../workloads/earlier-problems";
-import { awaitingRepair, isClusterObserved, nodesWithChange } from "./changed-nodes";
+import { continuedHop } from "../hop/begun-hop";
+import { isTestable, recoveryAfterRevert, reportRegression } from "../failure/regressions";
+import { exemptionOf } from "../owners/excuse";
+import { isConfirmed, judge } from "../owners/judge";
+import { listPodsWithRetry } from "../connection/retried-reads";
+import { isRolledBack, type RunState } from "../job/run-state";
+import { extraPatienceMs } from "../workloads/excuses";
+import { awaitingRepair, isClusterObserved, nodesWithChange } from "../hop/changed-nodes";
 import {
   canMove,
   compareSiblings,
@@ -41,7 +42,6 @@ import {
   failsAtEveryStart,
   hasCrashed,
   hasRevertibleKubelet,
-  isExempt,
   isOnItsWay,
   isTestedByRevert,
   type PodFault,
@@ -56,29 +56,11 @@ import {
   toRegression,
   toReports,
 } from "./pod-regressions";
-import { minSteadyMs } from "./pod-symptoms";
 import { chooseTest, decideVerdict, type FaultFacts, type TestFacts } from "./pod-verdict";
 import type { Selection, Signal, SignalReport } from "./signal";
-import { recordUnhealthy, isUsersRollout } from "./working-templates";
-import {
-  begunRollouts,
-  clusterWideChange,
-  describeRollout,
-  isSameWorkload,
-} from "../../model/changes/kubernetes-change";
-import { hasFailedLate } from "../late-failures";
 
 /** Pods that worked before the change must work on the changed nodes. */
 export const podSignal: Signal = { observe, retest };
-
-/** The templates whose pod has once been moved away without a verdict. */
-const rescued = perRun(() => new Set<string>());
-
-/** The templates that have also failed under an old kubelet. */
-const ofCluster = perRun(() => new Set<string>());
-
-/** The templates that failed together with one that also failed without the change. They may recover at any moment. */
-const inSharedOutage = perRun(() => new Set<string>());
 
 const untested: Evidence = { withChange: "keeps-failing", withoutChange: "untested" };
 const earlierResult = "an earlier run saw the same template work on an unchanged node";
@@ -117,7 +99,7 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   switch (kind) {
     case "none": {
       await rescue(run, [siblingFaults], hosts);
-      const known = findPodRegression(run, fault.pod) ?? regression;
+      const known = run.regressions.ofPod(fault.pod) ?? regression;
       return { regression: known, pod: fault.pod, exposed: test.exposed, detail: earlierResult };
     }
     case "cluster":
@@ -140,7 +122,7 @@ async function readSuspect(run: RunState, found: Examination): Promise<Suspect> 
 
 function faultFacts(run: RunState, suspect: Suspect): FaultFacts {
   const { fault, siblingFaults, hosts, notBefore, regression, test } = suspect;
-  const known = findPodRegression(run, fault.pod);
+  const known = run.regressions.ofPod(fault.pod);
   const failsUnderOldKubelet = siblingFaults.some(
     ({ pod, symptom }) => !hosts.has(pod.node) && symptom !== "unsteady",
   );
@@ -148,7 +130,8 @@ function faultFacts(run: RunState, suspect: Suspect): FaultFacts {
   const isComponent = fault.pod.isMirror && hasCrashed(fault) && isClusterObserved(run);
   return {
     isConfirmed: known !== undefined && isConfirmed(known),
-    pointsAtCluster: isComponent || failsUnderOldKubelet || ofCluster(run).has(regression.subject),
+    pointsAtCluster:
+      isComponent || failsUnderOldKubelet || run.regressions.ofCluster.has(regression.subject),
     canMove: canMove(run, test),
     hasWaited: notBefore.has(regression.subject),
     isTestedByRevert: isTestedByRevert(run, fault),
@@ -172,13 +155,14 @@ async function testAndDecide(
     test: kind,
     outcome,
     worksElsewhere,
-    wasRescued: rescued(run).has(template),
+    wasRescued: run.regressions.wasRescued(template),
     mayNeedOnlyRestart: mayNeedOnlyRestart(run, siblingFaults),
     isQuicklyReverted: isQuicklyReverted(run, fault),
     hasWaited: notBefore.has(template),
   });
   const mayBeTransient =
-    (siblingFaults.length === 1 && !failsAtEveryStart(fault)) || inSharedOutage(run).has(template);
+    (siblingFaults.length === 1 && !failsAtEveryStart(fault)) ||
+    run.regressions.inSharedOutage.has(template);
   const regression = { ...suspect.regression, evidence, mayBeTransient };
   const finding = { regression, pod, exposed: test.exposed, detail };
   if (next === "clear") return clearNodes(run, suspect, finding);
@@ -190,7 +174,7 @@ async function testAndDecide(
   reportRegression(run, regression);
   if (kind === "move" && outcome === "works") await moveFailingPods(run, podsOf(siblingFaults));
   if (next === "report") return { ...finding, detail: explainEvidence(run, finding) };
-  rescued(run).add(template);
+  run.regressions.noteRescue(template);
   reportRegression(run, withoutEvidence(regression));
   await setTaints(run, test.exposed, "absent");
   return undefined;
@@ -199,14 +183,14 @@ async function testAndDecide(
 /** A restart also cures one pod that hangs for a reason of its own, or that had worked with the change for hours. */
 function mayNeedOnlyRestart(run: RunState, [fault, other]: TemplateFaults): boolean {
   if (other !== undefined) return false;
-  if (hasFailedLate(run, fault.pod)) return !failsAtEveryStart(fault);
+  if (run.workloads.hasFailedLate(fault.pod)) return !failsAtEveryStart(fault);
   // No drain may follow that would try it under a new kubelet again.
-  return fault.symptom === "no-longer-ready" && run.progress.recordedHop?.kind !== "kubernetes";
+  return fault.symptom === "no-longer-ready" && run.hopRecord.current?.kind !== "kubernetes";
 }
 
 function explainEvidence(run: RunState, { regression, pod, detail }: PodFinding): string {
   if (regression.evidence.worksElsewhere) return "the same template works on other changed nodes";
-  if (!hasFailedLate(run, pod) || isConfirmed(regression)) return detail;
+  if (!run.workloads.hasFailedLate(pod) || isConfirmed(regression)) return detail;
   return `${detail}, and no rollback tests a failure that began hours after the change`;
 }
 
@@ -224,11 +208,15 @@ function clearNodes(
   finding: PodFinding,
 ): PodFinding | undefined {
   const { regression, pod } = finding;
-  for (const fault of found.faults) inSharedOutage(run).add(templateKey(fault.pod));
-  const { recordedHop: hop } = run.progress;
+  for (const fault of found.faults) run.regressions.inSharedOutage.add(templateKey(fault.pod));
+  const hop = run.hopRecord.current;
   const isShared =
     (clusterWideChange(hop) ?? (hop?.kubernetes ? undefined : hop?.afterKubernetes)) !== undefined;
-  if (!isShared || isUsersRollout(run, pod) || hasFailedLate(run, pod)) {
+  if (
+    !isShared ||
+    run.workloads.templateOf(pod).isUsersRollout ||
+    run.workloads.hasFailedLate(pod)
+  ) {
     reportInnocence(run, finding);
     return undefined;
   }
@@ -239,7 +227,8 @@ function clearNodes(
     isTestable(run, regression) &&
     !isSurging(found);
   // Otherwise every job would restart it, and stop at the same point.
-  if (!testsAddOns) recordFailureWithoutChange(run, pod);
+  if (!testsAddOns && !isSystemTemplate(templateKey(pod)))
+    run.workloads.store(pod, { failsWithoutChange: true });
   return blameCluster(run, found, regression);
 }
 
@@ -258,10 +247,11 @@ function blameCluster(
   const isOwn = isSystemTemplate(suspected.subject);
   const usualMs = hasCrashed(fault) ? Math.min(crashLoopPatienceMs, recoveryMs) : recoveryMs;
   const patienceMs = Math.max(usualMs, extraPatienceMs(run, fault.pod));
-  const leftMs = patienceMs - openMsOf(run, suspected);
-  const hasWaited = ofCluster(run).has(suspected.subject) && notBefore.has(suspected.subject);
+  const leftMs = patienceMs - run.regressions.openMs(suspected, run.ports.clock.now());
+  const hasWaited =
+    run.regressions.ofCluster.has(suspected.subject) && notBefore.has(suspected.subject);
   if ((isOwn && hasCrashed(fault)) || leftMs <= 0 || hasWaited) return finding;
-  ofCluster(run).add(suspected.subject);
+  run.regressions.ofCluster.add(suspected.subject);
   reportRegression(run, finding.regression);
   notBefore.set(suspected.subject, run.ports.clock.now() + leftMs);
   return undefined;
@@ -274,7 +264,7 @@ function isSurging({ fault: { pod }, pods }: Examination): boolean {
 
 function clusterFinding(run: RunState, found: Examination, suspected: Regression): PodFinding {
   const { pod } = found.fault;
-  const { kubernetes, afterKubernetes = "" } = run.progress.recordedHop ?? {};
+  const { kubernetes, afterKubernetes = "" } = run.hopRecord.current ?? {};
   const evidence: Evidence = isSurging(found)
     ? untested
     : { ...untested, withoutChange: "needs-rollback" };
@@ -293,8 +283,8 @@ function clusterFinding(run: RunState, found: Examination, suspected: Regression
 
 function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding): void {
   reportRegression(run, regression);
-  recordUnhealthy(run, templateKey(pod));
-  recordFailingReplacement(run, pod);
+  run.workloads.noteUnhealthy(templateKey(pod));
+  if (run.progress.begun.length === 0) run.workloads.noteFailingReplacement(pod);
   run.ports.reporter.warn(`${workloadName(pod)}: ${detail}, so the change is not the cause`);
 }
 
@@ -373,7 +363,9 @@ export async function findKnownFaults(run: RunState): Promise<readonly PodFindin
   const findings: PodFinding[] = [];
   for (const regression of podRegressions(run)) {
     const pods = all.filter((pod) => templateKey(pod) === regression.subject);
-    const pod = pods.find((each) => !hasFinished(each) && !isExempt(run, each));
+    const pod = pods.find(
+      (each) => !hasFinished(each) && exemptionOf(run.request, each) === undefined,
+    );
     if (pod === undefined) {
       reportRegression(run, updateEvidence(regression, { isWaived: true }));
       continue;
@@ -399,7 +391,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   const pods = await listTemplate(run, subject);
   // A rollback of Kubernetes concerns all nodes.
   const isEverywhere =
-    run.progress.recordedHop?.kind === "kubernetes" || regression.nodes.length === 0;
+    run.hopRecord.current?.kind === "kubernetes" || regression.nodes.length === 0;
   const [witness] = pods
     .filter(({ node }) => isEverywhere || isRolledBack(run, node))
     .toSorted((left, right) => workingMs(run, left) - workingMs(run, right));

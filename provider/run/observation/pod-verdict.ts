@@ -1,6 +1,6 @@
 // The decisions on a pod that keeps failing after a change. `pod-signal.ts` collects their facts, and acts on them.
 import type { Evidence } from "../../model/regression";
-import { stateOf } from "../failure/judge";
+import { stateOf } from "../owners/judge";
 
 /** What is known of a failing template before its counter-test. */
 export interface FaultFacts {

@@ -3,10 +3,10 @@ import type { Evidence, Regression } from "../../model/regression";
 import { type KubernetesNodeFacts, unlessPortError } from "../../ports";
 import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
 import { pressureLimitMs } from "../conditions/node-pressure";
-import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
-import { perRun, type RunState } from "../run-state";
-import { abortError } from "../stopping";
-import { type ObservedNode, observedNodes, unchangedNodes } from "./changed-nodes";
+import { reportRegression, reportWorking } from "../failure/regressions";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
+import { type ObservedNode, observedNodes, unchangedNodes } from "../hop/changed-nodes";
 import { lossError } from "./loss-error";
 import { isLossAllowed } from "./node-losses";
 import type { Selection, Signal, SignalReport } from "./signal";
@@ -16,9 +16,6 @@ export const pressureSignal: Signal = { observe };
 
 const signal = "node-pressure";
 const intervalMs = 5_000;
-
-/** How long the run has waited for each boot of a node. Evictions relieve a node, so a fault may come and go. */
-const waitedMs = perRun(() => new Map<string, number>());
 
 /** A changed node with conditions that it did not have before. */
 interface PressedNode {
@@ -77,12 +74,9 @@ async function awaitRelief(
   const poll = async (): Promise<PollResult<undefined>> => {
     pressed = await readPressed(run, observed);
     for (const each of pressed) {
-      waitedMs(run).set(
-        each.changed.verified.bootId,
-        timeUnderPressure(run, each) + clock.now() - polledAt,
-      );
+      run.comparisons.addPressure(each.changed.verified, clock.now() - polledAt);
       const seen = toRegression(each, { withChange: "fails", withoutChange: "untested" });
-      reportRegression(run, findRegression(run, seen) ?? seen);
+      reportRegression(run, run.regressions.find(seen) ?? seen);
     }
     polledAt = clock.now();
     const [next] = pressed;
@@ -113,15 +107,11 @@ function isException(
   return healthy.length >= pressed.length;
 }
 
-function timeUnderPressure(run: RunState, { changed }: PressedNode): number {
-  return waitedMs(run).get(changed.verified.bootId) ?? 0;
-}
-
 function hasLasted(run: RunState, pressed: PressedNode): boolean {
-  const known = findRegression(run, { signal, subject: pressed.changed.node });
+  const known = run.regressions.find({ signal, subject: pressed.changed.node });
   return (
     known?.evidence.withChange === "keeps-failing" ||
-    timeUnderPressure(run, pressed) >= pressureLimitMs(run)
+    run.comparisons.pressureMs(pressed.changed.verified) >= pressureLimitMs(run)
   );
 }
 

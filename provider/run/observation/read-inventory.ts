@@ -1,8 +1,8 @@
 import type { Inventory } from "../../model/inventory";
 import type { Node } from "../../model/node";
-import { clusterNow } from "../cluster-time";
-import { readFromNode } from "../follow-node";
-import type { RunState } from "../run-state";
+import { clusterNow } from "../job/cluster-time";
+import { readFromNode } from "../connection/follow-node";
+import type { RunState } from "../job/run-state";
 
 const maxAttempts = 3;
 

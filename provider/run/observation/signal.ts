@@ -1,9 +1,9 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
 import type { Regression } from "../../model/regression";
 import type { PodFacts } from "../../workloads/pod";
-import type { ObservedRegression } from "../failure/judge";
-import type { RunState } from "../run-state";
-import type { HopStage } from "./changed-nodes";
+import type { ObservedRegression } from "../owners/judge";
+import type { RunState } from "../job/run-state";
+import type { HopStage } from "../hop/changed-nodes";
 
 /** What to observe. */
 export interface Selection {

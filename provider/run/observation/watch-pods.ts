@@ -2,9 +2,9 @@ import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import { unlessPortError } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { listed } from "../../model/text";
-import { perRun, type RunState } from "../run-state";
-import { beforeDown, stopError } from "../stopping";
-import { observedNodes } from "./changed-nodes";
+import { jobCache, type RunState } from "../job/run-state";
+import { beforeDown, stopError } from "../job/stopping";
+import { observedNodes } from "../hop/changed-nodes";
 import { hasMetRegression } from "./detect-regressions";
 import { describeFault } from "./pod-faults";
 import { isUsualStart, pollPods } from "./pod-regressions";
@@ -12,7 +12,7 @@ import { isUsualStart, pollPods } from "./pod-regressions";
 const intervalMs = 15_000;
 
 /** Parallel workers share the polls. */
-const lastPoll = perRun(() => ({ at: -Infinity }));
+const lastPoll = jobCache(() => ({ at: -Infinity }));
 
 export function isWatching({ watch }: RunState, node: string): boolean {
   return watch?.nextChange(node) !== undefined;

@@ -2,12 +2,12 @@ import type { Message } from "../../errors/message";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type Regression, withoutEvidence } from "../../model/regression";
 import { listed } from "../../model/text";
-import { recordFutileTests } from "../begun-hop";
-import { isCleared, isConfirmed, type ObservedRegression, originOf } from "../failure/judge";
-import { recordedRegressions, reportRegression } from "../failure/regressions";
-import { toUpgradeError } from "../run-result";
-import type { RunState } from "../run-state";
-import { noteRollbackOutcome, problemOf, summarize } from "./outcomes";
+import { recordFutileTests } from "../hop/begun-hop";
+import { reportRegression } from "../failure/regressions";
+import { isCleared, isConfirmed, type ObservedRegression, originOf } from "../owners/judge";
+import { toUpgradeError } from "../job/run-result";
+import type { RunState } from "../job/run-state";
+import { problemOf, summarize } from "./outcomes";
 
 /** What is known of one version after its rollback. */
 export interface HoldFacts {
@@ -77,7 +77,7 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
   if (!isHeld) recordFutileTests(run, futile.map(originOf));
   const remaining = changes.flatMap((change) => change.remaining);
   const hasHelped = problem === undefined;
-  noteRollbackOutcome(run, { hasHelped, isHeld, isPartial: remaining.length > 0 });
+  run.regressions.rollback = { hasHelped, isHeld, isPartial: remaining.length > 0 };
   const values = {
     failure,
     undone: changes.flatMap(({ undone }) => undone).join(", and ") || "nothing",
@@ -85,7 +85,7 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
   };
   if (problem === undefined) {
     // From now on the rejected change holds the hop back, and that has its own way to be accepted.
-    for (const each of recordedRegressions(run)) reportRegression(run, withoutEvidence(each));
+    for (const each of run.regressions.recorded()) reportRegression(run, withoutEvidence(each));
     return new UpgradeError("ROLLED_BACK", {
       values: { ...values, ...(untested.length > 0 && { untested: listed(untested) }) },
     });

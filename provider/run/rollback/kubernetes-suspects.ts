@@ -11,10 +11,10 @@ import {
 } from "../../model/unresolved";
 import { minorDistance } from "../../model/version";
 import { describeWorkload } from "../../workloads/workload";
-import { isConfirmed, type ObservedRegression } from "../failure/judge";
+import { isConfirmed, type ObservedRegression } from "../owners/judge";
 import { whyPatchStays } from "../kubernetes/patch-images";
 import { isRestorable, type RestorableRollout } from "../manifests/restore-add-ons";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { noteRefusal } from "./outcomes";
 import type { PatchedNode } from "./revert-patch";
 
@@ -80,7 +80,8 @@ interface RevertScope {
 }
 
 export function planRounds(run: RunState, blame: Blame): readonly Round[] {
-  const { recordedHop: hop, patched } = run.progress;
+  const hop = run.hopRecord.current;
+  const { patched } = run.progress;
   return orderRounds(
     { hop, patched, snapshot: run.snapshot, mayRevert: (changed) => mayRevert(run, changed) },
     blame,

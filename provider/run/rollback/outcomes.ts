@@ -2,39 +2,16 @@ import { explain } from "../../errors/catalogue";
 import { type Message, msg } from "../../errors/message";
 import { render } from "../../errors/render";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { perRun, type RunState } from "../run-state";
-import { isStop } from "../stopping";
-
-/** How the run's rollback has ended. */
-export interface RollbackOutcome {
-  /** Nothing fails any more. */
-  readonly hasHelped: boolean;
-  /** Later runs refuse the change. */
-  readonly isHeld: boolean;
-  /** Something still runs the change. */
-  readonly isPartial: boolean;
-}
-
-const ended = perRun((): { outcome?: RollbackOutcome } => ({}));
-
-export function noteRollbackOutcome(run: RunState, outcome: RollbackOutcome): void {
-  ended(run).outcome = outcome;
-}
-
-/** Undefined unless the run has finished a rollback. */
-export function rollbackOutcome(run: RunState): RollbackOutcome | undefined {
-  return ended(run).outcome;
-}
-
-const refusals = perRun((): string[] => []);
+import type { RunState } from "../job/run-state";
+import { isStop } from "../job/stopping";
 
 /** For the error of a run: the nodes that `rollbackOnFailure` could not undo, and why. */
 export function refusedRollbacks(run: RunState): string | undefined {
-  return refusals(run).join("\n") || undefined;
+  return run.summary.refusals.join("\n") || undefined;
 }
 
 export function noteRefusal(run: RunState, node: string, reason: string): void {
-  refusals(run).push(`${node} was not rolled back: ${reason}.`);
+  run.summary.refusals.push(`${node} was not rolled back: ${reason}.`);
 }
 
 /** A stop, or a cordon that could not be removed, says nothing about health. */

@@ -3,15 +3,15 @@ import { patchStateOn, previousImages } from "../../model/changes/kubernetes-ima
 import { describePrevious } from "../../model/changes/part-traits";
 import type { PatchPart } from "../../model/changes/parts";
 import { patchTraits } from "../../model/changes/patch-traits";
+import { getOrCreate } from "../../model/memoize";
 import type { Node } from "../../model/node";
 import { callFailedError } from "../../verify/wait-for";
-import { checksFailedError } from "../checks";
+import { checksFailedError } from "../checks/checks";
 import { patchEffects } from "../kubernetes/patch-effects";
 import { readConfigured } from "../kubernetes/patch-images";
-import { type RunState, perRun } from "../run-state";
-import { throwIfStopped } from "../stopping";
 import { replaceImages } from "../kubernetes/replace-images";
-import { getOrCreate } from "../../model/memoize";
+import type { RunState } from "../job/run-state";
+import { throwIfStopped } from "../job/stopping";
 
 /** A node, and the part of a Kubernetes hop that it has got. */
 export interface PatchedNode {
@@ -19,12 +19,9 @@ export interface PatchedNode {
   readonly part: PatchPart;
 }
 
-/** By what they have returned to. */
-const revertedNodes = perRun(() => new Map<string, Set<string>>());
-
 /** Such as `3 nodes were rolled back to kubelet 1.34.0`. */
 export function describeReverts(run: RunState): readonly string[] {
-  return [...revertedNodes(run)].map(([target, nodes]) => {
+  return [...run.summary.reverts].map(([target, nodes]) => {
     const subject = nodes.size === 1 ? `${[...nodes].join()} was` : `${nodes.size} nodes were`;
     return `${subject} rolled back to ${target}`;
   });
@@ -55,7 +52,7 @@ export async function revertPatch(
       await replaceImages(run, node, previousImages(part, node));
     }
     run.progress.patched.set(name, "revert");
-    getOrCreate(revertedNodes(run), target, () => new Set()).add(name);
+    getOrCreate(run.summary.reverts, target, () => new Set()).add(name);
     reporter.emit({ kind: "phase-started", of: "node", name, does: "settles" });
     const reason = await patchEffects[part.kind].awaitReverted(run, node, part);
     if (reason !== undefined)

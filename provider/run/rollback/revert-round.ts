@@ -5,7 +5,7 @@ import { describeWorkload } from "../../workloads/workload";
 import { configureKubeProxy } from "../manifests/apply-manifests";
 import { type RestorableRollout, restoreAddOn } from "../manifests/restore-add-ons";
 import { awaitRollouts } from "../manifests/verify-rollouts";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { emptyRound, type Round } from "./kubernetes-suspects";
 import { noteRefusal } from "./outcomes";
 import { type PatchedNode, revertPatch } from "./revert-patch";
@@ -19,7 +19,7 @@ interface Reverted<Done> {
 /** @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST. */
 export async function revertRound(run: RunState, round: Round): Promise<Reverted<Round>> {
   // Everything else needs a control plane that works.
-  const hasControlPlaneFailed = run.progress.recordedHop?.kubernetes?.controlPlane.some(
+  const hasControlPlaneFailed = run.hopRecord.current?.kubernetes?.controlPlane.some(
     ({ hasFailed }) => hasFailed,
   );
   const first = await revertPatches(run, hasControlPlaneFailed ? round.controlPlane : []);
@@ -77,5 +77,5 @@ async function restoreConfiguredProxy(
   const previous = parseVersion(tag) ?? controlPlane[0]?.part.from;
   if (previous === undefined) return;
   run.progress.restoredVersions.add(previous);
-  await configureKubeProxy(run, previous, { onlyFrom: run.progress.recordedHop?.kubernetes?.to });
+  await configureKubeProxy(run, previous, { onlyFrom: run.hopRecord.current?.kubernetes?.to });
 }

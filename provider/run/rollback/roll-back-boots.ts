@@ -9,18 +9,11 @@ import type { OpenRollback } from "../../model/unresolved";
 import { nextRollbackStep } from "../../state/rollbacks";
 import { asWaiting, callFailedError } from "../../verify/wait-for";
 import { needsEviction } from "../../workloads/pod";
-import {
-  recordActivation,
-  recordClearedChange,
-  recordRollback,
-  updateChangedNode,
-} from "../begun-hop";
-import { requireHealthChecks } from "../checks";
+import { recordActivation, recordClearedChange, recordRollback } from "../hop/begun-hop";
+import { requireHealthChecks } from "../checks/checks";
 import { findEtcdObstacle } from "../etcd/minor-rollback";
-import { isConfirmedOfPods, judge, type ObservedRegression } from "../failure/judge";
-import { concludedRegressions, judgedNodes, recordedRegressions } from "../failure/regressions";
-import { hasOldSystem } from "../follow-node";
-import { isBrokenVersion } from "../hop-policy";
+import { hasOldSystem } from "../connection/follow-node";
+import { isBrokenVersion } from "../hop/hop-policy";
 import { confirmSideBySide } from "../node/blame-nodes";
 import { outcomeOf } from "../node/changed-turns";
 import { containOrWarn, hasFailingPinnedPod, settleService } from "../node/containment";
@@ -32,11 +25,12 @@ import { findFault, isHealthyNow } from "../node/node-faults";
 import type { NodeTurn } from "../node/node-turn";
 import { releaseNodes } from "../node/release";
 import { closeHooks, returnToService, successOutcome, verify } from "../node/return-to-service";
-import { nodesRunningChange, nodesWithChange } from "../observation/changed-nodes";
+import { nodesRunningChange, nodesWithChange } from "../hop/changed-nodes";
 import { requireNoLoss } from "../observation/detect-regressions";
 import { moveFailingPods, setTaints } from "../observation/move-pods";
 import { listTemplate } from "../observation/pod-signal";
-import type { RunState } from "../run-state";
+import { isConfirmedOfPods, judge, type ObservedRegression } from "../owners/judge";
+import type { RunState } from "../job/run-state";
 import { baselinePatch, releaseBaseline } from "../workloads/stored-baselines";
 import { removeTerminatedPods } from "../workloads/terminated-pods";
 import { requireRecovery } from "../workloads/workload-baseline";
@@ -89,16 +83,16 @@ export async function applyRemedies(
 
 function noteUnrecordedSuspects(run: RunState, suspects: readonly Suspect[]): void {
   const changed = nodesRunningChange(run);
-  const names = judgedNodes(run, "reverted").filter(
-    (node) => changed.has(node) && suspects.every(({ turn }) => turn.node.name !== node),
-  );
+  const names = run.regressions
+    .judgedNodes("reverted")
+    .filter((node) => changed.has(node) && suspects.every(({ turn }) => turn.node.name !== node));
   for (const name of names) noteRefusal(run, name, "no record says what it had before");
 }
 
 /** A node that breaks after its verification, such as during a soak, is contained too. */
 async function leave({ turn, isBroken, hasPassed }: Suspect): Promise<void> {
   const { run, node } = turn;
-  if (hasPassed) updateChangedNode(run, node.name, { isSuspect: true });
+  if (hasPassed) run.hopRecord.amendNode(node.name, { isSuspect: true });
   const isSettled = outcomeOf(run, node.name) !== "awaits-rollback";
   if (isSettled && (!isBroken || run.progress.nodes.outOfService.has(node.name))) return;
   if (isBroken && hasPassed) await markUnverified(turn);
@@ -143,7 +137,7 @@ async function hasLostItsReason(run: RunState, open: OpenRollback, node: Node): 
   const hasBegun = isRequested || (open.staged !== undefined && node.staged !== undefined);
   if (hasBegun || nextRollbackStep(open, node) !== "reboot") return false;
   // What failed on it may have moved to other nodes, where it works, or may fail only now and then.
-  if (recordedRegressions(run).some((each) => judge(each).reverted.length > 0)) return false;
+  if (run.regressions.recorded().some((each) => judge(each).reverted.length > 0)) return false;
   if (hasPassed && node.cordonState !== undefined) return false;
   if (!node.machineReady || !node.kubernetesReady) return false;
   const problem =
@@ -170,7 +164,7 @@ async function begin(
   { code }: Pick<Rollbacks, "code">,
 ): Promise<NodeRollback | string> {
   const { name } = turn.node;
-  const changed = run.progress.recordedHop?.nodes.find(({ node }) => node === name);
+  const changed = run.hopRecord.current?.nodes.find(({ node }) => node === name);
   if (changed === undefined) return "the run has begun another hop since";
   const obstacle =
     run.stopping.reason()?.reason ?? findObstacle(turn) ?? (await findEtcdObstacle(run, changed));
@@ -184,6 +178,7 @@ async function begin(
   const rollback = await newRollback(run, { ...changed, rollback: record }, live);
   rollback.turn.cordon = turn.cordon;
   rollback.turn.hasPinnedPods = turn.hasPinnedPods;
+  rollback.turn.undrainedPods = turn.undrainedPods;
   rollback.turn.previousConfiguration = turn.previousConfiguration;
   rollback.turn.change = { ...rollback.turn.change, rebootMode: turn.change.rebootMode };
   run.record.note({ kind: "step-started", step: "roll-back" });
@@ -272,7 +267,7 @@ async function verifyWorkloads(
   const names = namesOf(all);
   let problem = await problemOf(verifyNodes(run, names));
   if (problem === undefined) {
-    const test = await tryRestoredNodes(run, concludedRegressions(run), names);
+    const test = await tryRestoredNodes(run, run.regressions.concluded(), names);
     untested.push(...test.untested);
     problem = test.problem;
   }
@@ -320,7 +315,7 @@ export async function closeRollbacks(
       pods.filter((pod) => !pod.ready && contained.has(pod.node) && needsEviction(pod)),
     );
   }
-  const { recordedHop: hop } = run.progress;
+  const hop = run.hopRecord.current;
   const upgraded = [...nodesWithChange(run)];
   const isOnlySystem = turns.every(({ parts }) => parts.length === 1 && hasPart(parts, "system"));
   return {
@@ -389,7 +384,7 @@ async function end(turn: NodeTurn, isBroken: boolean): Promise<void> {
   } else {
     // It is still cordoned if only the rollback of Kubernetes has repaired it.
     if (turn.cordon !== undefined) await settleService(turn, false);
-    await removeTerminatedPods(run, node);
+    await removeTerminatedPods(run, node, turn.undrainedPods);
     await releaseBaseline(run, node).catch(() => undefined);
     await annotate(run.ports, node, { ...baselinePatch(run, node), [attemptAnnotation]: null });
   }

@@ -6,44 +6,42 @@ import {
   isSameWorkload,
 } from "../../model/changes/kubernetes-change";
 import { describePrevious } from "../../model/changes/part-traits";
-import { type Rejection, patchKinds } from "../../model/fallback";
+import { patchKinds, type Rejection } from "../../model/fallback";
 import { isSameRegression } from "../../model/regression";
 import { groupBy, listed } from "../../model/text";
-import type { KubernetesChange, ChangedNode } from "../../model/unresolved";
+import type { ChangedNode, KubernetesChange } from "../../model/unresolved";
 import { patchRejection, templateRejection } from "../../state/held-kubernetes";
 import {
-  forgetChangedNodes,
   recordRollback,
   recordSuspectRollouts,
-  updateControlPlane,
-  updateKubernetesChange,
   recordUnverifiedControlPlane,
-} from "../begun-hop";
-import { checksFailedError } from "../checks";
-import { restoreCordon } from "../drain/cordon";
+  updateControlPlane,
+} from "../hop/begun-hop";
+import { checksFailedError } from "../checks/checks";
+import { restoreCordon } from "../cordon/cordon";
 import { reattachPods } from "../drain/surge";
-import type { ObservedRegression } from "../failure/judge";
-import { concludedRegressions, concludeRegression, reportRegression } from "../failure/regressions";
+import { concludeRegression, reportRegression } from "../failure/regressions";
+import { awaitPodNetwork } from "../manifests/data-path";
 import { describeRestored } from "../manifests/restore-add-ons";
 import { awaitRollouts, describeFailure } from "../manifests/verify-rollouts";
 import { setTaints } from "../observation/move-pods";
-import type { RunState } from "../run-state";
+import type { ObservedRegression } from "../owners/judge";
+import type { RunState } from "../job/run-state";
 import { clearBaselines } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
 import type { UndoneChange, Verdict } from "./end-rollback";
 import { type Round, suspectRollouts } from "./kubernetes-suspects";
 import { problemOf } from "./outcomes";
 import type { PatchedNode } from "./revert-patch";
+import { revertRound } from "./revert-round";
 import {
+  awaitSteadyReplacements,
   concludeTests,
   restartCrashedPods,
   retestHealthChecks,
   retestSignals,
   testedRegressions,
-  awaitSteadyReplacements,
 } from "./rollback-test";
-import { awaitPodNetwork } from "../manifests/data-path";
-import { revertRound } from "./revert-round";
 
 export interface KubernetesRollback {
   readonly change: KubernetesChange;
@@ -77,9 +75,9 @@ export async function rollBackKubernetes(
 ): Promise<KubernetesResult> {
   const { change, rounds } = rollback;
   const latest = (): readonly ObservedRegression[] =>
-    concludedRegressions(run).filter((each) =>
-      rollback.regressions.some((other) => isSameRegression(each, other)),
-    );
+    run.regressions
+      .concluded()
+      .filter((each) => rollback.regressions.some((other) => isSameRegression(each, other)));
   const done: Round[] = [];
   let result: RoundResult = { problem: undefined };
   for (const round of rounds) {
@@ -111,7 +109,7 @@ export async function rollBackKubernetes(
       run.record.note({ kind: "rejected", rejection: { ...rejection, isRetried: true } });
     // The failure has ended without them, so another writer's revert of one must not hold the version.
     if (verdict === "retried") recordSuspectRollouts(run, []);
-    updateKubernetesChange(run, { wasRetried: true });
+    run.hopRecord.amendKubernetes({ wasRetried: true });
     return Promise.resolve();
   };
   return {
@@ -135,7 +133,7 @@ function recordRound(run: RunState, rollback: KubernetesRollback, round: Round):
   const record = { code, bootId: "none", version: change.to, hasPassed: true, isRequested: false };
   const isOfCluster = round.addOns.length + round.controlPlane.length > 0;
   run.record.note({ kind: "step-started", step: "roll-back" });
-  if (run.progress.recordedHop?.kind === "kubernetes")
+  if (run.hopRecord.current?.kind === "kubernetes")
     for (const { node } of round.kubelets) recordRollback(run, node.name, record);
   if (isOfCluster) updateControlPlane(run, (each) => ({ ...each, rollback: record }));
   withdrawRejections(run, change);
@@ -173,7 +171,7 @@ async function testRound(
 ): Promise<RoundResult> {
   // Their reverts have waited for them.
   for (const signal of patchKinds) concludeTests(run, testedRegressions(run, signal), "works");
-  if (run.progress.recordedHop?.kind === "kubernetes") await releaseNodes(run);
+  if (run.hopRecord.current?.kind === "kubernetes") await releaseNodes(run);
   const crashed = await restartCrashedPods(run);
   const ofDataPath = await testDataPath(run, change);
   if (ofDataPath !== undefined) {
@@ -215,8 +213,8 @@ async function testDataPath(
 
 /** Also those that a killed run has cordoned, since the plan is refused from now on. */
 async function releaseNodes(run: RunState): Promise<void> {
-  const { ports, progress, before } = run;
-  await setTaints(run, progress.recordedHop?.nodes.map(({ node }) => node) ?? [], "absent");
+  const { ports, hopRecord, progress, before } = run;
+  await setTaints(run, hopRecord.current?.nodes.map(({ node }) => node) ?? [], "absent");
   const left = before.nodes
     .filter((node) => node.cordonState !== undefined)
     .map(({ name }) => name);
@@ -229,14 +227,11 @@ async function releaseNodes(run: RunState): Promise<void> {
 
 /** Ends the rollback in the record, which then has only what is left of the change. */
 function closeRecord(run: RunState, done: readonly Round[]): void {
-  const { recordedHop: hop } = run.progress;
+  const hop = run.hopRecord.current;
   if (hop?.kind === "kubernetes") {
     for (const { node, rollback } of hop.nodes)
       if (rollback !== undefined) recordRollback(run, node, undefined);
-    forgetChangedNodes(
-      run,
-      done.flatMap(({ kubelets }) => namesOf(kubelets)),
-    );
+    run.hopRecord.forgetNodes(done.flatMap(({ kubelets }) => namesOf(kubelets)));
   }
   const reverted = done.flatMap(({ controlPlane }) => controlPlane);
   const restored = done.flatMap(({ addOns }) => addOns);
@@ -250,14 +245,14 @@ function closeRecord(run: RunState, done: readonly Round[]): void {
     const patched = each.patched && { ...each.patched, previousTags: Object.fromEntries(left) };
     return left.length === 0 ? [] : { ...each, patched };
   };
-  updateKubernetesChange(run, {
+  run.hopRecord.amendKubernetes({
     controlPlane: controlPlane.flatMap(remainder),
     rollouts: rollouts.filter((each) => !restored.some((other) => isSameWorkload(each, other))),
   });
   if (reverted.length + restored.length > 0) recordUnverifiedControlPlane(run);
 }
 
-function describeRemaining({ progress: { recordedHop: hop } }: RunState): readonly string[] {
+function describeRemaining({ hopRecord: { current: hop } }: RunState): readonly string[] {
   const { to = "", controlPlane = [] } = hop?.kubernetes ?? {};
   const kubelets = hop?.nodes.filter(({ patched }) => patched).map(({ node }) => node) ?? [];
   return [

@@ -6,20 +6,20 @@ import { digestConfiguration } from "../../observe/staged-configuration";
 import { unlessPortError } from "../../ports";
 import { nextRollbackStep, type RollbackStep, revertedParts } from "../../state/rollbacks";
 import { callFailedError, withRetry } from "../../verify/wait-for";
-import { recordRollback } from "../begun-hop";
+import { recordRollback } from "../hop/begun-hop";
 import { awaitNodeConditions } from "../conditions/node-conditions";
-import { cordon } from "../drain/cordon";
-import { removeTaints } from "../drain/taints";
-import { factsOfNode, runHooks } from "../hooks";
+import { cordon } from "../cordon/cordon";
+import { removeTaints } from "../cordon/taints";
+import { factsOfNode, runHooks } from "../notify/hooks";
 import { bootImage } from "../node/boot-image";
 import { checkDrainAllowed, drainUnlessSingle } from "../node/drain-node";
 import { writeFallback } from "../node/fallback";
-import { followNode, ownBootId, readSystem } from "../follow-node";
+import { followNode, ownBootId, readSystem } from "../connection/follow-node";
 import { newTurn, type NodeTurn } from "../node/node-turn";
-import { readNodesWithRetry } from "../retried-reads";
-import type { RunState } from "../run-state";
-import { beforeDown, throwIfStopped } from "../stopping";
-import { describeRedactedOutcome } from "../talosctl-command";
+import { readNodesWithRetry } from "../connection/retried-reads";
+import type { RunState } from "../job/run-state";
+import { beforeDown, throwIfStopped } from "../job/stopping";
+import { describeRedactedOutcome } from "../connection/talosctl-command";
 import { reattachPods } from "../drain/surge";
 import { readStaged } from "../../observe/configuration-reader";
 import { warnOfRemainingWork } from "../drain/await-work";
@@ -199,7 +199,7 @@ async function readStep({
 
 async function takeOutOfService(turn: NodeTurn): Promise<void> {
   const { run, node, change } = turn;
-  await awaitNodeConditions(run, node, "before");
+  await awaitNodeConditions(turn, "before");
   const facts = (await readNodesWithRetry(run, { name: node.name })).get(node.name);
   if (facts?.annotations[lockAnnotation] !== undefined)
     throw callFailedError(`${node.name} is locked`);
@@ -213,8 +213,8 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   turn.cordon = { wasCordoned: true };
   turn.cordon = { wasCordoned: await cordon(run.ports, node.name) };
   await reattachPods(run.ports, node.name);
-  if (isDrained) turn.replaced = await drainUnlessSingle(run, node);
-  await awaitNodeConditions(run, node, "drained");
+  if (isDrained) turn.replaced = await drainUnlessSingle(turn);
+  await awaitNodeConditions(turn, "drained");
   if (isDrained) await warnOfRemainingWork(run, node.name);
 }
 

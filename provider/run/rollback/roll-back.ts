@@ -4,30 +4,28 @@ import type { UpgradeError } from "../../errors/upgrade-error";
 import { patchStateOn } from "../../model/changes/kubernetes-images";
 import { isSameRegression, updateEvidence } from "../../model/regression";
 import { listed } from "../../model/text";
+import { unlessPortError } from "../../ports";
 import { openRollbacks } from "../../state/rollbacks";
 import { callFailedError } from "../../verify/wait-for";
-import { recordSuspectRollouts, updateControlPlane } from "../begun-hop";
-import { saveEvidence } from "../node/evidence";
-import { recordBaseline } from "../workloads/workload-baseline";
-import type { RunState } from "../run-state";
-import { backUpEtcd } from "../steps/back-up";
-import type { NodeRollback } from "./roll-back-node";
-import { removeTaints } from "../drain/taints";
+import { recordSuspectRollouts, updateControlPlane } from "../hop/begun-hop";
+import { removeTaints } from "../cordon/taints";
 import { isOfBoot } from "../failure/error-kinds";
-import { isConfirmed, isRollbackDue, type ObservedRegression, originOf } from "../failure/judge";
-import {
-  concludeRegression,
-  recordedRegressions,
-  concludedRegressions,
-  judgedNodes,
-} from "../failure/regressions";
-import { blameChangedNodes } from "../node/blame-nodes";
-import { summarize } from "./outcomes";
-import { blameHealthChecks } from "../node/blame-health-checks";
-import { endRollback, unfinishedError } from "./end-rollback";
-import { unlessPortError } from "../../ports";
+import { concludeRegression } from "../failure/regressions";
 import { noteRollouts } from "../manifests/record-rollouts";
+import { blameHealthChecks } from "../node/blame-health-checks";
+import { blameChangedNodes } from "../node/blame-nodes";
 import { blameKubernetesParts, regressionOfCode } from "../node/blame-patches";
+import { saveEvidence } from "../node/evidence";
+import { readPreviousConfigurations, wasInterrupted } from "../node/resumed-turn";
+import { awaitNodeReady } from "../node/verify-node";
+import { isConfirmed, isRollbackDue, type ObservedRegression, originOf } from "../owners/judge";
+import type { RunState } from "../job/run-state";
+import { backUpEtcd } from "../steps/back-up";
+import { ignoringGracefulStops } from "../job/stopping";
+import { recordBaseline } from "../workloads/workload-baseline";
+import { endRollback, unfinishedError } from "./end-rollback";
+import { assignBlame, planRounds, type Round, suspectRollouts } from "./kubernetes-suspects";
+import { summarize } from "./outcomes";
 import {
   abandonRollbacks,
   applyRemedies,
@@ -43,10 +41,7 @@ import {
   type KubernetesRollback,
   rollBackKubernetes,
 } from "./roll-back-kubernetes";
-import { assignBlame, planRounds, type Round, suspectRollouts } from "./kubernetes-suspects";
-import { awaitNodeReady } from "../node/verify-node";
-import { ignoringGracefulStops } from "../stopping";
-import { readPreviousConfigurations, wasInterrupted } from "../node/resumed-turn";
+import type { NodeRollback } from "./roll-back-node";
 
 /** A fault that many kubelets have shows in the logs of any of them. */
 const maxSavedLogs = 3;
@@ -64,8 +59,8 @@ async function undoFailedChange(run: RunState, error: UpgradeError): Promise<Upg
   if (run.planned.plan.changes.some(({ kind }) => kind === "roll-back")) return error;
   // talosctl may have applied the manifests just before it was interrupted.
   if (
-    run.progress.recordedHop?.kind === "kubernetes" &&
-    !run.progress.recordedHop.isControlPlaneVerified &&
+    run.hopRecord.current?.kind === "kubernetes" &&
+    !run.hopRecord.current.isControlPlaneVerified &&
     error.code !== "LEASE_LOST"
   )
     await unlessPortError(noteRollouts(run));
@@ -73,8 +68,8 @@ async function undoFailedChange(run: RunState, error: UpgradeError): Promise<Upg
   await blameKubernetesParts(run, error);
   await blameHealthChecks(run, error);
   const cause = { code: error.code, failure: summarize(error) };
-  if (run.progress.recordedHop?.kind === "kubernetes") {
-    for (const node of judgedNodes(run, "suspected").slice(0, maxSavedLogs))
+  if (run.hopRecord.current?.kind === "kubernetes") {
+    for (const node of run.regressions.judgedNodes("suspected").slice(0, maxSavedLogs))
       await saveEvidence(run, node);
     return (await undoKubernetes(run, cause, dueRegressions(run))) ?? error;
   }
@@ -87,7 +82,7 @@ async function undoFailedChange(run: RunState, error: UpgradeError): Promise<Upg
 
 /** A node that an interrupted run has left broken fails the first health check, which precedes the backup. */
 async function prepareForInterruptedTurns(run: RunState): Promise<void> {
-  const isDue = judgedNodes(run, "reverted").some((node) => wasInterrupted(run, node));
+  const isDue = run.regressions.judgedNodes("reverted").some((node) => wasInterrupted(run, node));
   if (!isDue || !run.request.rollbackOnFailure) return;
   await readPreviousConfigurations(run);
   if (run.progress.backup === undefined) await backUpForRollback(run, { isRetry: true });
@@ -117,14 +112,14 @@ export async function finishRollbacks(started: RunState): Promise<void> {
     { isRetry: true },
   );
 
-  const opened = openRollbacks(run.progress.recordedHop).filter((open) =>
+  const opened = openRollbacks(run.hopRecord.current).filter((open) =>
     planned.some(({ node }) => node === open.node),
   );
   const codes = [...new Set(opened.map(({ rollback }) => rollback.code))];
   const cause = { code: codes[0] ?? "", failure: `An earlier run failed with ${listed(codes)}.` };
   const boots = opened.filter(({ patched }) => patched === undefined);
   const rollbacks = boots.length > 0 ? await resumeRollbacks(run, boots) : [];
-  for (const regression of recordedRegressions(run)) concludeRegression(run, regression);
+  for (const regression of run.regressions.recorded()) concludeRegression(run, regression);
   const unrecorded = regressionOfCode(cause.code, namesOf(rollbacks));
   if (rollbacks.length > 0 && dueRegressions(run).length === 0 && originOf(unrecorded) !== "system")
     concludeRegression(run, unrecorded);
@@ -157,11 +152,11 @@ interface Cause {
 }
 
 function dueRegressions(run: RunState): readonly ObservedRegression[] {
-  return concludedRegressions(run).filter(isRollbackDue);
+  return run.regressions.concluded().filter(isRollbackDue);
 }
 
-function isClusterRollbackOpen({ progress }: RunState): boolean {
-  return progress.recordedHop?.kubernetes?.controlPlane.some(({ rollback }) => rollback) === true;
+function isClusterRollbackOpen({ hopRecord }: RunState): boolean {
+  return hopRecord.current?.kubernetes?.controlPlane.some(({ rollback }) => rollback) === true;
 }
 
 /** What a rollback of Kubernetes must end, if it continues another rollback. `code` is that of the last failure. */
@@ -184,7 +179,7 @@ function planKubernetesRollback(
   { code }: Cause,
   regressions: readonly ObservedRegression[],
 ): KubernetesRollback | undefined {
-  const change = run.progress.recordedHop?.kubernetes;
+  const change = run.hopRecord.current?.kubernetes;
   if (change === undefined || regressions.length === 0) return undefined;
   const blame = assignBlame(change, regressions);
   updateControlPlane(run, (each) =>
@@ -199,8 +194,8 @@ function planKubernetesRollback(
 
 /** A user's workload undoes neither the control plane nor a finished hop. A revert that has begun is completed. */
 function roundsForWorkloads(run: RunState, rounds: readonly Round[]): readonly Round[] {
-  const listed = run.progress.recordedHop?.nodes.map(({ node }) => node) ?? [];
-  const cheap = (run.progress.recordedHop?.kind === "kubernetes" ? rounds : [])
+  const listed = run.hopRecord.current?.nodes.map(({ node }) => node) ?? [];
+  const cheap = (run.hopRecord.current?.kind === "kubernetes" ? rounds : [])
     .map(({ addOns, kubelets }) => ({
       addOns,
       kubelets: kubelets.filter(({ node }) => listed.includes(node.name)),
@@ -229,7 +224,7 @@ async function undoKubernetes(
     const failure = confirmed ? summarize(confirmed) : cause.failure;
     return await endRollback(run, { failure, changes: [change], problem });
   } catch (error) {
-    const nodes = new Set(openRollbacks(run.progress.recordedHop).map(({ node }) => node));
+    const nodes = new Set(openRollbacks(run.hopRecord.current).map(({ node }) => node));
     return unfinishedError([...nodes], cause.failure, error);
   }
 }
@@ -250,9 +245,9 @@ async function undoBoots(
   try {
     const due = dueRegressions(run);
     const problem = await revertAndVerify(run, first, rollbacks);
-    let regressions = concludedRegressions(run).filter(
-      (each) => isConfirmed(each) || due.some((other) => isSameRegression(each, other)),
-    );
+    let regressions = run.regressions
+      .concluded()
+      .filter((each) => isConfirmed(each) || due.some((other) => isSameRegression(each, other)));
     const kubernetes = await undoEarlierHop(run, regressions, rollbacks);
     if (kubernetes !== undefined && kubernetes.problem === undefined) {
       rollbacks.unhealthy.clear();

@@ -5,24 +5,17 @@ import { unlessPortError } from "../../ports";
 import { waitFor } from "../../verify/wait-for";
 import { stallReason } from "../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../workloads/pod";
+import { steadyMsFor } from "../../workloads/pod-symptoms";
 import { templateKey } from "../../workloads/workload";
-import { checksFailedError, requireHealthChecks } from "../checks";
-import { isConfirmed, needsRollbackTest, type ObservedRegression } from "../failure/judge";
-import {
-  concludedRegressions,
-  concludeRegression,
-  recoveryAfterRevert,
-  reportRegression,
-} from "../failure/regressions";
+import { checksFailedError, requireHealthChecks } from "../checks/checks";
+import { concludeRegression, recoveryAfterRevert, reportRegression } from "../failure/regressions";
 import { failsHealthCheck } from "../node/blame-health-checks";
 import { retestRegression } from "../observation/detect-regressions";
 import { moveFailingPods } from "../observation/move-pods";
-import { isExempt } from "../observation/pod-faults";
 import { workingMs } from "../observation/pod-history";
-import { steadyMsFor } from "../observation/pod-symptoms";
-import { wasHealthy } from "../observation/working-templates";
-import type { RunState } from "../run-state";
-import { isAsUnsteadyAsBefore } from "../workloads/earlier-problems";
+import { isConfirmed, needsRollbackTest, type ObservedRegression } from "../owners/judge";
+import type { RunState } from "../job/run-state";
+import { excuseOf } from "../workloads/excuses";
 import { problemOf } from "./outcomes";
 
 const restartMs = 120_000;
@@ -42,7 +35,8 @@ export function testedRegressions(
   run: RunState,
   signal?: SignalName,
 ): readonly ObservedRegression[] {
-  return concludedRegressions(run)
+  return run.regressions
+    .concluded()
     .filter(needsRollbackTest)
     .filter((each) => signal === undefined || each.signal === signal);
 }
@@ -90,10 +84,8 @@ export async function restartCrashedPods(run: RunState): Promise<readonly PodFac
   const pods = (await unlessPortError(run.ports.kubernetes.listPods({}))) ?? [];
   const isReplaced = (pod: PodFacts): boolean => pod.controller !== undefined && !pod.isMirror;
   const crashed = pods
-    .filter(
-      (pod) => isActive(pod) && isReplaced(pod) && wasHealthy(run, pod) && !isExempt(run, pod),
-    )
-    .filter((pod) => stallReason(pod) === "CrashLoopBackOff" && !isAsUnsteadyAsBefore(run, pod));
+    .filter((pod) => isActive(pod) && isReplaced(pod))
+    .filter((pod) => stallReason(pod) === "CrashLoopBackOff" && excuseOf(run, pod) === undefined);
   if (crashed.length > 0) await moveFailingPods(run, crashed);
   return crashed;
 }
@@ -114,7 +106,7 @@ export async function awaitSteadyReplacements(
     poll: async () => {
       const unsteady = (await run.ports.kubernetes.listPods({}, "watch"))
         .filter((pod) => isActive(pod) && pod.node !== "" && templates.has(templateKey(pod)))
-        .find((pod) => wasHealthy(run, pod) && workingMs(run, pod) < steadyMs);
+        .find((pod) => excuseOf(run, pod) === undefined && workingMs(run, pod) < steadyMs);
       if (unsteady === undefined) return { kind: "passed", value: undefined };
       const reason = `pod ${nameOf(unsteady)} has not been ready for ${describeDuration(steadyMs)}`;
       return { kind: "waiting", reason };

@@ -1,8 +1,7 @@
 import { isFailing } from "../../model/regression";
-import { concludedRegressions, judgedNodes } from "../failure/regressions";
 import { changedTurn, outcomeOf } from "../node/changed-turns";
 import type { NodeTurn } from "../node/node-turn";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 
 /** A changed node, with what the judge has decided for it. */
 export interface Suspect {
@@ -16,10 +15,11 @@ export interface Suspect {
 
 /** The suspected nodes that still have the change. Broken nodes come first, and then the newest changes. */
 export function listSuspects(run: RunState): readonly Suspect[] {
-  const { recordedHop: hop, upgraded } = run.progress;
-  const suspected = judgedNodes(run, "suspected");
-  const contained = judgedNodes(run, "contained");
-  const reverted = judgedNodes(run, "reverted");
+  const hop = run.hopRecord.current;
+  const { upgraded } = run.progress;
+  const suspected = run.regressions.judgedNodes("suspected");
+  const contained = run.regressions.judgedNodes("contained");
+  const reverted = run.regressions.judgedNodes("reverted");
   const suspects: Suspect[] = [];
   for (const changed of hop?.nodes.toReversed() ?? []) {
     const { node } = changed;
@@ -27,9 +27,9 @@ export function listSuspects(run: RunState): readonly Suspect[] {
     const turn = changedTurn(run, changed);
     if (turn === undefined) continue;
     const outcome = outcomeOf(run, node);
-    const hasOwnFailure = concludedRegressions(run).some(
-      (each) => each.subject === node && isFailing(each),
-    );
+    const hasOwnFailure = run.regressions
+      .concluded()
+      .some((each) => each.subject === node && isFailing(each));
     const hasFailedTurn = outcome === "failed" || outcome === "awaits-rollback";
     const hasPassed = !hasFailedTurn || (changed.verified !== undefined && !hasOwnFailure);
     suspects.push({

@@ -1,13 +1,13 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { isServing, type PodFacts } from "../../workloads/pod";
 import { isStateful, workloadName, workloadOf } from "../../workloads/workload";
-import { checksFailedError } from "../checks";
-import { isConfirmedOfPods, type ObservedRegression } from "../failure/judge";
+import { checksFailedError } from "../checks/checks";
+import { isConfirmedOfPods, type ObservedRegression } from "../owners/judge";
 import { canMove, type TestResult, tryOnRestoredNode } from "../observation/counter-test";
 import { readPlacement } from "../observation/move-pods";
 import { listTemplate } from "../observation/pod-signal";
-import { minSteadyMs } from "../observation/pod-symptoms";
-import type { RunState } from "../run-state";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
+import type { RunState } from "../job/run-state";
 
 export interface RestoredNodeTest {
   /** The workloads that could not be tried without an outage. */

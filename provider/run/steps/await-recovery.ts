@@ -1,14 +1,14 @@
 import { isOlder } from "../../model/version";
-import { begunRepair } from "../begun-hop";
+import { begunRepair } from "../hop/begun-hop";
 import { clearBaselines, hasStoredBaseline } from "../workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
-import { requireNothing, type RunState, type Step } from "../run-state";
+import { requireNothing, type RunState, type Step } from "../job/run-state";
 import { backUpEtcd } from "./back-up";
 import { isRebootOnly } from "../../model/plan";
 import { hasUnverifiedAttempt } from "../../state/fallbacks";
 import { requirePodsHealthy } from "../observation/detect-regressions";
 import { changedNodes } from "../../model/unresolved";
-import { hopPolicy } from "../hop-policy";
+import { hopPolicy } from "../hop/hop-policy";
 
 /** What an unfinished run has broken must recover before another node goes down, and before a run succeeds. */
 export const awaitRecovery: Step = {
@@ -36,7 +36,7 @@ async function requireAll(run: RunState): Promise<void> {
   // The pods that an interrupted run has moved may fail on a changed node, where waiting does not help them.
   const wasInterrupted =
     run.unresolved.failure === undefined && hopPolicy(run).verifiesEarlierRunsFirst;
-  if (wasInterrupted && changedNodes(run.progress.recordedHop).length > 0)
+  if (wasInterrupted && changedNodes(run.hopRecord.current).length > 0)
     await requirePodsHealthy(run, { stage: "ending" });
   const code = run.unresolved.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
   await requireRecovery(run, nodes, code);

@@ -1,5 +1,5 @@
 import { hasClusterChanges } from "../../model/plan";
-import { requireBackup, requireReadableCluster, type RunState, type Step } from "../run-state";
+import { requireBackup, requireReadableCluster, type RunState, type Step } from "../job/run-state";
 import { backUpUnlessRetry } from "../etcd/backup";
 
 /** Required before the first change: an etcd snapshot, read back and verified by `ensureBackup`. */
@@ -9,8 +9,8 @@ export const backUpEtcd: Step = {
   repeats: "once",
   changesCluster: false,
   // The changed nodes of an unfinished hop are observed again, which may evict a pod or roll a node back.
-  isDue: ({ planned, progress }) =>
-    hasClusterChanges(planned.plan) || (progress.recordedHop?.nodes.length ?? 0) > 0,
+  isDue: ({ planned, hopRecord }) =>
+    hasClusterChanges(planned.plan) || (hopRecord.current?.nodes.length ?? 0) > 0,
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.backupMs,
   action: backUpUnlessRetry,

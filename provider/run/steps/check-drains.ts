@@ -7,18 +7,16 @@ import { withRetry } from "../../verify/wait-for";
 import { isCrashLooping } from "../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { workloadKey, workloadOf } from "../../workloads/workload";
-import { clusterNow } from "../cluster-time";
+import { clusterNow } from "../job/cluster-time";
 import { pressureHasEnded } from "../conditions/node-pressure";
-import { pendingDamage } from "../damage";
+import { pendingDamage } from "../hop/damage";
 import { drainIsUnblocked } from "../drain/await-drainable";
 import { recordExcusedPdbs } from "../drain/excused-pdbs";
 import { leavingStrandedPods } from "../drain/stranded-pods";
-import { recordedRegressions } from "../failure/regressions";
-import { hopPolicy } from "../hop-policy";
+import { hopPolicy } from "../hop/hop-policy";
 import { requireNoKnownFault } from "../observation/detect-regressions";
-import { requireConditions } from "../require-conditions";
-import { requireNothing, type RunState, type Step } from "../run-state";
-import { recordCrashingPods } from "../workloads/crashing-pods";
+import { requireConditions } from "../workloads/require-conditions";
+import { requireNothing, type RunState, type Step } from "../job/run-state";
 import { awaitRebuilds } from "../workloads/protect-storage";
 import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
 
@@ -73,7 +71,7 @@ async function checkAll(run: RunState): Promise<void> {
 
 /** Failing pods block their PDBs until this run has rescued them, or repaired their node. Each drain is still checked. */
 function mayEndRegression(run: RunState): boolean {
-  if (!recordedRegressions(run).some(isFailing)) return false;
+  if (!run.regressions.recorded().some(isFailing)) return false;
   return hopPolicy(run).startsWithFailedParts || run.unresolved.failure === undefined;
 }
 
@@ -89,7 +87,7 @@ export async function recordEarlierProblems(
       const { kubernetes } = run.ports;
       const blocking = (await kubernetes.pdbs()).filter((pdb) => pdb.disruptionsAllowed < 1);
       const pods = await kubernetes.listPods({});
-      recordCrashingPods(run, pods);
+      run.workloads.noteCrashing(pods, clusterNow(run));
       recordExcusedPdbs(run, blocking);
       recordDeclaredRepair(run, pods);
       const unready = hasLeftoverCordon ? [] : pods.filter(({ ready }) => !ready);
@@ -101,17 +99,16 @@ export async function recordEarlierProblems(
   });
 }
 
-/** The repair's first job decides. A later one would also excuse what the repair itself has broken. */
 function recordDeclaredRepair(run: RunState, pods: readonly PodFacts[]): void {
-  const { progress, planned, before } = run;
+  const { planned, before } = run;
   const { kind } = planned.plan.hops.find(({ repairs }) => repairs !== undefined) ?? {};
-  if (kind === undefined || progress.recordedHop?.declaredRepair !== undefined) return;
+  if (kind === undefined) return;
   const failing = pods.filter(
     (pod) => isActive(pod) && (!pod.ready || isCrashLooping(pod, clusterNow(run))),
   );
-  progress.declaredRepair = {
+  run.repair.declare({
     kind,
     nodes: before.nodes.filter((node) => !isHealthyNode(node)).map(({ name }) => name),
     workloads: [...new Set(failing.map((pod) => workloadKey(workloadOf(pod))))],
-  };
+  });
 }

@@ -15,20 +15,20 @@ import {
   servicesHealthy,
   coredns,
 } from "../../verify/checks";
-import { waitForChecks, findFailingChecks, offerToOverrule } from "../checks";
+import { waitForChecks, findFailingChecks, offerToOverrule } from "../checks/checks";
 import { hasClusterChanges } from "../../model/plan";
 import {
   requireControlPlaneNode,
   requireReadableCluster,
   type RunState,
   type Step,
-} from "../run-state";
-import { throwIfStopped, stopError } from "../stopping";
-import { describeOutcome } from "../talosctl-command";
+} from "../job/run-state";
+import { throwIfStopped, stopError } from "../job/stopping";
+import { describeOutcome } from "../connection/talosctl-command";
 import { withRepairAdvice } from "../../plan/declared-repair";
-import { overruledIn } from "../overruling";
+import { overruledIn } from "../allow/overruling";
 import { checkOverruling } from "../../model/overrulable";
-import { hopPolicy } from "../hop-policy";
+import { hopPolicy } from "../hop/hop-policy";
 
 // With a cordoned node, `talosctl health` always runs into its timeout. The earlier checks have finished by this time.
 const cordonedMs = 60_000;

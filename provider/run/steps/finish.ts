@@ -1,4 +1,12 @@
 import { UpgradeError } from "../../errors/upgrade-error";
+import { begunRollouts } from "../../model/changes/kubernetes-change";
+import {
+  hasClusterChanges,
+  type Plan,
+  type ProfileVersions,
+  type UpdateProfile,
+} from "../../model/plan";
+import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
 import {
   checks,
   controlPlaneComponents,
@@ -11,33 +19,24 @@ import {
   nodesReady,
 } from "../../verify/checks";
 import {
-  hasClusterChanges,
-  type Plan,
-  type ProfileVersions,
-  type UpdateProfile,
-} from "../../model/plan";
-import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
-import {
-  forgetChangedNodes,
   continuedHop,
-  recordVerifiedControlPlane,
-  recordSuspectRollouts,
   hasChangedKubernetes,
-} from "../begun-hop";
-import { requireHealthChecks, waitForChecks } from "../checks";
-import { clearBaselines } from "../workloads/stored-baselines";
-import { requireRecovery, probeRecovery } from "../workloads/workload-baseline";
-import { pendingHop, pendingKubelets } from "../progress";
-import { requireBackup, type RunState, type Step } from "../run-state";
-import { throwIfStopped, ignoringGracefulStops } from "../stopping";
-import { endObservation, requirePodsHealthy } from "../observation/detect-regressions";
-import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rollouts";
-import { begunRollouts } from "../../model/changes/kubernetes-change";
-import { requirePodNetwork } from "../manifests/data-path";
+  recordSuspectRollouts,
+  recordVerifiedControlPlane,
+} from "../hop/begun-hop";
+import { requireHealthChecks, waitForChecks } from "../checks/checks";
 import { requireExcusedPdbs } from "../drain/excused-pdbs";
+import { hopPolicy } from "../hop/hop-policy";
 import { forgetAddOnSettings } from "../manifests/add-on-settings";
+import { requirePodNetwork } from "../manifests/data-path";
 import { undoUnfinishedTrial } from "../manifests/trial-template";
-import { hopPolicy } from "../hop-policy";
+import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rollouts";
+import { endObservation, requirePodsHealthy } from "../observation/detect-regressions";
+import { pendingHop, pendingKubelets } from "../job/progress";
+import { requireBackup, type RunState, type Step } from "../job/run-state";
+import { ignoringGracefulStops, throwIfStopped } from "../job/stopping";
+import { clearBaselines } from "../workloads/stored-baselines";
+import { probeRecovery, requireRecovery } from "../workloads/workload-baseline";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
@@ -116,7 +115,7 @@ export const verifyKubernetes: Step = {
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),
   verify: async (run, deadlineMs) => {
-    const { progress, planned, plannedHop: hop, snapshot } = run;
+    const { hopRecord, progress, planned, plannedHop: hop, snapshot } = run;
     const pending = planned.plan.hops.filter(({ kind }) => kind === "kubernetes");
     // If a kubelet is ahead, the new plan leaves all kubelets to the next hop, instead of downgrading that one.
     const leavesKubelets =
@@ -128,7 +127,7 @@ export const verifyKubernetes: Step = {
     // Probed early, so that the workloads are confirmed in the same period as the checks.
     const recoveredAt = await probeRecovery(run, nodes);
     await requirePodNetwork(run);
-    await requireRollouts(run, begunRollouts(progress.recordedHop?.kubernetes));
+    await requireRollouts(run, begunRollouts(hopRecord.current?.kubernetes));
     await waitForChecks(run, {
       what: "Kubernetes to be healthy again",
       checks: [
@@ -153,7 +152,7 @@ export const verifyKubernetes: Step = {
     await requirePodsHealthy(run, { stage: "ending" });
     // From now on, the kubelets can go back only together with the control plane.
     if (isReached)
-      forgetChangedNodes(run, progress.recordedHop?.nodes.map(({ node }) => node) ?? []);
+      run.hopRecord.forgetNodes(hopRecord.current?.nodes.map(({ node }) => node) ?? []);
     if (isComplete) recordSuspectRollouts(run, []);
     progress.hasUnverifiedKubernetes = false;
   },

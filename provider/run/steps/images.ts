@@ -1,9 +1,9 @@
-import { requireBackup, type RunState, type Step } from "../run-state";
+import { requireBackup, type RunState, type Step } from "../job/run-state";
 import { disables } from "../../model/node";
 import { isRebootOnly, type Plan, type UpgradeNode } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
-import { pendingNodes } from "../progress";
+import { pendingNodes } from "../job/progress";
 import { type ImagePull, pullAll } from "../images/pull-image";
 import { listed } from "../../model/text";
 import { imageSources, schematicIn } from "../../model/images";

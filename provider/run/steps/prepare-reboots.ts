@@ -2,8 +2,8 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import type { RebootCause } from "../../model/plan";
 import { currentRebootRequest, rebootAnnotation } from "../../model/reboot-request";
 import { annotate } from "../node/fallback";
-import { requireBackup, type RunState, type Step } from "../run-state";
-import { throwIfStopped } from "../stopping";
+import { requireBackup, type RunState, type Step } from "../job/run-state";
+import { throwIfStopped } from "../job/stopping";
 
 /** The reboots themselves are changes of nodes like any other, and have no step of their own. */
 export const prepareReboots: Step = {

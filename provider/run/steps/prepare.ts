@@ -1,11 +1,11 @@
 import { quoteWithAdvice, UpgradeError } from "../../errors/upgrade-error";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { highestVersion, minorDistance, minorOf, type Version } from "../../model/version";
-import { requireBackup, requireNothing, type RunState, type Step } from "../run-state";
+import { requireBackup, requireNothing, type RunState, type Step } from "../job/run-state";
 import { recordBaseline } from "../workloads/workload-baseline";
 import { hasClusterChanges } from "../../model/plan";
-import { factsOfRun, runHooks } from "../hooks";
-import { requireHealthChecks } from "../checks";
+import { factsOfRun, runHooks } from "../notify/hooks";
+import { requireHealthChecks } from "../checks/checks";
 
 export const checkTalosctl: Step = {
   name: "check-talosctl",

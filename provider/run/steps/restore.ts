@@ -2,19 +2,19 @@ import type { ClearFallback, RestoreCordon } from "../../model/plan";
 import { cordonsRestored, coredns, machinesRunning, nodesReady } from "../../verify/checks";
 import { counted } from "../../model/text";
 import { UpgradeError, hasCode } from "../../errors/upgrade-error";
-import { releaseWorkers } from "../drain/autoscalers";
-import { restoreCordon } from "../drain/cordon";
-import { removeTaints } from "../drain/taints";
-import { runHooks } from "../hooks";
-import { requireBackup, type RunState, type Step } from "../run-state";
-import { waitForChecks } from "../checks";
+import { releaseWorkers } from "../cordon/autoscalers";
+import { restoreCordon } from "../cordon/cordon";
+import { removeTaints } from "../cordon/taints";
+import { runHooks } from "../notify/hooks";
+import { requireBackup, type RunState, type Step } from "../job/run-state";
+import { waitForChecks } from "../checks/checks";
 import { clearFallback } from "../node/fallback";
 import { reattachPods } from "../drain/surge";
 import { isContained } from "../../model/containment";
 import type { Node } from "../../model/node";
 import { releaseNodes } from "../node/release";
 import { awaitRecovery } from "./await-recovery";
-import { hopPolicy } from "../hop-policy";
+import { hopPolicy } from "../hop/hop-policy";
 
 /** After the backup, because it is a change, and before any drain, which needs these nodes to be schedulable. */
 export const restoreCordons: Step = {
@@ -44,7 +44,7 @@ async function restoreAll(run: RunState): Promise<void> {
   for (const { node } of leftoverCordons(run)) {
     await reattachPods(run.ports, node);
     const facts = run.snapshot.nodes.find(({ name }) => name === node);
-    const hasNewKubelet = run.progress.recordedHop?.nodes.some(
+    const hasNewKubelet = run.hopRecord.current?.nodes.some(
       (each) => each.node === node && each.patched,
     );
     if (facts !== undefined && (isContained(facts) || hasNewKubelet)) {

@@ -4,21 +4,21 @@ import { hasCode } from "../../errors/upgrade-error";
 import type { NodePatch } from "../../model/changes/parts";
 import { type ChangedNode, findMachine } from "../../model/unresolved";
 import { groupReader } from "../../plan/requested";
-import { continuedHop, recordSoak } from "../begun-hop";
-import { throwIfDeleted } from "../drain/cordon";
+import { continuedHop, recordSoak } from "../hop/begun-hop";
+import { throwIfDeleted } from "../cordon/cordon";
 import { chooseCanary } from "../kubernetes/choose-canary";
 import { upgradeNodeAlone } from "../node/upgrade-node";
 import { finishKubeletWatches, resumeKubeletWatches } from "../node/watch-kubelet";
-import { pendingKubelets, pendingNodeNames, requireAllowed } from "../progress";
-import { recordAdded, replan } from "../replan";
-import { requireBackup, type RunState, type Step } from "../run-state";
+import { pendingKubelets, pendingNodeNames, requireAllowed } from "../job/progress";
+import { recordAdded, replan } from "../job/replan";
+import { requireBackup, type RunState, type Step } from "../job/run-state";
 import { detectingRemoval } from "../workers/removed-worker";
 import { dueSoak, soak } from "../workers/soak";
 import { upgradeAllWorkers } from "./upgrade-nodes";
 import { apiServerVersionsOf } from "../../model/snapshot";
 import { minorDistance } from "../../model/version";
-import { listPodsWithRetry } from "../retried-reads";
-import { hopPolicy } from "../hop-policy";
+import { listPodsWithRetry } from "../connection/retried-reads";
+import { hopPolicy } from "../hop/hop-policy";
 
 /** One node first, then the workers by their settings, and then the control-plane nodes one at a time. */
 export const upgradeKubelets: Step = {
@@ -115,10 +115,10 @@ async function tryCanary(run: RunState, deadlineMs: number): Promise<void> {
 }
 
 async function findCanary(run: RunState): Promise<NodePatch | undefined> {
-  const { request, snapshot, progress } = run;
+  const { request, snapshot, hopRecord } = run;
   const pending = pendingKubelets(run);
   // A repair starts where the version that it replaces does harm.
-  const broken = pending.find(({ from }) => from === progress.recordedHop?.replaces);
+  const broken = pending.find(({ from }) => from === hopRecord.current?.replaces);
   if (broken !== undefined) return broken;
   const groupOf = groupReader(request.workerGroups);
   const groups = new Map(snapshot.nodes.map((node) => [node.name, groupOf(node)]));

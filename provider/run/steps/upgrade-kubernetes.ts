@@ -1,16 +1,11 @@
 import type { Node } from "../../model/node";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../model/snapshot";
 import { minorDistance, type Version } from "../../model/version";
-import {
-  continuedHop,
-  forgetChangedNodes,
-  recordChange,
-  recordCheckedControlPlane,
-} from "../begun-hop";
+import { continuedHop, recordChange, recordCheckedControlPlane } from "../hop/begun-hop";
 import { awaitNodeConditions } from "../conditions/node-conditions";
 import { renewBackup } from "../etcd/backup";
 import { awaitEtcdHealth, guardEtcd } from "../etcd/quorum";
-import { hopPolicy, noteEarlierFailures } from "../hop-policy";
+import { hopPolicy } from "../hop/hop-policy";
 import { pullAll } from "../images/pull-image";
 import { patchControlPlane } from "../kubernetes/patch-control-plane";
 import { applyManifests, prepareManifests, warnOfManifests } from "../manifests/apply-manifests";
@@ -19,21 +14,21 @@ import { requireNoPodDown } from "../manifests/pods-down";
 import { recordedRollouts } from "../manifests/record-rollouts";
 import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
 import { recordApiServer } from "../observation/api-server-signal";
-import { runsChange } from "../observation/changed-nodes";
+import { runsChange } from "../hop/changed-nodes";
 import {
   acceptStaticPods,
   requireApiServer,
   requireChangedNodesHealthy,
 } from "../observation/detect-regressions";
-import { pendingKubelets, pendingKubernetes } from "../progress";
+import { pendingKubelets, pendingKubernetes } from "../job/progress";
 import {
   requireBackup,
   requireControlPlaneNode,
   requireNothing,
   type RunState,
   type Step,
-} from "../run-state";
-import { throwIfStopped } from "../stopping";
+} from "../job/run-state";
+import { throwIfStopped } from "../job/stopping";
 import { merge, storeBaselines } from "../workloads/stored-baselines";
 import { listMissingKeys, recordBaseline } from "../workloads/workload-baseline";
 import { backUpEtcd } from "./back-up";
@@ -101,7 +96,7 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
 async function checkBeforeChange(run: RunState, node: Node): Promise<void> {
   await requireNoPodDown(run);
   await requirePodNetwork(run);
-  await awaitNodeConditions(run, node, "in-place");
+  await awaitNodeConditions({ run, node, conditions: {} }, "in-place");
   await renewBackup(run);
   recordCheckedControlPlane(run);
 }
@@ -127,17 +122,13 @@ async function measureEarlierFailures(run: RunState, version: Version): Promise<
   const { excused } = hopPolicy(run);
   if (excused === undefined || excused.workloads !== undefined) return;
   const workloads = await listMissingKeys(run);
-  noteEarlierFailures(run, version, { workloads, dataPath: await measureDataPath(run) });
+  run.repair.measured.set(version, { workloads, dataPath: await measureDataPath(run) });
 }
 
 /** Once the control plane is ahead again, what an outdated configuration has reverted would look like a rollback. */
 function forgetOverwrittenNodes(run: RunState): void {
   const overwritten = (continuedHop(run)?.nodes ?? []).filter((each) => !runsChange(run, each));
-  if (overwritten.length > 0)
-    forgetChangedNodes(
-      run,
-      overwritten.map(({ node }) => node),
-    );
+  if (overwritten.length > 0) run.hopRecord.forgetNodes(overwritten.map(({ node }) => node));
 }
 
 /** No version shows whether the manifests were applied. The repair of an add-on needs them again. */

@@ -4,18 +4,18 @@ import { remedyOf } from "../../errors/catalogue";
 import { listed, withoutNode } from "../../model/text";
 import { quoteError, reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import { chooseControlPlaneNode } from "../etcd/leadership";
-import { leavesFailedVersion, pendingNodes, pendingHop } from "../progress";
-import { requireBackup, type RunState, type Step } from "../run-state";
+import { leavesFailedVersion, pendingNodes, pendingHop } from "../job/progress";
+import { requireBackup, type RunState, type Step } from "../job/run-state";
 import { locatePrimaries } from "../workloads/primaries";
 import { upgradeNodeAlone } from "../node/upgrade-node";
 import { dueSoak, hasUnsoakedPods, soak } from "../workers/soak";
-import { isStop } from "../stopping";
+import { isStop } from "../job/stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
-import { recordSoak } from "../begun-hop";
+import { recordSoak } from "../hop/begun-hop";
 import { rankFirstNodes } from "../node/first-node";
 import type { Version } from "../../model/version";
 import { isHealthyNode } from "../../model/damage";
-import { hopPolicy } from "../hop-policy";
+import { hopPolicy } from "../hop/hop-policy";
 
 /** One node at a time. The loop plans again before the next. */
 export const upgradeControlPlaneNodes: Step = {

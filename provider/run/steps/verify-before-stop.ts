@@ -1,12 +1,12 @@
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { ignoringGracefulStops } from "../stopping";
-import { toUpgradeError } from "../run-result";
+import { ignoringGracefulStops } from "../job/stopping";
+import { toUpgradeError } from "../job/run-result";
 import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import { requirePodNetwork } from "../manifests/data-path";
 import { requireRecovery } from "../workloads/workload-baseline";
 import { finishKubeletWatches } from "../node/watch-kubelet";
-import { requireChecksOfChange } from "../checks";
+import { requireChecksOfChange } from "../checks/checks";
 
 /**
  * A window, a deadline or a pause can end a run between a change and the checks before the next one. This makes those
@@ -24,11 +24,11 @@ export async function verifyBeforeStop(run: RunState, error: UpgradeError): Prom
 }
 
 async function verifyLastChange(run: RunState): Promise<void> {
-  const { progress } = run;
+  const { hopRecord, progress } = run;
   await finishKubeletWatches(run);
   await requireChangedNodesHealthy(run, { stage: "ending" });
   // The turn of a node that reboots has verified these.
-  if (progress.recordedHop?.kind === "kubernetes") {
+  if (hopRecord.current?.kind === "kubernetes") {
     await requirePodNetwork(run);
     await requireRecovery(run, [...progress.workloadBaselines.keys()]);
   }

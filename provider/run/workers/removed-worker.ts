@@ -1,7 +1,7 @@
 import { hasCode, UpgradeError } from "../../errors/upgrade-error";
-import { isDeleted } from "../drain/cordon";
-import type { RunState } from "../run-state";
-import { isStop } from "../stopping";
+import { isDeleted } from "../cordon/cordon";
+import type { RunState } from "../job/run-state";
+import { isStop } from "../job/stopping";
 import { hasStoredBaseline, releaseBaseline } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
 

@@ -1,20 +1,20 @@
-import { UpgradeError, hasCode } from "../../errors/upgrade-error";
+import { hasCode, UpgradeError } from "../../errors/upgrade-error";
+import { isInPlace } from "../../model/changes/parts";
 import { isSameMachine } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
-import { recordAdded, replan } from "../replan";
-import { locatePrimaries } from "../workloads/primaries";
-import { upgradeAndAwaitReplicas, hasBeenDrained } from "../node/upgrade-node";
-import { pendingTurns, requireAllowed, changeKey, containedFirst } from "../progress";
-import type { RunState } from "../run-state";
-import { releaseWorkers, releaseWorkersOrWarn } from "../drain/autoscalers";
-import { throwIfStopped } from "../stopping";
 import { groupReader } from "../../plan/requested";
+import type { WorkloadRef } from "../../workloads/workload";
+import { releaseWorkers, releaseWorkersOrWarn } from "../cordon/autoscalers";
+import { upgradeAndAwaitReplicas } from "../node/upgrade-node";
+import { changeKey, containedFirst, pendingTurns, requireAllowed } from "../job/progress";
+import { recordAdded, replan } from "../job/replan";
+import type { RunState } from "../job/run-state";
+import { throwIfStopped } from "../job/stopping";
+import { locatePrimaries } from "../workloads/primaries";
 import { detectingRemoval } from "./removed-worker";
 import { dueSoak, hasUnsoakedPods, lacksSoakWithPods, soak } from "./soak";
-import { checkTurn, nextWorker, workerLimit } from "./worker-turns";
-import type { WorkloadRef } from "../../workloads/workload";
-import { isInPlace } from "../../model/changes/parts";
 import { areReplacedFirst } from "./surging-workers";
+import { checkTurn, nextWorker, workerLimit } from "./worker-turns";
 
 /** Initial delay between checks whether a blocked worker may start. It doubles until a worker starts or finishes. */
 const minPauseMs = 1_000;
@@ -123,7 +123,7 @@ async function startAll(roll: Roll): Promise<boolean> {
   const choose = (): UpgradeNode | undefined => chooseNext(roll, waiting, primaries);
   for (let next = choose(); next !== undefined; next = choose()) {
     throwIfStopped(roll.run, `before ${next.node} went down`);
-    const draining = roll.lanes.filter(({ change }) => !hasBeenDrained(roll.run, change.node));
+    const draining = roll.lanes.filter(({ change }) => !roll.run.turns.drained.has(change.node));
     // Its replacements could land on the next worker, whose drain would evict them without a surge.
     if (draining.some(({ lastReplicas }) => lastReplicas === "replaced")) {
       roll.pauseMs = minPauseMs;

@@ -1,24 +1,24 @@
-import { describeDuration, listed, nameOf } from "../../model/text";
-import type { BegunHop } from "../../model/unresolved";
-import { withRetry } from "../../verify/wait-for";
-import { continuedHop, recordSoak } from "../begun-hop";
-import { requireHealthChecks } from "../checks";
-import { removeTaints } from "../drain/taints";
-import { clearBaselines, storeBaselines } from "../workloads/stored-baselines";
-import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
-import { pendingNodeNames } from "../progress";
-import { perRun, type RunState } from "../run-state";
-import { throwIfStopped } from "../stopping";
 import { startWait } from "../../model/progress-event";
+import { describeDuration, listed, nameOf } from "../../model/text";
+import { type BegunHop, ifSameHop } from "../../model/unresolved";
+import { withRetry } from "../../verify/wait-for";
+import { isCrashLooping } from "../../workloads/failing-pods";
 import { needsEviction, type PodFacts, restartCount } from "../../workloads/pod";
 import { scopeFor } from "../../workloads/workload-cache";
-import { newCachedReads } from "../workloads/cached-reads";
+import { continuedHop, recordSoak } from "../hop/begun-hop";
+import { requireHealthChecks } from "../checks/checks";
+import { clusterNow } from "../job/cluster-time";
+import { removeTaints } from "../cordon/taints";
+import { hopPolicy } from "../hop/hop-policy";
+import { observedNodes } from "../hop/changed-nodes";
 import { requireChangedNodesHealthy } from "../observation/detect-regressions";
-import { isCrashLooping } from "../../workloads/failing-pods";
-import { observedNodes } from "../observation/changed-nodes";
-import { listPodsWithRetry } from "../retried-reads";
-import { hopPolicy } from "../hop-policy";
-import { clusterNow } from "../cluster-time";
+import { pendingNodeNames } from "../job/progress";
+import { listPodsWithRetry } from "../connection/retried-reads";
+import type { RunState } from "../job/run-state";
+import { throwIfStopped } from "../job/stopping";
+import { newCachedReads } from "../workloads/cached-reads";
+import { clearBaselines, storeBaselines } from "../workloads/stored-baselines";
+import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
 
 /**
  * The soak period that an earlier run of this hop did not complete. One that was interrupted continues, so that it may
@@ -29,9 +29,6 @@ export function dueSoak(run: RunState): BegunHop["soak"] {
   if (due === undefined || run.request.soakMs === 0) return undefined;
   return pendingNodeNames(run).has(due.node) ? undefined : due;
 }
-
-/** The hops whose last soak period had no application's pod to watch, although the cluster has some. */
-const emptySoaks = perRun(() => new Set<RunState["plannedHop"]>());
 
 /**
  * The first node is empty after its drain, so its soak period says nothing about applications. One more is due once a
@@ -44,7 +41,7 @@ export async function hasUnsoakedPods(run: RunState): Promise<boolean> {
 }
 
 export function lacksSoakWithPods(run: RunState): boolean {
-  return emptySoaks(run).has(run.plannedHop);
+  return ifSameHop(run.hopRecord.current, run.plannedHop)?.needsSoakWithPods === true;
 }
 
 function isAnyOnChangedNode(run: RunState, pods: readonly PodFacts[]): boolean {
@@ -77,8 +74,8 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   await removeTaints(run);
   const before = await recordStart(run, nodes);
   const pods = await listApplicationPods(run);
-  if (pods.length === 0 || isAnyOnChangedNode(run, pods)) emptySoaks(run).delete(run.plannedHop);
-  else emptySoaks(run).add(run.plannedHop);
+  const isEmpty = pods.length > 0 && !isAnyOnChangedNode(run, pods);
+  run.hopRecord.amend({ needsSoakWithPods: isEmpty || undefined });
   const now = Math.round(clusterNow(run));
   const passedMs = Math.max(0, now - (since ?? now));
   recordSoak(run, { node: after, since: now - passedMs });

@@ -4,7 +4,7 @@ import { describeWorkload, type WorkloadRef } from "../../workloads/workload";
 import { namespacesOf, viewOfNodes } from "../drain/assess";
 import { createSurgePlanner } from "../drain/plan-live-surge";
 import { evictablePods } from "../drain/pods";
-import { perRun, type RunState } from "../run-state";
+import { jobCache, type RunState } from "../job/run-state";
 
 /** A worker with the last ready replicas of some workloads. */
 export interface LastHost {
@@ -15,7 +15,7 @@ export interface LastHost {
 }
 
 /** A prediction lists all pods, so a worker that waits does not repeat it until something has changed. */
-const refused = perRun(() => new Set<string>());
+const refused = jobCache(() => new Set<string>());
 
 /** Whether `drain.surge` will replace each of those replicas before it stops. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export async function areReplacedFirst(run: RunState, host: LastHost): Promise<boolean> {

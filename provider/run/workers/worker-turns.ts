@@ -11,7 +11,7 @@ import { awaitOtherReplicas, lastReplicas, namesOf } from "../drain/last-replica
 import { sharedResource } from "../workloads/workload-health";
 import { parallelStorageRisks } from "../workloads/protect-storage";
 import { withRetry } from "../../verify/wait-for";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { canBeBlockedBy } from "../../ports/inspection";
 import { namespacesOf } from "../drain/assess";
 import type { PodFacts } from "../../workloads/pod";

@@ -2,7 +2,7 @@ import type { AddOn } from "../../model/add-on";
 import { isSelected, type LabelSelector } from "../../model/kubernetes-objects";
 import type { KubernetesApi } from "../../ports";
 import { listingOnce } from "../../ports/requests";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { knownAddOns } from "../../add-ons/catalogue";
 import { willFinish } from "../../add-ons/match";
 import type { PodFacts } from "../../workloads/pod";

@@ -1,9 +1,9 @@
 import type { PodFacts } from "../../workloads/pod";
 import { isStateful, workloadKey, workloadOf } from "../../workloads/workload";
-import { nodesAwaitingRepair } from "../damage";
-import { hopPolicy } from "../hop-policy";
-import type { RunState } from "../run-state";
-import { isAsUnsteadyAsBefore } from "./earlier-problems";
+import { clusterNow } from "../job/cluster-time";
+import { nodesAwaitingRepair } from "../hop/damage";
+import { hopPolicy } from "../hop/hop-policy";
+import type { RunState } from "../job/run-state";
 import { mayBeSlow } from "./start-times";
 import type { Loss, Shortfall } from "./workload-recovery";
 
@@ -31,7 +31,7 @@ export function withoutExcusedLosses(run: RunState, losses: readonly Loss[]): re
   const isExcusedPod = (pod: PodFacts): boolean => {
     // Its peers may need a stateful pod for their quorum, so the turn of a node waits for it.
     const isStatefulPod = isStateful(workloadOf(pod));
-    if (isAsUnsteadyAsBefore(run, pod) && !isStatefulPod) return true;
+    if (run.workloads.standingOf(pod, clusterNow(run)).exitsAsBefore && !isStatefulPod) return true;
     if (!unrepaired.has(pod.node) || mayBeSlow(run, pod)) return false;
     return !isStatefulPod || names.length > 1;
   };

@@ -1,5 +1,5 @@
 import { unlessPortError } from "../../ports";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { readDisplacement, type RecoveryOptions, requireRecovery } from "./workload-baseline";
 import { newCachedReads } from "./cached-reads";
 import { failedDaemonPodRemover } from "./failed-daemon-pods";

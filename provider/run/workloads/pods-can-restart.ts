@@ -1,14 +1,14 @@
 import { isLossAccepted, nodesToRepair, startAdvice } from "../../disruption/startup/exemptions";
 import { findStartObstacles, type StartObstacle } from "../../disruption/startup/start-obstacles";
 import { UpgradeError } from "../../errors/upgrade-error";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import type { Condition } from "../../verify/await-conditions";
 import { isServing } from "../../workloads/pod";
-import { warnOncePerKind } from "../repeated-warnings";
+import { warnOncePerKind } from "../job/repeated-warnings";
 import { describeWorkload } from "../../workloads/workload";
 import { type CachedReads, isBroken } from "./cached-reads";
-import { pendingRepair } from "../hop-policy";
-import { clusterNow } from "../cluster-time";
+import { pendingRepair } from "../hop/hop-policy";
+import { clusterNow } from "../job/cluster-time";
 
 /** Every ready pod of the node could start again. It is waited for, since a release may be under way. */
 export function podsCanRestart(run: RunState, node: string): Condition<CachedReads> | undefined {

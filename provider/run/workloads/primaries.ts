@@ -4,17 +4,14 @@ import type { UpgradeError } from "../../errors/upgrade-error";
 import { groupBy, listed } from "../../model/text";
 import { PortError } from "../../ports";
 import { waitFor } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
+import { jobCache, type RunState } from "../job/run-state";
 import { isActive, type PodFacts } from "../../workloads/pod";
 
 /** Pods by the namespace and name of their application. */
 type Applications = ReadonlyMap<string, readonly PodFacts[]>;
 
-/** The pods that were last seen as the primaries of each application. */
-const lastPrimaries = perRun(() => new Map<string, readonly PodFacts[]>());
-
 /** The namespaces of the applications that have a primary, once they have been read. */
-const searched = perRun((): { namespaces?: readonly string[] } => ({}));
+const searched = jobCache((): { namespaces?: readonly string[] } => ({}));
 
 /**
  * The number of primaries on each node right now. Those nodes go last, so that a primary moves to a node that is
@@ -57,7 +54,7 @@ export async function awaitSwitchovers(
   interruption: () => UpgradeError | undefined,
 ): Promise<void> {
   const addOns = knownAddOns(run.request);
-  const moving = [...lastPrimaries(run)].flatMap(([application, pods]) => {
+  const moving = [...run.inFlight.primaries].flatMap(([application, pods]) => {
     const pod = pods.find((each) => each.node === node);
     const switches = pod !== undefined && findPrimaryRule(addOns, pod)?.switchover !== "never";
     return switches ? [application] : [];
@@ -107,8 +104,8 @@ async function readApplications(run: RunState): Promise<Applications> {
 /** During a switchover, an application can have no primary or two, so only a new one counts. */
 function recordPrimaries(run: RunState, application: string, primaries: readonly PodFacts[]): void {
   if (primaries.length === 0) return;
-  const before = (lastPrimaries(run).get(application) ?? primaries).map(({ name }) => name);
+  const before = (run.inFlight.primaries.get(application) ?? primaries).map(({ name }) => name);
   if (primaries.some(({ name }) => !before.includes(name)))
     run.ports.reporter.emit({ kind: "switched-over", application });
-  lastPrimaries(run).set(application, primaries);
+  run.inFlight.primaries.set(application, primaries);
 }

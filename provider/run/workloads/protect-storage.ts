@@ -1,10 +1,14 @@
+import { doubleTimeoutCommand } from "../../errors/commands";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { groupBy } from "../../model/text";
+import { PortError, unlessPortError } from "../../ports";
+import { listingOnce } from "../../ports/requests";
 import {
   attachedVolumes,
   type StorageReads,
   type StorageRisk,
   unlessForbidden,
 } from "../../storage/attached-volumes";
-import type { RunState } from "../run-state";
 import {
   describeRisks,
   isRebuilding,
@@ -13,18 +17,13 @@ import {
   storageRisks,
 } from "../../storage/storage-risks";
 import { readUncheckedStorage } from "../../storage/unchecked-storage";
-import { PortError, unlessPortError } from "../../ports";
-import { UpgradeError } from "../../errors/upgrade-error";
-import { withRetry, firstLineOf, waitFor } from "../../verify/wait-for";
 import type { Condition, Verdict } from "../../verify/await-conditions";
-import { requireConditions } from "../require-conditions";
-import { doubleTimeoutCommand } from "../../errors/commands";
-import { strandedPods } from "../drain/stranded-pods";
-import { warnOncePerKind } from "../repeated-warnings";
-import { groupBy } from "../../model/text";
-import { listingOnce } from "../../ports/requests";
+import { firstLineOf, waitFor, withRetry } from "../../verify/wait-for";
+import { clusterNow } from "../job/cluster-time";
+import { warnOncePerKind } from "../job/repeated-warnings";
+import { requireConditions } from "./require-conditions";
+import type { RunState } from "../job/run-state";
 import type { CachedReads } from "./cached-reads";
-import { clusterNow } from "../cluster-time";
 
 const storageIntervalMs = 10_000;
 // Rook refreshes the status of Ceph once a minute, and reopens its PDBs sooner.
@@ -98,7 +97,7 @@ async function warnOfRisks(
 ): Promise<void> {
   const { ports, request } = run;
   const pods = risks.length === 0 ? [] : await unlessPortError(ports.kubernetes.podsOnNode(node));
-  const staying = (pods ?? []).filter(({ uid }) => strandedPods(run).has(uid));
+  const staying = (pods ?? []).filter(({ uid }) => run.inFlight.strandedPods.has(uid));
   for (const [outcome, group] of groupBy(remainingRisks(risks, staying), outcomeOf)) {
     const message = `${describeRisks(group)}: ${outcome}`;
     const objects = group.map(({ volume = node }) => ({ name: volume }));

@@ -2,7 +2,7 @@ import type { Regression } from "../../model/regression";
 import { listed, nameOf } from "../../model/text";
 import { isPullFailing } from "../../workloads/failing-pods";
 import { concludeRegression, reportRegression, reportWorking } from "../failure/regressions";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { isOnSchedule } from "./start-times";
 import { type Loss, type Shortfall } from "./workload-recovery";
 
@@ -50,7 +50,8 @@ function toRegression(
   loss: Loss,
   withChange: "fails" | "keeps-failing",
 ): Regression | undefined {
-  const { recordedHop: hop, upgraded } = run.progress;
+  const hop = run.hopRecord.current;
+  const { upgraded } = run.progress;
   const changed = new Set(hop?.nodes.map(({ node }) => node));
   const nodes = [...new Set(locate(loss))].filter(
     (node) =>

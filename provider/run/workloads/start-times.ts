@@ -1,23 +1,10 @@
 import { knownAddOns } from "../../add-ons/catalogue";
 import { findAdvice } from "../../add-ons/match";
-import { lastStartedAt, type PodFacts } from "../../workloads/pod";
-import { isStateful, workloadName, workloadOf } from "../../workloads/workload";
-import { perRun, type RunState } from "../run-state";
 import { isStarting } from "../../workloads/failing-pods";
-import { clusterNow } from "../cluster-time";
-
-/** The shortest time that a pod of each workload took from its start until it was ready. */
-const startTimes = perRun(() => new Map<string, number>());
-
-export function recordStartTime(run: RunState, pod: PodFacts): void {
-  const [startedAt, readyAt] = [lastStartedAt(pod), pod.readyChangedAt];
-  if (!pod.ready || startedAt === undefined || readyAt === undefined) return;
-  const ms = Math.max(0, readyAt - startedAt);
-  // Any longer, and the pod has probably been unready in between.
-  if (ms > run.request.drain.waitMs) return;
-  const workload = workloadName(pod);
-  startTimes(run).set(workload, Math.min(ms, startTimes(run).get(workload) ?? Infinity));
-}
+import { lastStartedAt, type PodFacts } from "../../workloads/pod";
+import { isStateful, workloadOf } from "../../workloads/workload";
+import { clusterNow } from "../job/cluster-time";
+import type { RunState } from "../job/run-state";
 
 /**
  * How long a pod that has just started may run without being ready, as far as anything suggests that it will be. Its
@@ -26,12 +13,7 @@ export function recordStartTime(run: RunState, pod: PodFacts): void {
 export function expectedStartMs(run: RunState, pod: PodFacts): number {
   const { waitMs } = run.request.drain;
   if (isStateful(workloadOf(pod)) || needsOperator(run, pod)) return waitMs;
-  return Math.min(waitMs, 2 * knownStartMs(run, pod));
-}
-
-/** How long the pod's predecessors took to become ready; 0 if that is unknown. */
-export function knownStartMs(run: RunState, pod: PodFacts): number {
-  return startTimes(run).get(workloadName(pod)) ?? 0;
+  return Math.min(waitMs, 2 * run.workloads.knownStartMs(pod));
 }
 
 /** Whether the pod stays unready until someone acts, like a sealed Vault member. */

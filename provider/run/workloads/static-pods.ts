@@ -1,23 +1,16 @@
 import { unlessPortError } from "../../ports";
-import { perRun, type RunState } from "../run-state";
 import { lastStartedAt, type PodFacts } from "../../workloads/pod";
+import type { RunState } from "../job/run-state";
 
 /** Twice the interval at which Talos reads the status of static pods. A longer disagreement is no lag. */
 const maxLagMs = 30_000;
 
-interface Reboot {
-  /** When the newest container of a static pod had started before the reboot, by the node's clock. */
-  readonly lastStart: number;
-  /** When Kubernetes was first seen ahead of Talos after it. */
-  lagsSince?: number;
-}
-
-const reboots = perRun(() => new Map<string, Reboot>());
-
 /** Call just before a control-plane node reboots. */
 export async function recordStaticPods(run: RunState, node: string): Promise<void> {
   const starts = (await readStaticPods(run, node)).map((pod) => lastStartedAt(pod) ?? Infinity);
-  reboots(run).set(node, { lastStart: starts.length === 0 ? Infinity : Math.max(...starts) });
+  run.inFlight.staticPods.set(node, {
+    lastStart: starts.length === 0 ? Infinity : Math.max(...starts),
+  });
 }
 
 /**
@@ -25,7 +18,7 @@ export async function recordStaticPods(run: RunState, node: string): Promise<voi
  * pod keeps its status through a reboot until the kubelet updates it, so all must have started since.
  */
 export async function isTalosLagging(run: RunState, node: string): Promise<boolean> {
-  const reboot = reboots(run).get(node);
+  const reboot = run.inFlight.staticPods.get(node);
   if (reboot === undefined) return false;
   const pods = await readStaticPods(run, node);
   const isNew = (pod: PodFacts): boolean =>

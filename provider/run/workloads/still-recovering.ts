@@ -1,10 +1,10 @@
 import { unlessPortError } from "../../ports";
 import { storageRisks } from "../../storage/storage-risks";
 import { scopeFor } from "../../workloads/workload-cache";
-import type { RunState } from "../run-state";
+import type { RunState } from "../job/run-state";
 import { newCachedReads } from "./cached-reads";
 import { addOnsAreSafe } from "./workload-safety";
-import { clusterNow } from "../cluster-time";
+import { clusterNow } from "../job/cluster-time";
 
 /** Whether storage or an operator is still recovering after this run has rebooted a node. False if that cannot be read. */
 export async function isRecoveringFromReboot(run: RunState): Promise<boolean> {

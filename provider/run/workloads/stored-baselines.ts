@@ -8,37 +8,23 @@ import {
 import { type Fields, fieldsOf, parseJson, textIn } from "../../model/fields";
 import { metadataOf, parseQuantity } from "../../model/kubernetes-objects";
 import { unlessPortError } from "../../ports";
-import { createQueue } from "../../ports/waiting";
-import { withRetry } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
 import { hasUnverifiedAttempt } from "../../state/fallbacks";
+import { withRetry } from "../../verify/wait-for";
 import { isStateful, parseWorkloadKey } from "../../workloads/workload";
+import type { RunState } from "../job/run-state";
 
 export const emptyBaseline: WorkloadBaseline = { ready: {}, resources: {} };
 
 /** Kubernetes allows 256 KiB for all annotations of a Node (apimachinery: TotalAnnotationSizeLimitB). */
 const maxBytes = 128 * 1024;
 
-type Copy = NonNullable<StoredBaseline["copies"]>[string];
-
-/** The baseline annotations as last read or written. All maps are by node name. */
-const annotations = perRun(() => ({
-  own: new Map<string, WorkloadBaseline>(),
-  copies: new Map<string, { readonly holder: string; readonly copy: Copy }>(),
-  uids: new Map<string, string>(),
-  /** What each Node had when this run first read it. */
-  inherited: new Map<string, WorkloadBaseline>(),
-  /** Parallel workers write to the same control-plane Node. */
-  queue: createQueue(),
-}));
-
 export function hasStoredBaseline(run: RunState, node: string): boolean {
-  return annotations(run).own.has(node);
+  return run.baselineAnnotations.own.has(node);
 }
 
 /** What unfinished earlier runs expect of stateful workloads and custom resources, on any node. */
 export function inheritedBaseline(run: RunState): WorkloadBaseline {
-  return statefulPart([...annotations(run).inherited.values()].reduce(merge, emptyBaseline));
+  return statefulPart([...run.baselineAnnotations.inherited.values()].reduce(merge, emptyBaseline));
 }
 
 export function holdsCopies(node: Fields): boolean {
@@ -54,7 +40,7 @@ export function loadBaseline(
   node: Fields,
   allNodes: readonly Fields[],
 ): WorkloadBaseline | undefined {
-  const { own, copies, uids, inherited } = annotations(run);
+  const { own, copies, uids, inherited } = run.baselineAnnotations;
   const name = metadataOf(node, "name");
   const isFirstRead = !uids.has(name);
   uids.set(name, metadataOf(node, "uid"));
@@ -88,7 +74,10 @@ function annotationText({ metadata }: Fields): string | undefined {
  */
 export async function storeBaselines(run: RunState, nodes: readonly string[]): Promise<void> {
   for (const node of nodes) {
-    annotations(run).own.set(node, run.progress.workloadBaselines.get(node) ?? emptyBaseline);
+    run.baselineAnnotations.own.set(
+      node,
+      run.progress.workloadBaselines.get(node) ?? emptyBaseline,
+    );
     await write(run, node);
   }
 }
@@ -102,7 +91,7 @@ export async function storeBeforeEviction(run: RunState, node: string): Promise<
   const { ready, health } = statefulPart(run.progress.workloadBaselines.get(node) ?? emptyBaseline);
   if (health === undefined && Object.keys(ready).length === 0) return;
   await storeBaselines(run, [node]);
-  const { copies, uids } = annotations(run);
+  const { copies, uids } = run.baselineAnnotations;
   const holder =
     copies.get(node)?.holder ??
     run.snapshot.nodes.find(({ name, role }) => role === "controlplane" && name !== node)?.name;
@@ -117,7 +106,7 @@ export async function storeAwaited(
   node: string,
   awaited: Partial<WorkloadBaseline>,
 ): Promise<void> {
-  const { own } = annotations(run);
+  const { own } = run.baselineAnnotations;
   const stored = own.get(node) ?? emptyBaseline;
   const merged = merge(stored, awaited);
   if (JSON.stringify(merged) === JSON.stringify(stored)) return;
@@ -140,7 +129,7 @@ export async function clearBaselines(run: RunState, nodes: readonly string[]): P
 
 /** Removes the copy of a node's baseline. The node's own annotation loses it with the next write. */
 export async function releaseBaseline(run: RunState, node: string): Promise<void> {
-  const { own, copies } = annotations(run);
+  const { own, copies } = run.baselineAnnotations;
   const holder = copies.get(node)?.holder;
   own.delete(node);
   copies.delete(node);
@@ -151,9 +140,9 @@ export async function releaseBaseline(run: RunState, node: string): Promise<void
 export function baselinePatch(
   run: RunState,
   node: string,
-  baseline: WorkloadBaseline | undefined = annotations(run).own.get(node),
+  baseline: WorkloadBaseline | undefined = run.baselineAnnotations.own.get(node),
 ): Readonly<Record<string, string | null>> {
-  const held = [...annotations(run).copies].filter(([, { holder }]) => holder === node);
+  const held = [...run.baselineAnnotations.copies].filter(([, { holder }]) => holder === node);
   if (baseline === undefined && held.length === 0) return { [baselineAnnotation]: null };
   const copies = Object.fromEntries(held.map(([origin, { copy }]) => [origin, copy]));
   const own = baseline ?? emptyBaseline;
@@ -180,7 +169,7 @@ function write(run: RunState, node: string): Promise<void> {
   const request = (): Promise<void> =>
     unlessPortError(run.ports.kubernetes.annotateNode(node, baselinePatch(run, node)), "not-found");
   const what = "its annotations to be updated";
-  return annotations(run).queue(() => withRetry(run.ports, { node, what, request }));
+  return run.baselineAnnotations.queue(() => withRetry(run.ports, { node, what, request }));
 }
 
 /** Where both have an entry, the second counts. */

@@ -1,30 +1,13 @@
+import { isLossAccepted } from "../../disruption/startup/exemptions";
+import { doubleTimeoutCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { describeDuration, groupBy, listed } from "../../model/text";
 import type { Amounts, WorkloadBaseline } from "../../model/fallback";
 import { type Fields, fieldsOf } from "../../model/fields";
-import type { Request } from "../../model/request";
-import { unlessPortError } from "../../ports";
-import { withRetry, waitFor, type Waiting } from "../../verify/wait-for";
-import { pendingHop } from "../progress";
-import { perRun, type RunState } from "../run-state";
-import { abortError } from "../stopping";
-import { extraPatienceMs, noteUnsteadyPods } from "./earlier-problems";
-import { emptyBaseline, holdsCopies, loadBaseline, merge, parseAmounts } from "./stored-baselines";
-import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
-import { findUnhealthyResources, readResourceHealth, warnUnreadable } from "./workload-health";
-import {
-  daemonSetShortfall,
-  describeMissing,
-  type Loss,
-  podShortfall,
-  recoveryWatch,
-  replicaShortfall,
-  type Shortfall,
-  missingKeys,
-} from "./workload-recovery";
-import { countSteadyReplicas, isStillCrashing } from "./crashing-pods";
-import { isLossAccepted } from "../../disruption/startup/exemptions";
 import { metadataOf } from "../../model/kubernetes-objects";
+import type { Request } from "../../model/request";
+import { describeDuration, groupBy, listed } from "../../model/text";
+import { unlessPortError } from "../../ports";
+import { waitFor, type Waiting, withRetry } from "../../verify/wait-for";
 import { isActive, isServing, type PodFacts } from "../../workloads/pod";
 import {
   controllerOf,
@@ -36,14 +19,32 @@ import {
   workloadOf,
 } from "../../workloads/workload";
 import { scopeFor } from "../../workloads/workload-cache";
+import { clusterNow } from "../job/cluster-time";
+import { hopPolicy } from "../hop/hop-policy";
+import { unlessComponentFailed } from "../control-plane/failed-components";
+import { nodesRunningChange } from "../hop/changed-nodes";
+import { pendingHop } from "../job/progress";
+import type { RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
 import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
-import { doubleTimeoutCommand } from "../../errors/commands";
-import { reportRecovery, reportUnrecovered } from "./recovery-regressions";
-import { isOnSchedule, recordStartTime } from "./start-times";
-import { unlessComponentFailed } from "../kubernetes/failed-components";
-import { hopPolicy } from "../hop-policy";
 import { repairExcuses, withoutExcusedLosses } from "./excused-losses";
-import { isLateWorkload, noteLateFailures } from "../late-failures";
+import { extraPatienceMs } from "./excuses";
+import { noteLateFailures } from "./late-failures";
+import { reportRecovery, reportUnrecovered } from "./recovery-regressions";
+import { isOnSchedule } from "./start-times";
+import { emptyBaseline, holdsCopies, loadBaseline, merge, parseAmounts } from "./stored-baselines";
+import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
+import { findUnhealthyResources, readResourceHealth, warnUnreadable } from "./workload-health";
+import {
+  daemonSetShortfall,
+  describeMissing,
+  type Loss,
+  missingKeys,
+  podShortfall,
+  recoveryWatch,
+  replicaShortfall,
+  type Shortfall,
+} from "./workload-recovery";
 
 const intervalMs = 5_000;
 // A container that dies soon after each start is ready until then.
@@ -85,7 +86,7 @@ export async function recordBaseline(
           const pods = node.pods.filter(
             (pod) => isServing(pod) && !isBroken(reads, pod) && !isStillCrashing(run, pod),
           );
-          for (const pod of pods) recordStartTime(run, pod);
+          for (const pod of pods) run.workloads.noteStartTime(pod, run.request.drain.waitMs);
           const [ready, health] = await Promise.all([
             countReady(run, reads, { pods, withReplicas }),
             withReplicas ? readResourceHealth(reads, pods) : {},
@@ -109,7 +110,7 @@ export async function recordBaseline(
     const applies = isRetry || withFallback.every((node) => node.name !== name);
     const earlier = (applies ? stored : undefined) ?? emptyBaseline;
     const expected = Object.entries(earlier.ready)
-      .filter(([key]) => !isLateWorkload(run, key))
+      .filter(([key]) => !run.workloads.isLateWorkload(key))
       .filter(([key]) => !(isRetry && isPartRepair) || isNodeBound(parseWorkloadKey(key)));
     // What this node's own upgrade has degraded must recover with its repair.
     const isPostponed = awaitsRepair && !(isRetry && isUnverified(run, name));
@@ -122,14 +123,15 @@ export async function recordBaseline(
   }
 }
 
-const firstRead = perRun(() => ({ isDone: false }));
-
 /** Only the first list of all pods shows the cluster as this run has found it. */
 function noteEarlierProblems(run: RunState, nodes: readonly LiveNode[]): void {
-  if (firstRead(run).isDone || run.progress.begun.length > 0) return;
-  firstRead(run).isDone = true;
+  if (run.workloads.hasStarted || run.progress.begun.length > 0) return;
   const pods = nodes.flatMap((node) => node.pods);
-  noteUnsteadyPods(run, pods);
+  const changed = nodesRunningChange(run);
+  run.workloads.start(
+    pods.filter(({ node }) => !changed.has(node)),
+    clusterNow(run),
+  );
   noteLateFailures(run, pods);
 }
 
@@ -181,6 +183,23 @@ async function countReady(
       return [workloadKey(workload), steady];
     });
   return Object.fromEntries(await Promise.all(counts));
+}
+
+function isStillCrashing(run: RunState, pod: PodFacts): boolean {
+  return run.workloads.isStillCrashing(pod, clusterNow(run), {
+    hasChanged: run.progress.begun.length > 0,
+  });
+}
+
+/** The number of ready pods in this pod's workload, without those that are still crashing. Infinity if none was. */
+async function countSteadyReplicas(
+  run: RunState,
+  { workloads }: CachedReads,
+  pod: PodFacts,
+): Promise<number> {
+  if (!run.workloads.wasCrashing(pod)) return Infinity;
+  const pods = await workloads.podsOf(await workloads.resolve(workloadOf(pod)));
+  return pods.filter((each) => isServing(each) && !isStillCrashing(run, each)).length;
 }
 
 type RecoveryCode = "NODE_HAS_LESS" | "SOAK_FAILED";
@@ -336,7 +355,7 @@ export async function requireRecovery(
         : {}),
       ...recoveryAdvice(run.request, losses, {
         isSoak: code === "SOAK_FAILED",
-        upgraded: run.progress.recordedHop?.nodes.map(({ node }) => node) ?? [],
+        upgraded: run.hopRecord.current?.nodes.map(({ node }) => node) ?? [],
       }),
     },
   });

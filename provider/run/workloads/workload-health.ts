@@ -13,7 +13,7 @@ import { metadataOf } from "../../model/kubernetes-objects";
 import { groupBy, listed, nameOf } from "../../model/text";
 import { unlessForbidden } from "../../storage/attached-volumes";
 import { withRetry } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
+import { jobCache, type RunState } from "../job/run-state";
 import type { UnhealthyResource } from "./workload-recovery";
 import { isActive, isServing, type PodFacts } from "../../workloads/pod";
 import {
@@ -140,7 +140,7 @@ async function readExpected(
     .filter(({ owner }) => !expectation.except.includes(nameOf(owner)));
 }
 
-const reportedKinds = perRun(() => new Set<string>());
+const reportedKinds = jobCache(() => new Set<string>());
 
 /** Warns once per run and kind. */
 export function warnUnreadable(run: RunState, unreadable: AddOnResources["unreadable"]): void {

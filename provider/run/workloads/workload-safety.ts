@@ -6,22 +6,12 @@ import {
   readAddOnResources,
   unsafeReason,
 } from "../../add-ons/resources";
+import { doubleTimeoutCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { WorkloadBaseline } from "../../model/fallback";
 import { describeDuration, listed } from "../../model/text";
-import { withRetry } from "../../verify/wait-for";
 import type { Condition, Verdict } from "../../verify/await-conditions";
-import { perRun, type RunState } from "../run-state";
-import { emptyBaseline, inheritedBaseline, storeAwaited } from "./stored-baselines";
-import { isUnverified } from "./workload-baseline";
-import { expectsHealthy, safeBaseline } from "./health-expectations";
-import {
-  findUnhealthyResources,
-  owningResources,
-  readResourceHealth,
-  warnUnreadable,
-} from "./workload-health";
-import { replicaShortfall } from "./workload-recovery";
+import { withRetry } from "../../verify/wait-for";
 import { isActive, isServing } from "../../workloads/pod";
 import { exemptCommand } from "../../workloads/resource-health";
 import {
@@ -30,21 +20,21 @@ import {
   workloadKey,
   type WorkloadRef,
 } from "../../workloads/workload";
+import { hopPolicy } from "../hop/hop-policy";
+import type { RunState } from "../job/run-state";
 import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
-import { doubleTimeoutCommand } from "../../errors/commands";
-import { hopPolicy } from "../hop-policy";
+import { expectsHealthy, safeBaseline } from "./health-expectations";
+import { emptyBaseline, inheritedBaseline, storeAwaited } from "./stored-baselines";
+import { isUnverified } from "./workload-baseline";
+import {
+  findUnhealthyResources,
+  owningResources,
+  readResourceHealth,
+  warnUnreadable,
+} from "./workload-health";
+import { replicaShortfall } from "./workload-recovery";
 
 const intervalMs = 10_000;
-
-/** All by the key of a resource. */
-const memory = perRun(() => ({
-  /** Unsafe before the run, which its rule tolerates. */
-  tolerated: new Set<string>(),
-  /** Its operation did not finish in time, and is not waited for again. */
-  abandoned: new Set<string>(),
-  /** The signals with which it was last seen healthy. */
-  healthy: new Map<string, readonly string[]>(),
-}));
 
 /**
  * The condition before the run's first change: the add-ons' resources can lose a node. Those whose rule tolerates it
@@ -62,7 +52,7 @@ export async function addOnsAreSafeAtStart(
     request: () => readOn(run, newCachedReads(run), nodes),
   });
   warnUnreadable(run, unreadable);
-  const { tolerated } = memory(run);
+  const { tolerated } = run.waits.resources;
   const unsafe = resources.filter(unsafeReason);
   for (const resource of unsafe)
     if (resource.rule.toleratedAtStart === true) tolerated.add(workloadKey(resource));
@@ -84,7 +74,7 @@ export function addOnsAreSafe(
   subject: string | readonly string[],
 ): Condition<CachedReads> {
   const { waitMs } = run.request.drain;
-  const { tolerated, abandoned } = memory(run);
+  const { tolerated, abandoned } = run.waits.resources;
   const node = typeof subject === "string" ? subject : undefined;
   let unsafe: readonly AddOnResource[] = [];
   let busy: readonly AddOnResource[] = [];
@@ -116,7 +106,7 @@ export function addOnsAreSafe(
 }
 
 function abandon(run: RunState, node: string, busy: readonly AddOnResource[]): void {
-  for (const resource of busy) memory(run).abandoned.add(workloadKey(resource));
+  for (const resource of busy) run.waits.resources.abandoned.add(workloadKey(resource));
   const limit = describeDuration(run.request.drain.waitMs);
   const note = `${listed(busy.map(describeResource))} did not finish in ${limit}, and may fail`;
   run.ports.reporter.warn(`${node}: ${note}`);
@@ -144,7 +134,7 @@ async function readOn(
  * and the stateful workloads have also recovered from the failed run.
  */
 export function resourcesAreHealthy(run: RunState, node: string): Condition<CachedReads> {
-  const { healthy } = memory(run);
+  const { healthy } = run.waits.resources;
   let first: WorkloadRef | undefined;
   return {
     what: "custom resources and stateful workloads to be healthy",

@@ -1,8 +1,9 @@
-import { drain } from "../../../provider/run/drain/drain";
-import { removeTaints, taintWaitingNodes } from "../../../provider/run/drain/taints";
-import { newProgress, type RunState } from "../../../provider/run/run-state";
-import { createStopping } from "../../../provider/run/stopping";
 import type { Ports } from "../../../provider/ports";
+import { drain } from "../../../provider/run/drain/drain";
+import { removeTaints, taintWaitingNodes } from "../../../provider/run/cordon/taints";
+import { WorkInFlight } from "../../../provider/run/owners/work-in-flight";
+import { newProgress, type RunState } from "../../../provider/run/job/run-state";
+import { createStopping } from "../../../provider/run/job/stopping";
 import { buildRequest } from "../../support/request-builder";
 import { withCordon } from "../../support/with-cordon";
 
@@ -26,7 +27,7 @@ export async function rollWithoutReboots(
   const stopping = createStopping({ clock: ports.clock, deadlineMs: undefined });
   // Only what the taints read of a run.
   const run = {
-    ...{ ports, request, progress, stopping },
+    ...{ ports, request, progress, stopping, inFlight: new WorkInFlight() },
     snapshot: { nodes: [] },
     planned: { plan: { hops: [{ changes }] } },
   } as unknown as RunState;

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Request } from "../../../provider/model/request";
 import { runUpgrade } from "../../../provider/run/run";
-import type { RunResult } from "../../../provider/run/run-result";
+import type { RunResult } from "../../../provider/run/job/run-result";
 import { type InvariantChecker, watchInvariants } from "../../../simulator/invariants";
 import { type InProcess, inProcessPorts } from "../../../simulator/in-process";
 import {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { RunResult } from "../../../provider/run/run-result";
+import type { RunResult } from "../../../provider/run/job/run-result";
 import { waitUntil } from "../wire/wait-until";
 import { describeLoad, handOffsIn, assertLoad, type LeaderReport, type LoadReport } from "./load";
 import { openFixture, type Fixture } from "./fixture";

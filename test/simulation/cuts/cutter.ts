@@ -1,4 +1,4 @@
-import type { Step } from "../../../provider/run/run-state";
+import type { Step } from "../../../provider/run/job/run-state";
 import { steps } from "../../../provider/run/steps";
 import type { ReportedLine } from "../../../simulator/in-process";
 import type { JobResult } from "../simulated-stack";

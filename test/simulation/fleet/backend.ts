@@ -1,4 +1,4 @@
-import type { Dependencies } from "../../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../../provider/lifecycle/connect/dependencies";
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
 import type { StackUpdate } from "../../../provider/ports/stacks";
 import { type SimulatedClock, simulationEpoch } from "../../../simulator/cluster/clocks";

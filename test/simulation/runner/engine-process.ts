@@ -4,7 +4,7 @@ import {
   createLifecycle,
   type Lifecycle,
 } from "../../../provider/lifecycle/engine/create-lifecycle";
-import type { Dependencies, OpenCluster } from "../../../provider/lifecycle/dependencies";
+import type { Dependencies, OpenCluster } from "../../../provider/lifecycle/connect/dependencies";
 import {
   type PreflightDependencies,
   preflightUpgrade,
@@ -174,7 +174,14 @@ function inMemoryDependencies(
         ...{ clock, images, withTalosctl, external: ports.external },
         ...(readOwnPod === undefined ? {} : { readOwnPod }),
       }),
-    ...(beforeEnd === undefined ? {} : { beforeEnd }),
+    beforeEnd,
+    leaseClock: undefined,
+    isPulumiUp: undefined,
+    readMounts: undefined,
+    commitFile: undefined,
+    exportStack: undefined,
+    readUpdates: undefined,
+
     newHolder: () => ({ who: "simulated", host: "demo", processId: 1, runId }),
     restorations: ports.restorations,
     backupStores: ports.backupStores,

@@ -1,6 +1,6 @@
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
 import type { Properties } from "../../../provider/lifecycle/engine/properties";
-import type { ShutdownHandler } from "../../../provider/lifecycle/dependencies";
+import type { ShutdownHandler } from "../../../provider/lifecycle/connect/dependencies";
 import type { StopReason } from "../../../provider/ports/external";
 import { shutdownTimeoutMs } from "../../../provider/adapters/system/shutdown-handler";
 import type { ReportedLine } from "../../../simulator/in-process";

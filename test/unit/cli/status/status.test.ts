@@ -53,7 +53,7 @@ describe("status", () => {
       openCluster: async (opened: typeof request) => ({ ...(await openCluster(opened)), leases }),
     };
     const asked = { ...request, backupDirectory: sim.directory };
-    return readStatus(asked, isAsked, dependencies);
+    return readStatus(asked, isAsked, { ...sim.dependencies, ...dependencies });
   };
   const render = async (...given: Parameters<typeof read>): Promise<string> =>
     describeStatus(await read(...given), sim.now);

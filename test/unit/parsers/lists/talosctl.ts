@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import type { Message } from "../../../../provider/errors/message";
 import { render } from "../../../../provider/errors/render";
 import { verifySnapshotFile } from "../../../../provider/backup/verify/verify-snapshot";
-import { describeOutcome } from "../../../../provider/run/talosctl-command";
+import { describeOutcome } from "../../../../provider/run/connection/talosctl-command";
 import { failingHealthCheck } from "../../../../provider/run/steps/check-health";
 import { redactValues } from "../../../../provider/preflight/read-rejected";
 import { explainFailure } from "../../../../provider/adapters/talosctl/exec";

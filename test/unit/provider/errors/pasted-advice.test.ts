@@ -4,7 +4,7 @@ import { catalogue, type ErrorCode } from "../../../../provider/errors/catalogue
 import { adviceOf } from "../../../../provider/errors/upgrade-error";
 import { parseRequest } from "../../../../provider/inputs/parse-request";
 import { listenerFor } from "../../../../provider/lease/hold-lease";
-import { createStopping, stopError } from "../../../../provider/run/stopping";
+import { createStopping, stopError } from "../../../../provider/run/job/stopping";
 import { inputContext, minimalInputs } from "../inputs/minimal-inputs";
 
 function validate(inputs: Record<string, unknown>, stack?: CurrentStack): string {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { openCluster } from "../../../../provider/lifecycle/connect/open-cluster";
-import type { OpenCluster } from "../../../../provider/lifecycle/dependencies";
+import type { OpenCluster } from "../../../../provider/lifecycle/connect/dependencies";
 import type { Clock } from "../../../../provider/ports";
 import { systemFiles } from "../../../../provider/adapters/system/files";
 import { leaveCluster } from "../../../../simulator/cluster/node/join-and-leave";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
-import type { RunState, Step } from "../../../../provider/run/run-state";
+import type { RunState, Step } from "../../../../provider/run/job/run-state";
 import { steps } from "../../../../provider/run/steps";
 import { exportsOf } from "../../../support/exports-of";
 import { simulate } from "../../../simulation/simulate";

@@ -8,7 +8,7 @@ import { type LeaseRecord, recordText } from "../../../../provider/state/run-rec
 import { deriveState, type UpgradeState } from "../../../../provider/state/read-state";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import type { BackupState } from "../../../../provider/model/state";
-import type { UpgradeRun } from "../../../../provider/run/run-state";
+import type { UpgradeRun } from "../../../../provider/run/job/run-state";
 import type { BegunHop } from "../../../../provider/model/unresolved";
 import type { AnnotatedNode } from "../../../../provider/state/fallbacks";
 

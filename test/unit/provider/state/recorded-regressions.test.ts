@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type Regression, withoutEvidence } from "../../../../provider/model/regression";
-import { judge } from "../../../../provider/run/failure/judge";
+import { judge } from "../../../../provider/run/owners/judge";
 import {
   convertVerdicts,
   fitRegressions,

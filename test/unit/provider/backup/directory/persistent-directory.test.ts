@@ -111,7 +111,7 @@ async function assess(backup: object, name: string) {
   const machine = {
     missingMount: (path: string) =>
       Promise.resolve(path.startsWith("/mnt/gone") ? "nothing is mounted at /mnt/gone" : undefined),
-    ...(mounts === undefined ? {} : { readMounts: () => Promise.resolve(mounts) }),
+    readMounts: mounts === undefined ? undefined : () => Promise.resolve(mounts),
     inputContext: () => context,
     assertCanHoldBackups: (path: string) =>
       path === "/read-only"

@@ -9,7 +9,7 @@ import {
   nodeClientOf,
 } from "../../../../../provider/lifecycle/connect/api-servers";
 import { openCluster } from "../../../../../provider/lifecycle/connect/open-cluster";
-import type { OpenCluster } from "../../../../../provider/lifecycle/dependencies";
+import type { OpenCluster } from "../../../../../provider/lifecycle/connect/dependencies";
 import { checkCredentials } from "../../../../../provider/lifecycle/engine/check-credentials";
 import { type Simulator, startSimulator } from "../../../../../simulator/start-simulator";
 import { buildRequest } from "../../../../support/request-builder";

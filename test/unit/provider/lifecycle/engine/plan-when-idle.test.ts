@@ -5,7 +5,7 @@ import {
 } from "../../../../../provider/lifecycle/engine/plan-when-idle";
 import { PortError } from "../../../../../provider/ports";
 import { withoutHolder } from "../../../../../provider/lease/lease";
-import { createStopping } from "../../../../../provider/run/stopping";
+import { createStopping } from "../../../../../provider/run/job/stopping";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import {

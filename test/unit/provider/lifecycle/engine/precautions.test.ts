@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { backupSubjectOf, factsOfCluster } from "../../../../../provider/backup/subject";
-import type { Dependencies, Progress } from "../../../../../provider/lifecycle/dependencies";
+import type {
+  Dependencies,
+  Progress,
+} from "../../../../../provider/lifecycle/connect/dependencies";
 import {
   configurationFindings,
   previewBackup,

@@ -10,7 +10,7 @@ import {
   portsOf,
   type PreflightCluster,
 } from "../../../../support/preflight-cluster";
-import type { OpenCluster } from "../../../../../provider/lifecycle/dependencies";
+import type { OpenCluster } from "../../../../../provider/lifecycle/connect/dependencies";
 import { makePlan } from "../../../../../provider/plan/make-plan";
 import { type CommandResult, PortError, type Talosctl } from "../../../../../provider/ports";
 import type { KubernetesInspection } from "../../../../../provider/ports/inspection";

@@ -10,7 +10,7 @@ import {
   previewUpgrade,
   volumePrefetch,
 } from "../../../../../provider/lifecycle/engine/preview";
-import type { Dependencies } from "../../../../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../../../../provider/lifecycle/connect/dependencies";
 import type { Candidate } from "../../../../../provider/observe/find-candidates";
 import { builtInMatrix } from "../../../../../provider/releases/matrix";
 import { makePlan } from "../../../../../provider/plan/make-plan";

@@ -7,7 +7,7 @@ import { outputsAfterRun } from "../../../../../provider/lifecycle/engine/output
 import type { BackupState, LastUpgrade, UpgradeReport } from "../../../../../provider/model/state";
 import { newestReport } from "../../../../../provider/report/report";
 import { rolledBackFrom } from "../../../../../provider/report/reported-nodes";
-import type { RunResult } from "../../../../../provider/run/run-result";
+import type { RunResult } from "../../../../../provider/run/job/run-result";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { tempDirectory } from "../../../../support/temp-directory";
 import { quietPorts } from "../../backup/support";

@@ -7,7 +7,7 @@ import { PartialFailure } from "../../../../../provider/lifecycle/engine/partial
 import { readStoredState } from "../../../../../provider/lifecycle/engine/stored-state";
 import { upgrade } from "../../../../../provider/lifecycle/engine/upgrade";
 import type { UpgradeReport } from "../../../../../provider/model/state";
-import { createStopping } from "../../../../../provider/run/stopping";
+import { createStopping } from "../../../../../provider/run/job/stopping";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, clusterUid, withNode } from "../../../../support/snapshot-builder";
 import { buildRecord, freeLease, noteStep } from "../../state/build-record";
@@ -324,7 +324,10 @@ describe("a dead run's Lease when nothing is pending", () => {
     const request = buildRequest();
     const cluster = await sim.dependencies.openCluster(request);
     const progress = sim.dependencies.openProgress(undefined);
-    const isAlone = await clearDeadLease({ request, cluster, progress, stopping }, { clock });
+    const isAlone = await clearDeadLease(
+      { request, cluster, progress, stopping },
+      { clock, leaseClock: clock },
+    );
     return { passed: sim.now - begun, isAlone };
   }
 

@@ -5,12 +5,15 @@ import { withLease } from "../../../../../provider/lifecycle/engine/with-lease";
 import { createLifecycle } from "../../../../../provider/lifecycle/engine/create-lifecycle";
 import { upgrade } from "../../../../../provider/lifecycle/engine/upgrade";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import type { Dependencies, ShutdownHandler } from "../../../../../provider/lifecycle/dependencies";
+import type {
+  Dependencies,
+  ShutdownHandler,
+} from "../../../../../provider/lifecycle/connect/dependencies";
 import { withStopRequest } from "../../../../../provider/lease/lease";
 import { parseRecord, recordText } from "../../../../../provider/state/run-record";
 import { recordAnnotation } from "../../../../../provider/ports/leases";
-import type { UpgradeRun } from "../../../../../provider/run/run-state";
-import { createStopping } from "../../../../../provider/run/stopping";
+import type { UpgradeRun } from "../../../../../provider/run/job/run-state";
+import { createStopping } from "../../../../../provider/run/job/stopping";
 import { buildRequest } from "../../../../support/request-builder";
 import { startCluster } from "../../../simulator/in-process/start-cluster";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
@@ -148,7 +151,7 @@ describe("the Lease of a run", () => {
       };
       const run = { ...given, cluster, progress: ports.reporter, stopping };
       const held = settle(
-        withLease(run, dependencies, async () => {
+        withLease(run, { ...sim.dependencies, ...dependencies }, async () => {
           const found = await leases.read(key);
           assert.ok(found !== undefined);
           const withStop = withStopRequest(found, { by: "bob", at: 5 });

@@ -5,15 +5,15 @@ import type { Message } from "../../../../../provider/errors/message";
 import { render } from "../../../../../provider/errors/render";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { assertCanHoldBackups } from "../../../../../provider/backup/directory/backup-directory";
-import type { Dependencies } from "../../../../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../../../../provider/lifecycle/connect/dependencies";
 import { resolveFile } from "../../../../../provider/lifecycle/connect/profile-file";
 import { openStopping } from "../../../../../provider/lifecycle/connect/provider-process";
 import type { Finding } from "../../../../../provider/model/plan";
 import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
 import { type Clock, PortError } from "../../../../../provider/ports";
 import type { LeaseContent, LeaseFacts } from "../../../../../provider/ports/leases";
-import type { RunResult } from "../../../../../provider/run/run-result";
-import type { UpgradeRun } from "../../../../../provider/run/run-state";
+import type { RunResult } from "../../../../../provider/run/job/run-result";
+import type { UpgradeRun } from "../../../../../provider/run/job/run-state";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { tempDirectory } from "../../../../support/temp-directory";
@@ -111,6 +111,17 @@ export async function fakeEnvironment(): Promise<FakeEnvironment> {
     backupStores: unusedPort(),
     external: unusedPort(),
     toolVersion: "0.0.0",
+    leaseClock: undefined,
+    isPulumiUp: undefined,
+    beforeEnd: undefined,
+    readMounts: undefined,
+    commitFile: undefined,
+    images: undefined,
+    patchCache: undefined,
+    previewedVersions: undefined,
+    exportStack: undefined,
+    readUpdates: undefined,
+
     resolveFile,
     missingMount: () => Promise.resolve(undefined),
     publishSchematic: ({ request }) => {

@@ -6,8 +6,9 @@ import {
   rememberAcceptingEntries,
   withAcceptingEntries,
 } from "../../../../../provider/run/advice/accepting-entries";
-import { newProgress, type RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import { buildRequest } from "../../../../support/request-builder";
+import { jobStateAfter } from "../job-state";
 
 const [app, db] = ["lose-workload:apps/app@1.13.9", "lose-workload:apps/db@1.13.9"];
 const boots = "overrule:boots@1.13.9";
@@ -27,7 +28,7 @@ describe("the entries that accept a failure", () => {
     it(title, () => {
       const allowScope = { written: [], expired: [], versions: ["1.13.9", "1.35.4"] };
       const request = buildRequest({ ...settings, allowScope });
-      const run = { request, progress: newProgress() } as RunState;
+      const run = { request, ...jobStateAfter() } as RunState;
       const values = { node: "w-1", change: "Talos 1.13.9", accept: allowCommand([], ...offered) };
       rememberAcceptingEntries(run, new UpgradeError("CHANGED_NODE_REBOOTED", { values }));
       const ending = new UpgradeError("ROLLED_BACK", { values: { undone: "w-1", failure: "" } });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Evidence } from "../../../../../provider/model/regression";
 import { type HeadlineFacts, headlineOf } from "../../../../../provider/run/advice/headline";
-import type { ObservedRegression } from "../../../../../provider/run/failure/judge";
+import type { ObservedRegression } from "../../../../../provider/run/owners/judge";
 
 function seen(
   withoutChange: Evidence["withoutChange"],

@@ -10,7 +10,7 @@ import {
   observeHookEffects,
 } from "../../../../../provider/run/conditions/node-conditions";
 import { recordBaseline } from "../../../../../provider/run/workloads/workload-baseline";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import { installInventedOperator } from "../../../../../simulator/cluster/add-ons/invented-operator";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { simulate } from "../../../../simulation/simulate";
@@ -57,16 +57,17 @@ async function begin(name: string, more: Partial<Request> = {}) {
     },
   };
   const node = run.snapshot.nodes.find((each) => each.name === name) ?? assert.fail();
-  const reads = await settle(awaitNodeConditions(run, node, "before"));
+  const subject = { run, node, conditions: {} };
+  const reads = await settle(awaitNodeConditions(subject, "before"));
   await settle(recordBaseline(run, [name], { withReplicas: true, reads }));
   const outcome = (work: Promise<unknown>): Promise<string> =>
     settle(work).then(
       () => "passed",
       (error: UpgradeError) => error.code,
     );
-  const at = (moment: Moment) => outcome(awaitNodeConditions(run, node, moment));
-  const refresh = () => outcome(refreshNodeConditions(run, node, "cordoned"));
-  const endHooks = () => settle(observeHookEffects(run, node));
+  const at = (moment: Moment) => outcome(awaitNodeConditions(subject, moment));
+  const refresh = () => outcome(refreshNodeConditions(subject, "cordoned"));
+  const endHooks = () => settle(observeHookEffects(subject));
   return { ...simulation, endHooks, state, run, at, refresh, lines: engine.ports.reporter.lines };
 }
 
@@ -155,7 +156,7 @@ describe("awaitNodeConditions", () => {
         ready: source === "watch" || each.name !== "demo-worker-2",
       }));
     const node = run.snapshot.nodes.find(({ name }) => name === worker) ?? assert.fail();
-    await assert.rejects(settle(awaitNodeConditions(run, node, "drained")), {
+    await assert.rejects(settle(awaitNodeConditions({ run, node, conditions: {} }, "drained")), {
       code: "CHECKS_FAILED",
     });
   });
@@ -177,7 +178,7 @@ describe("awaitNodeConditions", () => {
     const { run, settle } = await begin(worker);
     run.stopping.requestStop({ cause: "cancelled", reason: "the user cancelled it" });
     const node = run.snapshot.nodes.find(({ name }) => name === worker) ?? assert.fail();
-    const waiting = settle(awaitNodeConditions(run, node, "drained"));
+    const waiting = settle(awaitNodeConditions({ run, node, conditions: {} }, "drained"));
     await assert.rejects(waiting, /before demo-worker-1 went down[^]*Code: RUN_STOPPED$/);
   });
 

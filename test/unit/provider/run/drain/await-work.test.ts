@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { PortError } from "../../../../../provider/ports";
 import { readIdlePods, workHasFinished } from "../../../../../provider/run/drain/await-work";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import { simulate } from "../../../../simulation/simulate";
 import { buildPodFacts } from "../pods";
-import { requireConditions } from "../../../../../provider/run/require-conditions";
+import { requireConditions } from "../../../../../provider/run/workloads/require-conditions";
 import type { PodFacts } from "../../../../../provider/workloads/pod";
 
 const minute = 60_000;

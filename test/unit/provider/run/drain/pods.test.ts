@@ -3,12 +3,12 @@ import type { PdbFacts } from "../../../../../provider/ports";
 import {
   evictablePods,
   isReplacement,
-  recordEviction,
   podsToEvict,
-  type ReplacedPods,
+  recordEviction,
 } from "../../../../../provider/run/drain/pods";
-import { buildPdbFacts, buildPodFacts } from "../pods";
+import type { ReplacedPods } from "../../../../../provider/run/owners/turns";
 import type { PodFacts } from "../../../../../provider/workloads/pod";
+import { buildPdbFacts, buildPodFacts } from "../pods";
 
 function tolerant(name: string, facts: Partial<PodFacts> = {}): PodFacts {
   return buildPodFacts({ name, uid: `uid-${name}`, toleratesCordon: true, ...facts });

@@ -7,8 +7,8 @@ import {
   readEtcd,
 } from "../../../../../provider/run/etcd/leadership";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
-import { pendingNodes } from "../../../../../provider/run/progress";
-import type { RunState } from "../../../../../provider/run/run-state";
+import { pendingNodes } from "../../../../../provider/run/job/progress";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { buildEtcd } from "../../../../support/snapshot-builder";
 import { simulate, type Simulation } from "../../../../simulation/simulate";

@@ -9,14 +9,14 @@ import {
   obstacleReader,
   obstaclesToRollback,
 } from "../../../../../provider/run/etcd/quorum";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import type { Fault } from "../../../../../simulator/cluster/fault";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { sampleError } from "../../../../support/sample-error";
 import type { Node } from "../../../../../provider/model/node";
-import { requireConditions } from "../../../../../provider/run/require-conditions";
+import { requireConditions } from "../../../../../provider/run/workloads/require-conditions";
 import { buildSnapshot, withEtcdView } from "../../../../support/snapshot-builder";
 
 async function guard(simulation: Simulation, run: RunState): Promise<void> {

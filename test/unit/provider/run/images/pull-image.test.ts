@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
-import { pendingNodes } from "../../../../../provider/run/progress";
+import { pendingNodes } from "../../../../../provider/run/job/progress";
 import { PortError } from "../../../../../provider/ports";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { pullImage, requireImage, notPulled } from "../../../../../provider/run/images/pull-image";

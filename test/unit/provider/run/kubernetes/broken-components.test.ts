@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { imagePatch } from "../../../../../provider/model/configuration-patch";
 import { PortError, type Ports } from "../../../../../provider/ports";
-import { errorLines } from "../../../../../provider/run/kubernetes/component-containers";
+import { errorLines } from "../../../../../provider/run/control-plane/component-containers";
 import { runUpgrade } from "../../../../../provider/run/run";
 import { imageVersion } from "../../../../../simulator/cluster/compatibility";
 import { injectConfiguration } from "../../../../../simulator/cluster/defects/configuration-defects";

@@ -7,7 +7,7 @@ import {
   recordRevisions,
 } from "../../../../../provider/run/manifests/record-rollouts";
 import { isRestorable, restoreAddOn } from "../../../../../provider/run/manifests/restore-add-ons";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import { templateOf } from "../../../../../provider/workloads/templates";
 
 const coreDns = { kind: "Deployment", namespace: "kube-system", name: "coredns" } as const;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { rankFirstNodes } from "../../../../../provider/run/node/first-node";
-import { pendingNodes } from "../../../../../provider/run/progress";
+import { pendingNodes } from "../../../../../provider/run/job/progress";
 import { runUpgrade } from "../../../../../provider/run/run";
 import { PortError } from "../../../../../provider/ports";
 import {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { upgradeNode } from "../../../../../provider/run/node/upgrade-node";
-import { pendingNodes } from "../../../../../provider/run/progress";
+import { pendingNodes } from "../../../../../provider/run/job/progress";
 import {
   installObjects,
   pauseImage,

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { defaultDrain } from "../../../../../provider/inputs/defaults";
-import { expectationOf } from "../../../../../provider/run/checks";
+import { expectationOf } from "../../../../../provider/run/checks/checks";
 import { upgradeNodeAlone, upgradeNode } from "../../../../../provider/run/node/upgrade-node";
-import { pendingNodes } from "../../../../../provider/run/progress";
+import { pendingNodes } from "../../../../../provider/run/job/progress";
 import { evictablePods } from "../../../../../provider/run/drain/pods";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { withoutDigest } from "../../../../../simulator/cluster/factory/registry";
 import { simulate, type Simulation } from "../../../../simulation/simulate";

@@ -5,7 +5,7 @@ import {
   verifyClusterAfterNode,
 } from "../../../../../provider/run/node/verify-node";
 import { simulate } from "../../../../simulation/simulate";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 
 const change: UpgradeNode = {
   kind: "upgrade-worker",

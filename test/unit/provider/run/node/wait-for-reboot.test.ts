@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
 import { type CommandResult, PortError, type TalosApi } from "../../../../../provider/ports";
 import { fallbackOf } from "../../../../../provider/run/node/fallback";
-import type { ExpectedSystem } from "../../../../../provider/run/follow-node";
 import { type Reboot, waitForReboot } from "../../../../../provider/run/node/wait-for-reboot";
-import { startCommand } from "../../../../../provider/run/talosctl-command";
+import type { ExpectedSystem } from "../../../../../provider/run/owners/turns";
+import { startCommand } from "../../../../../provider/run/connection/talosctl-command";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { SimulatedCluster, SimulatedNode } from "../../../../../simulator/cluster/types";
-import { buildCommandResult } from "../../../../support/command-result-builder";
-import { vanillaSchematicId } from "../../../../support/snapshot-builder";
 import { simulate } from "../../../../simulation/simulate";
+import { buildCommandResult } from "../../../../support/command-result-builder";
 import { sampleError } from "../../../../support/sample-error";
+import { vanillaSchematicId } from "../../../../support/snapshot-builder";
 
 const worker = "demo-worker-1";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { recordChange } from "../../../../../provider/run/begun-hop";
+import { recordChange } from "../../../../../provider/run/hop/begun-hop";
 import { deadlineMsOf } from "../../../../../provider/run/observation/pod-faults";
-import { pendingKubelets } from "../../../../../provider/run/progress";
+import { pendingKubelets } from "../../../../../provider/run/job/progress";
 import { simulate } from "../../../../simulation/simulate";
 import { buildPodFacts } from "../pods";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { stateOf } from "../../../../../provider/run/failure/judge";
+import { stateOf } from "../../../../../provider/run/owners/judge";
 import {
   chooseTest,
   decideVerdict,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { KubernetesChange, WorkloadRollout } from "../../../../../provider/model/unresolved";
-import type { ObservedRegression } from "../../../../../provider/run/failure/judge";
+import type { ObservedRegression } from "../../../../../provider/run/owners/judge";
 import { suspectRollouts } from "../../../../../provider/run/rollback/kubernetes-suspects";
 
 function rollout(name: string, hasBegun: boolean): WorkloadRollout {

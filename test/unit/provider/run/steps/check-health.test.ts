@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Message } from "../../../../../provider/errors/message";
 import { render } from "../../../../../provider/errors/render";
 import type { CommandResult } from "../../../../../provider/ports";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import {
   checkHealth,
   failingHealthCheck,

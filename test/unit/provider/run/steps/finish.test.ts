@@ -5,7 +5,7 @@ import {
   verifyKubernetes,
   verifyTalos,
 } from "../../../../../provider/run/steps/finish";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import { nothingUnresolved } from "../../../../../provider/model/unresolved";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { armFault } from "../../../../../simulator/cluster/faults";

@@ -1,4 +1,4 @@
-import type { RunState, Step } from "../../../../../provider/run/run-state";
+import type { RunState, Step } from "../../../../../provider/run/job/run-state";
 import type { Simulation } from "../../../../simulation/simulate";
 
 /** A backup as an earlier step of the same run would have left it. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { PortError, type Talosctl } from "../../../../../provider/ports";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import { upgradeKubernetes } from "../../../../../provider/run/steps/upgrade-kubernetes";
 import { injectConfiguration } from "../../../../../simulator/cluster/defects/configuration-defects";
 import { withField } from "../../../../../simulator/cluster/machine-configuration/layout";

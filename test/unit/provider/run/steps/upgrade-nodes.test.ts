@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { causesOf } from "../../../../../provider/run/failure/error-kinds";
-import { replan } from "../../../../../provider/run/replan";
+import { replan } from "../../../../../provider/run/job/replan";
 import {
   upgradeControlPlaneNodes,
   upgradeWorkers,

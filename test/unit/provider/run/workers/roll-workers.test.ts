@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { defaultDrain } from "../../../../../provider/inputs/defaults";
 import { lockAnnotation } from "../../../../../provider/model/node";
 import type { Request } from "../../../../../provider/model/request";
-import type { RunState } from "../../../../../provider/run/run-state";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import { rollWorkers } from "../../../../../provider/run/workers/roll-workers";
 import type { Fault } from "../../../../../simulator/cluster/fault";
 import { armFault } from "../../../../../simulator/cluster/faults";
@@ -325,6 +325,6 @@ describe("a worker whose last reading was reused", () => {
       stageConfiguration(simulation.sim, worker(1), ["machine", "env", "KEY"], "value");
     });
     assert.deepEqual(reasons, []);
-    assert.equal(run.progress.recordedHop?.nodes[0]?.staged?.fields, "machine.env");
+    assert.equal(run.hopRecord.current?.nodes[0]?.staged?.fields, "machine.env");
   });
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
 import { makePlan } from "../../../../../provider/plan/make-plan";
-import { pendingNodes } from "../../../../../provider/run/progress";
+import { pendingNodes } from "../../../../../provider/run/job/progress";
 import {
   checkTurn,
   parallelPdbObstacle,

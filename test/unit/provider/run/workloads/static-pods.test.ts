@@ -1,17 +1,18 @@
 import assert from "node:assert/strict";
 import { PortError } from "../../../../../provider/ports";
+import { awaitNodeConditions } from "../../../../../provider/run/conditions/node-conditions";
+import { checkReady } from "../../../../../provider/run/node/verify-node";
+import { WorkInFlight } from "../../../../../provider/run/owners/work-in-flight";
+import { runUpgrade } from "../../../../../provider/run/run";
+import type { RunState } from "../../../../../provider/run/job/run-state";
 import {
   isTalosLagging,
   recordStaticPods,
 } from "../../../../../provider/run/workloads/static-pods";
-import { runUpgrade } from "../../../../../provider/run/run";
-import { newProgress, type RunState } from "../../../../../provider/run/run-state";
+import type { PodFacts } from "../../../../../provider/workloads/pod";
 import { assertDone } from "../../../../simulation/assertions";
 import { simulate } from "../../../../simulation/simulate";
-import { awaitNodeConditions } from "../../../../../provider/run/conditions/node-conditions";
-import type { PodFacts } from "../../../../../provider/workloads/pod";
 import { withContainer } from "../../../../support/pods";
-import { checkReady } from "../../../../../provider/run/node/verify-node";
 
 type Pods = readonly Partial<PodFacts>[] | "unreadable";
 
@@ -37,7 +38,7 @@ function runWith(state: { pods: Pods; now: number }): RunState {
       ? Promise.reject(new PortError({ kind: "unreachable", message: "no route" }))
       : Promise.resolve(state.pods.map((pod) => ({ isMirror: true, ready: true, ...pod })));
   const ports = { kubernetes: { podsOnNode }, clock: { now: () => state.now } };
-  return { ports, progress: newProgress() } as unknown as RunState;
+  return { ports, inFlight: new WorkInFlight() } as unknown as RunState;
 }
 
 describe("isTalosLagging", () => {
@@ -110,9 +111,10 @@ describe("an upgrade in which Talos reports static pods 25 s late", () => {
       const unmetConditions = [`staticPods: kube-system/kube-apiserver-${rebooted.name} not ready`];
       return { ...status, ready: false, unmetConditions };
     };
-    await settle(awaitNodeConditions(run, next, "before"));
+    const subject = { run, node: next, conditions: {} };
+    await settle(awaitNodeConditions(subject, "before"));
     assert.ok(sim.clock.now() < agreesAt);
-    await settle(awaitNodeConditions(run, next, "drained"));
+    await settle(awaitNodeConditions(subject, "drained"));
     assert.ok(sim.clock.now() >= agreesAt);
   });
 

@@ -60,7 +60,7 @@ describe("a node whose pods or resources do not recover", () => {
       settle(requireRecovery(run, nodes, "SOAK_FAILED")),
       /pulumi config set brokenPods app=network-plugin/,
     );
-    run.progress.recordedHop = hop;
+    run.hopRecord.replace(hop ?? assert.fail());
     await assert.rejects(
       settle(requireRecovery(run, nodes, "SOAK_FAILED")),
       /^(?![^]*brokenPods)[^]*Code: SOAK_FAILED/,

@@ -1,0 +1,39 @@
+import type { Message } from "../../errors/message";
+import { repairFindings } from "../../plan/declared-repair";
+import { commandToOverrule, type CurrentUpgrade, overruledFindings } from "../../plan/overruled";
+import { jobCache, type RunState } from "../job/run-state";
+import { overruledNames, overrulePrefix } from "../../model/allow";
+import { noteEffect } from "./allow-effects";
+
+const warned = jobCache(() => new Set<string>());
+
+function upgradeOf({ request, planned, hopRecord }: RunState): CurrentUpgrade {
+  return { request, plan: planned.plan, unresolved: { hopAtStart: hopRecord.current } };
+}
+
+/** The findings, checks and signals that `allow` overrules in this run. */
+export function overruledIn(run: RunState): readonly string[] {
+  return overruledNames(run.request);
+}
+
+export function isOverruled(run: RunState, name: string): boolean {
+  return overruledIn(run).includes(name);
+}
+
+export function overruleCommand(run: RunState, names: readonly string[]): Message {
+  return commandToOverrule(names, run.request, run.hopRecord.current?.kind);
+}
+
+/** Warnings also go into the report. */
+export function announceOverruled(run: RunState): void {
+  const findings = [...overruledFindings(upgradeOf(run)), ...repairFindings(run.planned.plan.hops)];
+  for (const { message } of findings) run.ports.reporter.warn(message);
+}
+
+/** Reports the first failure of something that is overruled. `reason` is a clause. */
+export function warnOverruled(run: RunState, name: string, reason: string): void {
+  if (warned(run).has(name)) return;
+  warned(run).add(name);
+  noteEffect(run, `${overrulePrefix}${name}`, reason);
+  run.ports.reporter.warn(`Continuing, because allow overrules ${name}: ${reason}.`);
+}

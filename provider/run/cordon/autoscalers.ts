@@ -1,0 +1,128 @@
+import { cliCommand, withToolCommands } from "../../errors/commands";
+import { type Message, msg } from "../../errors/message";
+import { shellQuote } from "../../errors/shell-quote";
+import { fieldsOf, parseJson } from "../../model/fields";
+import { autoscalerAnnotation, cordonAnnotation } from "../../model/node";
+import type { ClusterSnapshot } from "../../model/snapshot";
+import type { KubernetesNodeFacts } from "../../ports";
+import { watched } from "../../ports/requests";
+import { withRetry } from "../../verify/wait-for";
+import type { RunState } from "../job/run-state";
+
+type Annotations = Readonly<Record<string, string | null>>;
+type AnnotatedNode = Pick<KubernetesNodeFacts, "role" | "annotations">;
+
+/**
+ * A drained node is empty, which makes it an autoscaler's next choice for removal. A cordon does not protect it; these
+ * annotations do (kubernetes/autoscaler: cluster-autoscaler/FAQ.md; karpenter: pkg/controllers/state/statenode.go).
+ */
+const optOuts = [
+  "cluster-autoscaler.kubernetes.io/scale-down-disabled",
+  "karpenter.sh/do-not-disrupt",
+];
+
+/** The annotations that keep autoscalers from removing a worker. */
+export function scaleDownProtection({ role, annotations }: AnnotatedNode): Annotations {
+  const changed = optOuts.filter((key) => annotations[key] !== "true");
+  if (role !== "worker" || changed.length === 0) return {};
+  const previous = Object.fromEntries(changed.map((key) => [key, annotations[key] ?? null]));
+  return {
+    ...Object.fromEntries(changed.map((key) => [key, "true"])),
+    [autoscalerAnnotation]: JSON.stringify({ ...savedIn(annotations), ...previous }),
+  };
+}
+
+/** The annotations that undo `scaleDownProtection`. A value that someone has changed since is kept. */
+export function withoutScaleDownProtection({ annotations }: AnnotatedNode): Annotations {
+  if (annotations[autoscalerAnnotation] === undefined) return {};
+  const ours = Object.entries(savedIn(annotations)).filter(([key]) => annotations[key] === "true");
+  return { ...Object.fromEntries(ours), [autoscalerAnnotation]: null };
+}
+
+/**
+ * Ends the protection of the workers that are no longer cordoned by a run. An upgraded worker is empty until the next
+ * drain fills it. Were it removed before that, the autoscaler would replace it with a node of the old version, again
+ * and again.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST.
+ */
+export async function releaseWorkers(run: RunState): Promise<void> {
+  const { ports } = run;
+  await withRetry(ports, {
+    node: "cluster",
+    what: "the autoscaler annotations of upgraded workers to be restored",
+    request: async () => {
+      for (const node of await watched(ports.kubernetes).nodes()) {
+        const { [autoscalerAnnotation]: saved, [cordonAnnotation]: cordon } = node.annotations;
+        if (saved !== undefined && cordon === undefined)
+          await ports.kubernetes.annotateNode(node.name, withoutScaleDownProtection(node));
+        if (cordon === undefined) run.inFlight.protectedWorkers.delete(node.name);
+      }
+    },
+  });
+}
+
+/** Like `releaseWorkers`, after a failure whose error must not be replaced. */
+export async function releaseWorkersOrWarn(run: RunState): Promise<void> {
+  try {
+    await releaseWorkers(run);
+  } catch {
+    run.inFlight.protectedWorkers.clear();
+    run.ports.reporter.warn(
+      msg`An upgraded worker may still be protected from autoscalers. ${await releaseAdvice(run)}`,
+    );
+  }
+}
+
+/** No run may follow, because a version that is held back is refused. */
+async function releaseAdvice({ ports }: RunState): Promise<Message> {
+  const nodes = await ports.kubernetes.nodes().catch(() => []);
+  const commands = nodes
+    .filter(
+      ({ annotations }) =>
+        autoscalerAnnotation in annotations && !(cordonAnnotation in annotations),
+    )
+    .map((node) => annotateCommand(node.name, withoutScaleDownProtection(node)));
+  return commands.length === 0
+    ? msg`For the commands that restore its annotations, run: ${cliCommand("status")}`
+    : withToolCommands(`To restore its annotations, run: ${commands.join(" && ")}`);
+}
+
+export function annotateCommand(node: string, annotations: Annotations): string {
+  const changes = Object.entries(annotations).map(([key, value]) =>
+    shellQuote(value === null ? `${key}-` : `${key}=${value}`),
+  );
+  return `kubectl annotate node ${shellQuote(node)} --overwrite ${changes.join(" ")}`;
+}
+
+/**
+ * Call at the end of a failed run, when no further drain will fill its workers. After a rollback the next run may be
+ * refused, so the workers of an interrupted run are released too.
+ */
+export async function abandonProtection(
+  run: RunState,
+  { isRolledBack }: { readonly isRolledBack: boolean },
+): Promise<void> {
+  const hasLeftovers = run.before.nodes.some((node) => node.isProtectedFromAutoscalers);
+  if (run.inFlight.protectedWorkers.size > 0 || (isRolledBack && hasLeftovers))
+    await releaseWorkersOrWarn(run);
+}
+
+/** The snapshot to plan from. Leftovers are removed before the first node, so any later protection is this run's own. */
+export function withoutOwnProtection(
+  snapshot: ClusterSnapshot,
+  { begun }: RunState["progress"],
+): ClusterSnapshot {
+  if (begun.length === 0) return snapshot;
+  const nodes = snapshot.nodes.map(({ isProtectedFromAutoscalers: _, ...node }) => node);
+  return { ...snapshot, nodes };
+}
+
+function savedIn(annotations: AnnotatedNode["annotations"]): Annotations {
+  const saved = fieldsOf(parseJson(annotations[autoscalerAnnotation] ?? ""));
+  const entries = optOuts.flatMap((key) => {
+    const value = saved[key];
+    return value === null || typeof value === "string" ? [[key, value] as const] : [];
+  });
+  return Object.fromEntries(entries);
+}
