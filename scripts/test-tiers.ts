@@ -40,6 +40,7 @@ const longSimulations = [
   "simulation/retries.test.ts",
   "simulation/scenario",
   "simulation/seeds.test.ts",
+  "simulation/tier-samples.test.ts",
   "simulation/traffic.test.ts",
   "simulation/two-upgraders.test.ts",
   "simulation/watches.test.ts",

@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
 import { kubernetesApi } from "../../../../../provider/adapters/kubernetes/kubernetes-api";
+import { kubernetesClient } from "../../../../../provider/adapters/kubernetes/kubernetes-client";
 import { podFacts } from "../../../../../provider/adapters/kubernetes/pod-facts";
+import { unlessPortError } from "../../../../../provider/ports";
 import {
   type ApiResponse,
   type FakeApiServer,
   startApiServer,
   statusBody,
 } from "./fake-api-server";
-import { unlessPortError } from "../../../../../provider/ports";
 
 function podWith(httpGet: object = {}, { hostNetwork = false, ready = "True" } = {}) {
   const readinessProbe = { httpGet: { port: 80, ...httpGet }, timeoutSeconds: 1 };
@@ -90,4 +91,24 @@ describe("podProxy", () => {
     responses = { proxy: ok({}), pod: ok(podWith()) };
     assert.equal(await probe(podWith(), "127.0.0.1"), "unknown");
   });
+});
+
+describe("probeApiServer", () => {
+  const clock = { now: () => 0, sleep: () => Promise.resolve() };
+  for (const [title, response, expected] of [
+    ["a version", ok({}), true],
+    ["a refusal", status(401, "Unauthorized"), true],
+    ["a connection that is reset", "hangUp", "no answer"],
+  ] as const)
+    it(`returns ${expected} for ${title}`, async () => {
+      const server = await startApiServer(() => response);
+      const client = kubernetesClient(server.kubeconfig, {});
+      try {
+        const api = kubernetesApi(server.kubeconfig, { clock, nodeClient: async () => client });
+        const result = await unlessPortError(api.probeApiServer("node"), "unreachable");
+        assert.equal(result ?? "no answer", expected);
+      } finally {
+        await server.stop();
+      }
+    });
 });

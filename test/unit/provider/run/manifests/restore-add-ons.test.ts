@@ -1,14 +1,16 @@
 import assert from "node:assert/strict";
 import type { Fields } from "../../../../../provider/model/fields";
 import { metadataOf } from "../../../../../provider/model/kubernetes-objects";
+import type { BegunHop } from "../../../../../provider/model/unresolved";
+import { newProgress, type RunState } from "../../../../../provider/run/job/run-state";
 import {
   noteRollouts,
   recordedRollouts,
   recordRevisions,
 } from "../../../../../provider/run/manifests/record-rollouts";
 import { isRestorable, restoreAddOn } from "../../../../../provider/run/manifests/restore-add-ons";
-import type { RunState } from "../../../../../provider/run/job/run-state";
 import { templateOf } from "../../../../../provider/workloads/templates";
+import { jobStateAfter } from "../job-state";
 
 const coreDns = { kind: "Deployment", namespace: "kube-system", name: "coredns" } as const;
 
@@ -39,7 +41,7 @@ async function afterManifests(newConfigMap = "corefile") {
   const run = {
     ports: { kubernetes, clock, reporter: { warn: ignore, emit: ignore } },
     snapshot: { nodes: [] },
-    progress: { notes: [], recordedHop: { kubernetes: { rollouts: [] } } },
+    ...jobStateAfter({ kubernetes: { rollouts: [] } } as unknown as BegunHop),
   } as unknown as RunState;
   const deploy = (next: Fields) => put("Deployment", "coredns", { spec: { template: next } });
 
@@ -52,7 +54,7 @@ async function afterManifests(newConfigMap = "corefile") {
   await noteRollouts(run);
 
   const rollout = recordedRollouts(run).find(isRestorable) ?? assert.fail();
-  const nextRun = { ...run, progress: { ...run.progress } };
+  const nextRun = { ...run, progress: newProgress() };
   const live = () => templateOf(objects.get("coredns") ?? {});
   return { run, nextRun, rollout, objects, put, deploy, live };
 }
