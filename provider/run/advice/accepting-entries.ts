@@ -3,7 +3,7 @@ import { msg } from "../../errors/message";
 import { hasCode, type UpgradeError, withValues } from "../../errors/upgrade-error";
 import { acceptingEntryPattern, allowEntries, covers } from "../../model/allow";
 import { causesOf } from "../failure/error-kinds";
-import { Regressions } from "../owners/regressions";
+import type { Regressions } from "../owners/regressions";
 import type { RunRecord, RunState } from "../job/run-state";
 
 /** A longer list could push holds out of the run record. */
