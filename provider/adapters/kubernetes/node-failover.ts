@@ -21,6 +21,8 @@ interface NodeFailover {
 
 export interface NodeFailoverClient extends LazyClient {
   readonly server: () => Server;
+  /** The server in use, unless the kubeconfig's own was left only because its first response was late. */
+  readonly replacement: () => Promise<Server>;
   /** A client that stays with this server. */
   readonly connect: (server: Server) => Promise<KubernetesClient>;
 }
@@ -39,6 +41,8 @@ export function withNodeFailover(options: NodeFailover): NodeFailoverClient {
   let active: Server;
   let choosing: Promise<void> | undefined;
   let isFirstRequest = !options.mayPrompt;
+  /** Whether the request succeeds whose silence made the client leave the kubeconfig's server. */
+  let lateResponse: Promise<boolean> | undefined;
 
   function connect(server: Server): Promise<KubernetesClient> {
     return getOrCreate(clients, server, () => open(server)).client();
@@ -61,7 +65,15 @@ export function withNodeFailover(options: NodeFailover): NodeFailoverClient {
   async function leave(server: Server, symptom: "failed" | "silent"): Promise<boolean> {
     if (server === active)
       await (choosing ??= choose(symptom).finally(() => (choosing = undefined)));
+    if (server === undefined && symptom === "failed") lateResponse = undefined;
     return server !== active;
+  }
+
+  /** On a busy machine a response is late too, but it arrives. */
+  async function replacement(): Promise<Server> {
+    if (active === undefined || lateResponse === undefined) return active;
+    const hasArrived = await unreachableAfter(clock, probeTimeout, lateResponse).catch(() => false);
+    return hasArrived ? undefined : active;
   }
 
   const send: Send = async (request, kind) => {
@@ -72,6 +84,7 @@ export function withNodeFailover(options: NodeFailover): NodeFailoverClient {
     if (isWatched) {
       const settled = succeeds(response).then(() => false);
       const isSilent = await Promise.race([settled, clock.sleep(firstResponseMs).then(() => true)]);
+      if (isSilent) lateResponse = succeeds(response);
       if (isSilent && (await Promise.race([settled, leave(server, "silent")])))
         return request(await connect(active));
     }
@@ -83,5 +96,10 @@ export function withNodeFailover(options: NodeFailover): NodeFailoverClient {
       return request(await connect(active));
     }
   };
-  return { ...delegatingClient(clock, () => connect(active), send), server: () => active, connect };
+  return {
+    ...delegatingClient(clock, () => connect(active), send),
+    server: () => active,
+    replacement,
+    connect,
+  };
 }

@@ -58,7 +58,7 @@ export interface OpenCluster {
   /** The cluster rejected the kubeconfig of `clusterStack`, so the one from Talos is in use. */
   readonly isKubeconfigRejected?: boolean;
   /** The URL of the node's API server that was connected to because the Kubernetes endpoint had failed. */
-  readonly nodeServer?: string | undefined;
+  readonly nodeServer?: () => Promise<string | undefined>;
   /** The IP addresses of the cluster's endpoint and of the kubeconfig's server, as far as known. Never rejects. */
   readonly endpointAddresses?: () => Promise<readonly string[]>;
   /** Where the cluster's other clients reach the Kubernetes API. */

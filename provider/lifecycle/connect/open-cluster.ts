@@ -220,7 +220,7 @@ async function connect(
   const kubeconfig = givenKubeconfig ?? ownKubeconfig;
   const host = serverHost(kubeconfig);
   onTalos(host);
-  const { client, preferred, standby, nodeClient, nodeServer, kubeconfigInUse } = openClients(
+  const { client, preferred, standby, nodeClient, kubeconfigInUse } = openClients(
     { talos, known, givenKubeconfig, ownKubeconfig },
     options,
   );
@@ -249,7 +249,7 @@ async function connect(
   known.uid = await clusterUid.catch((error: unknown) => {
     throw toUnreachable(withHost(error, host), "Kubernetes API");
   });
-  const server = nodeServer();
+  const server = preferred.server();
   const endpointAddresses = async (): Promise<string[]> => {
     const resolving = [kubeconfig, ownKubeconfig].map((each) => resolveEndpoint(each, clock));
     return (await Promise.all(resolving)).flat();
@@ -257,7 +257,7 @@ async function connect(
   let isSameCluster = false;
   return {
     kubernetes: inUse,
-    nodeServer: server,
+    nodeServer: preferred.replacement,
     endpointAddresses,
     endpoints: (): readonly KubernetesEndpoint[] => {
       const own = endpointOf("cluster", standby ?? preferred, ownKubeconfig);
@@ -354,7 +354,6 @@ function openClients(
     preferred,
     standby,
     nodeClient: nodeClientOf(preferred, kubeconfig, known),
-    nodeServer: preferred.server,
     kubeconfigInUse,
   };
 }

@@ -20,9 +20,10 @@ export async function checkCredentials(
   const expiry = await readCredentialExpiry(request, files);
   const now = timeOfDay(clock);
   const findings = credentialFindings({ request, snapshot, expiry, now, isKubeconfigRejected });
+  const server = await nodeServer?.();
   return [
     ...findings,
-    ...(nodeServer === undefined ? [] : [endpointFinding(nodeServer)]),
+    ...(server === undefined ? [] : [endpointFinding(server)]),
     ...(talosEndpoints === undefined ? [] : workerEndpointFindings(await talosEndpoints())),
   ];
 }
@@ -31,7 +32,7 @@ function endpointFinding(nodeServer: string): Finding {
   return {
     code: "kubernetes-endpoint-down",
     severity: "warning",
-    message: `The Kubernetes endpoint failed or was slow to respond, so the API server at ${nodeServer} is used.`,
+    message: `The Kubernetes endpoint has failed or does not respond, so the API server at ${nodeServer} is used.`,
     remedy: `Check the node or load balancer behind the endpoint. Until it works, pass --server ${nodeServer} to kubectl.`,
   };
 }

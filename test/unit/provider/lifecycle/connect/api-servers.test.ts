@@ -66,7 +66,7 @@ describe("nodeClientOf", () => {
 });
 
 describe("a cluster whose Kubernetes endpoint is its first node", () => {
-  type State = "up" | "refuses" | "hangs" | "impostor" | 500 | 403;
+  type State = "up" | "refuses" | "hangs" | "late" | "impostor" | 500 | 403;
   const [first, second, third] = ["10.5.0.2", "10.5.0.3", "10.5.0.4"] as const;
   const namedEndpoint = `https://${first}:6443`;
   const ports = { clock: lenientClock, files: systemFiles };
@@ -83,6 +83,8 @@ describe("a cluster whose Kubernetes endpoint is its first node", () => {
     impostor = await startSimulator({ sim, directory: tempDirectory() });
   });
 
+  const lateRequests: (() => void)[] = [];
+
   beforeEach(() => {
     states = { [first]: "up", [second]: "impostor", [third]: "up" };
     writes = [];
@@ -92,9 +94,12 @@ describe("a cluster whose Kubernetes endpoint is its first node", () => {
       const state = states[hostname] ?? "refuses";
       if (request.method !== "GET") writes.push(hostname);
       if (state === "refuses") throw new Error("connect ECONNREFUSED");
+      // The first node responds only once another one has.
+      if (state === "late") await new Promise<void>((resolve) => lateRequests.push(resolve));
+      else for (const resume of lateRequests.splice(0)) resume();
       if (state === "hangs") return new Promise<string>(() => undefined);
       if (typeof state === "number") throw new http.HttpFailure(state, "", {});
-      const { kubernetes } = state === "up" ? own : impostor;
+      const { kubernetes } = state === "impostor" ? impostor : own;
       return exchange({ ...request, url: request.url.replace(origin, kubernetes) });
     });
   });
@@ -122,6 +127,14 @@ describe("a cluster whose Kubernetes endpoint is its first node", () => {
       const [warning] = await checkCredentials({ request, cluster, snapshot }, ports);
       assert.equal(warning?.code, "kubernetes-endpoint-down");
     }).timeout(30_000);
+
+  it("causes no warning if its first response is only late, as on a busy runner", async () => {
+    states[first] = "late";
+    const request = requestWith();
+    cluster = await openCluster(request, ports);
+    const snapshot = await cluster.observe();
+    assert.deepEqual(await checkCredentials({ request, cluster, snapshot }, ports), []);
+  }).timeout(30_000);
 
   it("keeps the user's credentials, sends each write once, and changes back", async () => {
     cluster = await openCluster(requestWith(usersKubeconfig()), ports);
