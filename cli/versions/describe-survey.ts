@@ -1,7 +1,7 @@
-import { addToAllow, allowCommand } from "../../provider/errors/commands";
-import { joinMessages, type Message, msg } from "../../provider/errors/message";
+import { allowCommand } from "../../provider/errors/commands";
+import { type Message, msg } from "../../provider/errors/message";
 import { type CurrentStack, render } from "../../provider/errors/render";
-import { groupBy, listed } from "../../provider/model/text";
+import { groupBy } from "../../provider/model/text";
 import type { Paint } from "../command-line/terminal";
 import { wrapLine } from "../command-line/wrap";
 import { mergeAdvisories, type Option, type Row, type Survey } from "./survey";
@@ -22,6 +22,9 @@ export function describeSurvey(survey: Survey, layout: Layout): string {
     wrapLine(render(line, layout.stack), layout.columns, 2);
   const options = withoutRepeats(survey.rows).filter((row) => row.kind === "option");
   const pending = options.some(({ hops }) => hops > 0);
+  const next = survey.isLive
+    ? " Run plan for all checks and remedies."
+    : " Run path for the text of each advisory.";
   const sections = [
     [
       ...surveyTable(survey, layout),
@@ -33,12 +36,12 @@ export function describeSurvey(survey: Survey, layout: Layout): string {
       ...describeHazards(options, layout),
       ...describeAllowCommands(options, survey, layout),
     ],
-    mergeAdvisories(options).flatMap((match) => describeAdvisory(match, survey, layout)),
+    mergeAdvisories(options).map((match) => advisoryLine(match, layout.paint)),
     [
       ...survey.notes,
       // For a live cluster, the preview names those on the path that was chosen.
       ...(survey.isLive ? [] : survey.reviewNotes),
-      `Release data of ${survey.updated}.${pending ? " Run plan for all checks and remedies." : ""}`,
+      `Release data of ${survey.updated}.${pending ? next : ""}`,
     ].flatMap(wrap),
   ];
   return sections
@@ -117,27 +120,8 @@ function describeAllowCommands(
 
 type MergedAdvisory = ReturnType<typeof mergeAdvisories>[number];
 
-function describeAdvisory(
-  match: MergedAdvisory,
-  { isLive }: Survey,
-  layout: Layout,
-): readonly string[] {
-  const { advisory, nodes, evidence, remedy = advisory.remedy, commands = [] } = match;
-  const isBlocker = advisory.severity === "blocker";
-  const heading = advisoryHeading(match, layout.paint);
-  const sentences: Message[] = [advisory.message];
-  if (isLive && evidence.length > 0)
-    sentences.push(`Found on ${listed(nodes)}: ${listed(evidence)}.`);
-  // The remedy of an advisory that blocks nothing can wait until the plan prints it.
-  if (isLive && !isBlocker) return entry(heading, [joinMessages(sentences, " ")], layout);
-
-  sentences.push(remedy);
-  if (isBlocker && advisory.hazard) sentences.push(msg`Then ${addToAllow(advisory.hazard)}.`);
-  const unwrapped = [...commands, advisory.source].map((line) => `  ${line}`);
-  return [...entry(heading, [joinMessages(sentences, " ")], layout), ...unwrapped];
-}
-
-function advisoryHeading({ advisory, isCertain, levels }: MergedAdvisory, paint: Paint): string {
+/** Most concern versions that the user will not choose, so their text waits for the plan. */
+function advisoryLine({ advisory, isCertain, levels }: MergedAdvisory, paint: Paint): string {
   const colours = { blocker: paint.bad, warning: paint.warn, note: paint.faint };
   const rows = labelsOf(levels.map((level) => ({ level })));
   const scope = isCertain ? rows : `may apply to ${rows}`;

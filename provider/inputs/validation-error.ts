@@ -72,12 +72,19 @@ export function closestName(text: string, names: readonly string[]): string | un
       )
       .map(({ name, wanted, known }) => ({
         name,
-        distance: editDistance(wanted.toLowerCase(), known.toLowerCase()),
+        distance: typingDistance(wanted.toLowerCase(), known.toLowerCase()),
         limit: maxDistance(wanted, known),
       }))
       .filter(({ distance, limit }) => distance <= limit)
       .sort((left, right) => left.distance - right.distance)[0]?.name
   );
+}
+
+/** Two neighbouring letters in the wrong order are one mistake, although they take two edits. */
+function typingDistance(text: string, name: string): number {
+  const at = Array.from(text).findIndex((letter, index) => letter !== name[index]);
+  const swapped = text.slice(0, at) + text.charAt(at + 1) + text.charAt(at) + text.slice(at + 2);
+  return at >= 0 && swapped === name ? 1 : editDistance(text, name);
 }
 
 function maxDistance(text: string, name: string): number {

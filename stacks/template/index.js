@@ -14,9 +14,16 @@ function live(output) {
     .apply(([value, plan]) => (plan.length === 0 ? value : pulumi.unknown));
 }
 
+/** Pulumi prints every output after each update, and an open gate needs only its state. */
+function withoutEmptyFields(object) {
+  return Object.fromEntries(
+    Object.entries(object).filter(([, value]) => value !== null && value?.length !== 0),
+  );
+}
+
 exports.talosVersion = live(upgrade.talosVersion);
 exports.kubernetesVersion = live(upgrade.kubernetesVersion);
-exports.gate = live(upgrade.gate);
+exports.gate = live(upgrade.gate.apply(withoutEmptyFields));
 exports.health = live(
   upgrade.cluster.versionHistory.apply((history) => {
     // Empty without an outage: Pulumi prints the old outputs below an error, where "healthy" would mislead.

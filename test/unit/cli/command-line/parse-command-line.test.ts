@@ -75,7 +75,7 @@ describe("parseCommandLine", () => {
   }
 
   const wrong = rowsOf(`
-    path --form --alow  | --form … path: … --from, --allow, --json, --help, --version | --alow … path: … --allow?
+    path --wxyz --alow  | --wxyz … path: … --from, --allow, --json, --help, --version | --alow … path: … --allow?
     path --allow --from | --from needs a value | --allow needs a value
     path --from=1 --from 2 --allow= --json=yes | --from … more than once | --allow needs a value | --json takes no value
     path north --from --allow a b -q | "north" … after path | "b" … after path | -q … --from, --allow, --json, --help, --version | --from needs a value

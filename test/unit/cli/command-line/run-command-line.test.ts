@@ -149,7 +149,7 @@ describe("executeCommandLine", () => {
 
   const all = `Invalid command line.
 Why: 
-  --form … look: … --from, --json, --help, --version
+  --wxyz … look: … --from, --json, --help, --version
   --from needs a value
   --to is required
 
@@ -163,7 +163,7 @@ Code: COMMAND_LINE_WRONG
     ["returns the command's result", two, "look", 2, "two\n", ""],
     ["prints the version", two, "--version", 0, "1.2.3\n", ""],
     ["prints help", two, "look --help", 0, /^pulumi-talos-upgrade look \[flags\]\n/, ""],
-    ["merges syntax errors with the command's own", wrong, "look --from --form 1", 1, "", all],
+    ["merges syntax errors with the command's own", wrong, "look --from --wxyz 1", 1, "", all],
     [
       "does not run a command with a syntax error",
       two,

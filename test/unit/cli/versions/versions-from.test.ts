@@ -73,15 +73,11 @@ Newest       1.14.4         1.37.2     3 hops, 5 reboots, ~41 min, 2 advisories,
 Not yet: Kubernetes 1.38 needs Talos 1.15, which has no stable release.
 
 blocker conditional (may apply to Newest)
-  It breaks. Fix it.
-  https://example.org/conditional
 warning always (Next minor, Newest)
-  It breaks. Fix it.
-  https://example.org/always
 
 Advisories may be missing, because these Talos releases were not reviewed:
   1.14.4 (last reviewed: 1.14.1).
-Release data of 2099-01-01. Run plan for all checks and remedies.
+Release data of 2099-01-01. Run path for the text of each advisory.
 `,
     );
   });
