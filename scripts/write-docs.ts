@@ -386,10 +386,10 @@ function referencePage(): string {
     bulleted(describeOverruling(signalOverruling)),
     "Blockers:",
     bulleted(describeOverruling(findingOverruling)),
-    "## Entries of allow\n\nAn entry with `@<version>` covers the upgrade that installs this requested version, with all its hops, and later reboots on it. Refusals and errors print that form. The version is optional for the entries marked with \\*: without it, they apply until you remove them. `force-drain` without a name overrides every PodDisruptionBudget. `retry-fallback:<version>` accepts a version that has failed on any node. The result of a run names the entries that had an effect.",
+    "## Entries of allow\n\nAn entry with `@<version>` covers the upgrade that installs this requested version, with all its hops. While that version stays requested, the entry also applies to later changes on it, as the last column says, so remove it after the upgrade. Refusals and errors print that form. The version is optional for the entries marked with \\*: without it, they apply until you remove them. `force-drain` without a name overrides every PodDisruptionBudget, and `generic-image` without one gives up every extension. `retry-fallback:<version>` accepts a version that has failed on any node. The result of a run names the entries that had an effect.",
     [
-      "| Entry | Permits a run to | Risk | Ends |",
-      "| --- | --- | --- | --- |",
+      "| Entry | Permits a run to | Risk | Ends | Still permits on the same version |",
+      "| --- | --- | --- | --- | --- |",
       ...Object.entries(entryKinds).map(describeEntry),
     ].join("\n"),
     "### Hazards\n\nA plan names these entries as the hazards of its steps. Allow one only if you have:",
@@ -447,12 +447,18 @@ function describeError(code: ErrorCode): string {
 }
 
 function describeEntry([name, kind]: [string, EntryKind]): string {
-  const { subject = "", permits, risks, lifetime } = kind;
+  const {
+    subject = "",
+    permits,
+    risks,
+    lifetime,
+    afterwards = "The same, if that version is installed again",
+  } = kind;
   const bare = subject === "" ? name : `${name}:${subject}`;
   const entry = withVersion(bare, ["<version>"]) + (lifetime === "installed" ? "@<version>" : "");
   const mark = lacksVersion(bare) && name !== "overrule" ? "\\*" : "";
   const cells = [permits(subject), risks].map(escapeMarkdown);
-  return `| \`${entry}\`${mark} | ${cells.join(" | ")} | ${lifetimes[lifetime].ends} |`;
+  return `| \`${entry}\`${mark} | ${cells.join(" | ")} | ${lifetimes[lifetime].ends} | ${lifetime === "cluster" ? "The same" : afterwards} |`;
 }
 
 function titled({ name, title }: { readonly name: string; readonly title: string }): string {
