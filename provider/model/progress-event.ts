@@ -44,6 +44,8 @@ export type ProgressEvent =
       /** What has that version. Default: Talos. */
       readonly component?: "Talos" | "kubelet" | "control plane";
     }
+  /** The node's next phases undo its change, and its next `node-upgraded` says that this has worked. */
+  | { readonly kind: "node-rolling-back"; readonly node: string }
   /** `workload` is such as `Deployment default/web`. */
   | { readonly kind: "pod-evicted"; readonly workload: string }
   /** An application such as `default/db` has a new primary. */

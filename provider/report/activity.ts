@@ -9,6 +9,7 @@ import {
   type WaitSubject,
   withNode,
 } from "../model/progress-event";
+import { NodeRows, type Wordings } from "./node-rows";
 
 /** What a run is doing right now. Each text for something in progress includes its elapsed time. */
 export interface Activity {
@@ -24,6 +25,9 @@ export interface Activity {
   readonly phases: ReadonlyMap<string, string>;
   /** A text for each node that is queued, finished or active, in that order. */
   readonly rows: ReadonlyMap<string, string>;
+  /** For a table that has little room: each node's phase and version first, and details only in the longer wordings. */
+  readonly wordings: ReadonlyMap<string, Wordings>;
+  readonly rolledBack: readonly string[];
 }
 
 export interface ActivityTracker {
@@ -65,6 +69,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
   const finished = new Map<string, string>();
   const durations = new Map<string, number[]>();
   const nodes = new Set<string>();
+  const nodeRows = new NodeRows();
   let queue: ReadonlyMap<string, string> = new Map();
 
   /** Returns the subject, which becomes the most recent one. */
@@ -123,6 +128,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
     }
   };
   const record = (event: ProgressEvent): void => {
+    nodeRows.record(event);
     switch (event.kind) {
       case "phase-started":
         if (event.of === "node") beginNode(event);
@@ -142,9 +148,14 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
       case "wait-ended":
         endWait(event.wait);
         break;
-      case "node-upgraded":
-        finished.set(event.node, `${event.version} (${event.component ?? "Talos"})`);
+      case "node-upgraded": {
+        const result = `${event.version} (${event.component ?? "Talos"})`;
+        finished.set(
+          event.node,
+          nodeRows.rolledBack().includes(event.node) ? `Rolled back to ${result}` : result,
+        );
         break;
+      }
       default:
         break;
     }
@@ -173,13 +184,35 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
     const [name = "", text] = [...active].at(-1) ?? [];
     const step = subjects.get("")?.phase;
     const headline = text ?? (step === undefined ? "" : withElapsed(step, now));
-    return { headline: withNode(name, headline), step: step?.name, active, states, phases, rows };
+    const wordings = new Map([...rows.keys()].map((node) => [node, wordingsOf(node, now)]));
+    const rolledBack = nodeRows.rolledBack();
+    return {
+      headline: withNode(name, headline),
+      step: step?.name,
+      active,
+      states,
+      phases,
+      rows,
+      wordings,
+      rolledBack,
+    };
+  };
+  const wordingsOf = (node: string, now: number): Wordings => {
+    const subject = subjects.get(node) ?? { waits: [] };
+    const { phase } = subject;
+    const { detail } = selectShown(subject, true, now);
+    const elapsed =
+      phase &&
+      `${describeDuration(now - phase.since)}${selfExplanatory.includes(phase.name) ? usual(durations.get(phase.name)) : ""}`;
+    const reason = detail?.reason ? withoutOwnName(detail.reason, node) : detail?.name;
+    return nodeRows.wordings(node, elapsed, reason && redact(reason));
   };
   return {
     current,
     setPlan: ({ hops }, queued) => {
       for (const change of hops.flatMap(({ changes }) => changes))
         if ("node" in change) nodes.add(change.node);
+      nodeRows.setPlan(hops[0], queued);
       queue = new Map(queued.map((node) => [node, "Queued"]));
     },
     reporter: {
@@ -227,7 +260,7 @@ function describe(
   return [elapsed, detail?.name, detail?.reason].filter((part) => part !== undefined).join(": ");
 }
 
-/** On a terminal of 100 columns, Pulumi cuts a row after 25 characters. Undefined if there is only a phase to show. */
+/** A terminal may cut a row, so the reason comes first. Undefined if there is only a phase to show. */
 function describeReasonFirst(
   node: string,
   { phase, detail }: Shown,

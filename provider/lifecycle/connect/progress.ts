@@ -1,6 +1,7 @@
 import { openScreen, type Screen } from "../../errors/screen";
 import { fitLabel, type RowName } from "../../plan/lines/row-names";
 import type { Activity } from "../../report/activity";
+import type { Wordings } from "../../report/node-rows";
 import { onShutdownSignal } from "../../adapters/system/shutdown-handler";
 import { repeatEvery, systemClock } from "../../adapters/system/clock";
 import { providerScript } from "../../adapters/system/engine";
@@ -58,8 +59,9 @@ export function openProgress(options: ProgressOptions): Progress {
       .join(" · ");
   const openDisplay = (width: number | undefined): Display => {
     if (width === undefined) return logDisplay(log, { inContext, now });
-    const isNarrow = width - infoColumnOf(urn) < minInfoWidth;
-    return isNarrow ? narrowDisplay(log, () => done, now) : tableDisplay(log, inContext);
+    const room = width - infoColumnOf(urn);
+    if (room < minInfoWidth) return narrowDisplay(log, () => done, now);
+    return tableDisplay(log, { inContext, done: () => done, room: room - reservedColumns });
   };
   const display = (): Display => (opened ??= openDisplay(tableWidth()));
   const refresh = (): void => {
@@ -153,6 +155,9 @@ function logDisplay(
   };
 }
 
+/** Pulumi leaves the last column empty, and its Status column grows by one after 1,000 seconds. */
+const reservedColumns = 2;
+
 /** With less width, the Info column is of no use. */
 const minInfoWidth = 20;
 
@@ -179,7 +184,8 @@ function narrowDisplay(log: EngineLog, done: () => string, now: () => number): D
       names = rows;
     },
     step: () => undefined,
-    update: ({ phases, step = "" }) => {
+    update: ({ phases, rolledBack, step = "" }) => {
+      markRolledBack(log, names, rolledBack);
       if (step !== "" && step !== current.step) current = { step, since: now(), shown: new Set() };
       const { since, shown } = current;
       if (step !== "" && shown.size === 0 && now() - since >= briefStepMs) {
@@ -196,10 +202,19 @@ function narrowDisplay(log: EngineLog, done: () => string, now: () => number): D
   };
 }
 
-/** Each message replaces the text of its row. */
-function tableDisplay(log: EngineLog, inContext: (line: string) => string): Display {
+interface Table {
+  readonly inContext: (line: string) => string;
+  readonly done: () => string;
+  /** The width of the Info column. Pulumi cuts a longer text in mid-word. */
+  readonly room: number;
+}
+
+/** Each message replaces the text of its row, with the longest wording that fits. */
+function tableDisplay(log: EngineLog, { inContext, done, room }: Table): Display {
   let names: ReadonlyMap<string, RowName> = new Map();
   const isChanged = changeDetector();
+  const fit = (wordings: Wordings): string =>
+    wordings.find((each) => each !== "" && each.length <= room) ?? wordings.at(-1) ?? "";
   return {
     addRows: (rows) => {
       names = rows;
@@ -208,17 +223,29 @@ function tableDisplay(log: EngineLog, inContext: (line: string) => string): Disp
     step: (line) => {
       log.resourceStatus(line);
     },
-    update: ({ headline, active, rows }) => {
-      // The name of a node that has its own row would only push the text off the screen.
-      const [latest = "", latestText = ""] = [...active].at(-1) ?? [];
-      const line = inContext(names.has(latest) ? latestText : headline);
+    update: ({ headline, active, wordings, rolledBack }) => {
+      // A node's own row says what it does.
+      const [latest = ""] = [...active.keys()].slice(-1);
+      const ofCluster = names.has(latest) ? "" : headline;
+      const line = fit([inContext(ofCluster), inContext(""), done() || fitLabel(ofCluster, room)]);
       if (isChanged("", line)) log.status(line);
       for (const [node, name] of names) {
-        const text = rows.get(node) ?? "";
+        const text = fit(wordings.get(node) ?? []);
         if (isChanged(node, text)) log.row(name, text);
       }
+      markRolledBack(log, names, rolledBack);
     },
   };
+}
+
+/** Pulumi clears the Info column at the end, and cannot rename a row. So a node that was rolled back gets another one. */
+function markRolledBack(
+  log: EngineLog,
+  names: ReadonlyMap<string, RowName>,
+  nodes: readonly string[],
+): void {
+  const rows = nodes.flatMap((node) => names.get(node) ?? []);
+  if (rows.length > 0) log.addRows(rows.map(({ label }) => ({ label, target: "rolled back" })));
 }
 
 /** Returns a function that says whether a subject's text differs from the one in the previous call. */

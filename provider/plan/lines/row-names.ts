@@ -14,7 +14,7 @@ const maxLabelLength = 27;
 export interface RowName {
   /** For the Type column. */
   readonly label: string;
-  /** For the Name column: `→1.13.0`. */
+  /** For the Name column, which cannot change during a run: `→1.13.0`, or `2 hops` if that would name only one of them. */
   readonly target: string;
 }
 
@@ -23,32 +23,37 @@ export function rowNames(
   { changes }: Pick<Plan, "changes">,
   nodes: readonly Pick<Node, "name" | "kubeletVersion">[] = [],
 ): ReadonlyMap<string, RowName> {
-  const targets = new Map<string, string>();
+  const targets = new Map<string, readonly string[]>();
+  const add = (node: string, target: string): void => {
+    targets.set(node, [...(targets.get(node) ?? []), target]);
+  };
   for (const change of changes)
     if (change.kind === "upgrade-control-plane-node" || change.kind === "upgrade-worker")
-      targets.set(change.node, isRebootOnly(change) ? "reboot" : `→${change.to}`);
-  const kubernetes = changes.findLast((change) => change.kind === "upgrade-kubernetes");
-  if (kubernetes !== undefined && nodes.length <= maxRows) {
-    for (const { name, kubeletVersion } of nodes)
-      if (kubeletVersion !== kubernetes.to && !targets.has(name))
-        targets.set(name, `→${kubernetes.to}`);
-  }
+      add(change.node, isRebootOnly(change) ? "reboot" : `→${change.to}`);
+  for (const change of changes)
+    if (change.kind === "upgrade-kubernetes")
+      for (const { name, kubeletVersion } of nodes)
+        if (kubeletVersion !== change.to && (nodes.length <= maxRows || targets.has(name)))
+          add(name, `→${change.to}`);
   if (targets.size > maxRows) return new Map();
   const isUnique = new Set([...targets.keys()].map(shorten)).size === targets.size;
   return new Map(
-    [...targets].map(([node, target]) => [
+    [...targets].map(([node, own]) => [
       node,
-      { label: isUnique ? shorten(node) : node, target },
+      {
+        label: isUnique ? shorten(node) : node,
+        target: own.length > 1 ? `${own.length} hops` : own.join(),
+      },
     ]),
   );
 }
 
 /** Fits a step's title into the Type column: drops articles first, and then words at the end. */
-export function fitLabel(title: string): string {
-  if (title.length <= maxLabelLength) return title;
+export function fitLabel(title: string, width = maxLabelLength): string {
+  if (title.length <= width) return title;
   const terse = title.replace(/ (?:the|that|an?)(?= )/g, "");
-  if (terse.length <= maxLabelLength) return terse;
-  return `${terse.slice(0, maxLabelLength).replace(/,? \S*$|.$/, "")}…`;
+  if (terse.length <= width) return terse;
+  return `${terse.slice(0, width).replace(/,? \S*$|.$/, "")}…`;
 }
 
 /** Drops the domain, then the beginning: generated names differ at their end. */

@@ -45,6 +45,7 @@ export async function revertPatch(
   const state = patchStateOn(part, node);
   if (state === "replaced")
     throw callFailedError(`someone else has changed the Kubernetes images of ${name}`);
+  reporter.emit({ kind: "node-rolling-back", node: name });
   reporter.emit({ kind: "phase-started", of: "node", name, does: "installs" });
   try {
     if (state === "applied") {

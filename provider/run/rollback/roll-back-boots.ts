@@ -351,6 +351,7 @@ async function rollBackNode(rollback: NodeRollback): Promise<UpgradeError | unde
   const { progress, ports } = turn.run;
   progress.confirmed = undefined;
   progress.nodes.startUpgrade(node);
+  ports.reporter.emit({ kind: "node-rolling-back", node });
   try {
     await revertNode(rollback);
     const problem = await problemOf(verify(turn).then((done) => returnToService(turn, done)));

@@ -65,17 +65,47 @@ describe("openProgress", () => {
     const { progress, reporter, time } = start(120, { tickMs: 1 });
     reporter.emit({ kind: "phase-started", ...draining });
     time.ms = 4_000;
-    while (engine.received.length < 6) await new Promise((resolve) => setTimeout(resolve, 5));
+    while (engine.received.length < 4) await new Promise((resolve) => setTimeout(resolve, 5));
     await progress.end();
     assert.deepEqual(received(), [
       ["pulumi-nodejs:dynamic:Talos", ""],
       ["w-1", ""],
-      [undefined, "Draining, 0 s"],
       ["w-1", "Draining, 0 s"],
-      [undefined, "Draining, 4 s"],
       ["w-1", "Draining, 4 s"],
     ]);
   });
+
+  for (const [width, ofStack, ofNode] of [
+    [89, "2/5 done, ~4 min", "Draining, 5 s"],
+    [120, "2/5 done, ~4 min", "Draining, 5 s · pod default/web is still running"],
+  ] as const)
+    it(`chooses texts that a table of ${width} columns does not cut`, async () => {
+      const { progress, reporter, time } = start(width);
+      progress.overview("2/5 done, ~4 min", "2/5 done");
+      reporter.emit({ kind: "phase-started", ...draining });
+      time.ms = 5_000;
+      reporter.emit({
+        kind: "waiting",
+        wait: { node: "w-1", what: "its pods to leave" },
+        reason: "pod default/web is still running",
+      });
+      await progress.end();
+      const last = new Map(received().map(([row, text]) => [row, text]));
+      assert.deepEqual([last.get(undefined), last.get("w-1")], [ofStack, ofNode]);
+    });
+
+  for (const width of [80, 100])
+    it(`marks a rolled-back node in a column that stays, at width ${width}`, async () => {
+      const { progress, reporter } = start(width);
+      reporter.emit({ kind: "node-rolling-back", node: "w-1" });
+      reporter.emit({ kind: "node-upgraded", node: "w-1", version: "1.12.0" });
+      reporter.emit({ kind: "phase-started", ...draining, does: undefined });
+      await progress.end();
+      assert.equal(
+        engine.received.filter(({ urn }) => urn.endsWith("::w-1::rolled back")).length,
+        1,
+      );
+    });
 
   const inComponent = urnOf("cluster").replace("::pulumi-", "::talos:index:ClusterUpgrade$pulumi-");
   for (const [width, urn, isNarrow] of [

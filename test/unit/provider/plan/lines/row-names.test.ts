@@ -8,7 +8,7 @@ const change = (node: string, from: string, to: string): UpgradeNode => ({
 });
 
 describe("rowNames", () => {
-  it("name each node once, with its final version", () => {
+  it("name each node once, with its version, or with the number of its hops", () => {
     const changes = [
       change("w-1", "1.12.0", "1.13.0"),
       change("w-2", "1.13.0", "1.13.0"),
@@ -17,7 +17,7 @@ describe("rowNames", () => {
     assert.deepEqual(
       [...rowNames({ changes }).values()],
       [
-        { label: "w-1", target: "→1.14.0" },
+        { label: "w-1", target: "2 hops" },
         { label: "w-2", target: "→1.13.0" },
       ],
     );
