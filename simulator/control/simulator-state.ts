@@ -145,6 +145,8 @@ export function describeSimulator(
   const nodes = [...simulator.sim.nodes.values()];
   const [first] = nodes;
   const { options } = simulator.sim;
+  // Each sandbox is a new cluster, and a backend has one stack of a name per project.
+  const project = `sandbox-${control.split(":").at(-1) ?? ""}`;
   const lines = [
     `Simulated cluster ${options.clusterName}: Talos ${options.talosVersion}, Kubernetes ${options.kubernetesVersion}, ${60 * simulator.factor} s per simulated minute`,
     "",
@@ -157,10 +159,12 @@ export function describeSimulator(
     "",
     `  export TALOSCONFIG=${simulator.talosconfigPath} KUBECONFIG=${simulator.kubeconfigPath} NO_PROXY=127.0.0.1`,
     `  export PULUMI_TALOS_UPGRADE_MIRRORS=${simulator.mirrors} PULUMI_TALOS_UPGRADE_PACE=0.1`,
+    // The sandbox's backups are disposable, so they may be stored below /tmp.
+    "  export PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS=",
     "",
     "Create a project for this cluster:",
     "",
-    `  mkdir talos-sandbox && cd talos-sandbox && pulumi new ${shellQuote(template)} --yes --config ${shellQuote(`talosconfigPath=${simulator.talosconfigPath}`)}`,
+    `  mkdir ${project} && cd ${project} && pulumi new ${shellQuote(template)} --yes --config ${shellQuote(`talosconfigPath=${simulator.talosconfigPath}`)}`,
     "",
     "Or try:",
     "",

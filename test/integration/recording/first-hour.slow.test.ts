@@ -14,6 +14,7 @@ import { execa } from "execa";
 import { startSimulator, type Simulator } from "../../../simulator/start-simulator";
 import { findPulumi, findTalosctl } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
+import { npmSettings } from "./npm-settings";
 import { steady } from "./steady";
 import { openTerminal, type Terminal } from "./terminal";
 import { removeDirectory } from "../../support/remove-directory";
@@ -63,8 +64,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
         PATH: [directory, dirname(process.execPath), "/usr/bin", "/bin"].join(delimiter),
         HOME: join(dir, "home"),
         TMPDIR: join(dir, "tmp"),
-        npm_config_cache: process.env["npm_config_cache"] ?? (await npmCache()),
-        ...registryOf(process.env),
+        ...(await npmSettings()),
         PULUMI_BACKEND_URL: `file://${join(dir, "state")}`,
         PULUMI_CONFIG_PASSPHRASE: "",
         PULUMI_SKIP_UPDATE_CHECK: "true",
@@ -145,18 +145,4 @@ async function releasesIn(dir: string): Promise<string> {
     .digest("hex");
   writeFileSync(join(release, "sha256sum.txt"), `${sum}  ${name}\n`);
   return dirname(release);
-}
-
-async function npmCache(): Promise<string> {
-  return (await execa("npm", ["config", "get", "cache"])).stdout.trim();
-}
-
-/** Settings with which npm reaches its registry here. */
-function registryOf(variables: NodeJS.ProcessEnv): Record<string, string> {
-  const wanted = /^(?:npm_config_\w+|https?_proxy|node_extra_ca_certs|ssl_cert_file)$/i;
-  return Object.fromEntries(
-    Object.entries(variables).flatMap(([name, value]) =>
-      wanted.test(name) && value !== undefined ? [[name, value]] : [],
-    ),
-  );
 }

@@ -8,8 +8,8 @@ export interface Terminal {
   type(line: string): void;
   /** Presses keys by their tmux names, such as `C-c`. */
   press(...keys: readonly string[]): void;
-  /** Waits until the screen matches, and returns it. */
-  shows(pattern: RegExp): Promise<string>;
+  /** Waits until the screen matches, and returns it. `onFrame` gets every screen until then. */
+  shows(pattern: RegExp, onFrame?: (screen: string) => void): Promise<string>;
   close(): void;
 }
 
@@ -45,9 +45,10 @@ export function openTerminal(options: TerminalOptions): Terminal {
     press: (...keys) => {
       tmux("send-keys", "-t", "one", ...keys);
     },
-    shows: async (pattern) => {
+    shows: async (pattern, onFrame) => {
       for (;;) {
         const seen = screen();
+        onFrame?.(seen);
         if (pattern.test(seen)) return seen;
         await setTimeout(pollIntervalMs);
       }
