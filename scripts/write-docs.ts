@@ -103,8 +103,7 @@ function rollbackPicture(): string {
 
 /** Only the commands are generated, from the definitions that `--help` prints. */
 function commandLinePage(): string {
-  const [plan] = allCommands.filter(({ name }) => name === "plan");
-  const common = listedFlags(plan?.flags ?? {}).filter(([name]) => commonFlags.includes(name));
+  const common = findCommonFlags();
   const isCommon = ([name, flag]: NamedFlag): boolean =>
     common.some(([other, { description }]) => other === name && description === flag.description);
   const text = [
@@ -121,16 +120,24 @@ function commandLinePage(): string {
 
 type NamedFlag = readonly [name: string, flag: Flag];
 
-const commonFlags = ["stack", "stack-file", "talosconfig", "context", "kubeconfig", "json"];
+/** For each name, the description that most commands share. */
+function findCommonFlags(): readonly NamedFlag[] {
+  const all = allCommands.flatMap(({ flags }) => listedFlags(flags));
+  const shared = [...groupBy(all, ([name, { description }]) => `${name} ${description}`).values()]
+    .filter(({ length }) => length > 1)
+    .toSorted((left, right) => right.length - left.length)
+    .map(([flag]) => flag);
+  return [...groupBy(shared, ([name]) => name).values()].map(([flag]) => flag);
+}
 
 function describeCommand(command: Command, isCommon: (flag: NamedFlag) => boolean): string {
-  const { name, summary, positional, examples, exitCodes = defaultExitCodes } = command;
+  const { name, positional, examples, exitCodes = defaultExitCodes } = command;
   const flags = listedFlags(command.flags);
   const common = flags.filter(isCommon).map(([flag]) => `\`--${flag}\``);
   const lines = examples.map(([line, description]) => `# ${description}\n${invocation} ${line}`);
   return [
     `## ${name}`,
-    `\`${usage(command)}\`: ${summary}.`,
+    positional ? `\`${usage(command)}\`` : "",
     ["```sh", ...lines, "```"].join("\n"),
     positional ? `- \`${positional.name}\`: ${escapeMarkdown(positional.description)}` : "",
     listFlags(flags.filter((flag) => !isCommon(flag))),
