@@ -23,6 +23,8 @@ export const releaseCommits = [
   "29a8a6eb9aebf229142f635dd52fdecb41128a4f",
   "3503989e055d44931a80cd4ce2c220c47de09177",
   "8f34901569e6cce35513202a04212fca7bbf2233",
+  "128d5eaeb41e668562bfc199ee2781718a80817a",
+  "59c4bc26c1d98df2e115d3a820fd73d5daedf242",
 ] as const;
 
 /**

@@ -127,6 +127,22 @@ const scenarios = {
     arrange: (sim) =>
       injectDefect(sim, { kind: "inventory-lost", item: "default-route", talosVersion: "1.13.4" }),
   },
+  stopped: {
+    request: { talosVersion: "1.13.4", rollbackOnFailure: true, timeouts: { runSeconds: 60 } },
+  },
+  "stopped-with-entry": {
+    request: {
+      ...upgrade,
+      nodes: [worker, "demo-worker-2"],
+      rollbackOnFailure: true,
+      allow: ["lose-workload:default/shop@1.13.4"],
+      timeouts: { runSeconds: 60 },
+    },
+    arrange: (sim) => {
+      injectObjects(sim, [deployment({ name: "shop", replicas: 2 })]);
+      injectDefect(sim, { kind: "pods-crash", app: "shop", talosVersion: "1.13.4" });
+    },
+  },
   drain: {
     request: { ...upgrade, drain: { surge: true } },
     arrange: (sim) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { changeAnnotation } from "../../../provider/model/node";
+import type { SimulatedNode } from "../../../simulator/cluster/types";
 import { crash, minuteMs } from "../bad-changes/applications";
 import {
   crashesIf,
@@ -10,7 +11,7 @@ import {
   talosPatch,
 } from "./hourly-stack";
 
-/** A release whose fault begins on the first worker, long after that has changed. */
+/** A release whose fault begins long after the first worker has changed: on that worker, or for a DaemonSet on the oldest changed nodes. */
 export interface LargeRow {
   readonly nodes: number;
   readonly brokenWorkloads: number;
@@ -35,16 +36,21 @@ async function runLargeRow(row: LargeRow, isCut: boolean) {
   for (let index = 0; index < row.brokenWorkloads; index += 1)
     stack.add("Deployment", `preview-checkout-worker-${index}`);
   stack.program("preview-", { behave: () => crash });
+  const reached = stack.track(hasIt);
   let hasBegun = false;
+  const isOld = ({ name }: SimulatedNode): boolean =>
+    [...reached].slice(0, 0.75 * row.afterNodes).includes(name);
+  const isAffected = (node: SimulatedNode): boolean =>
+    row.victim === "DaemonSet" ? isOld(node) : node === home;
   if (row.victim !== "nothing") {
     const nodeSelector = { "kubernetes.io/hostname": home.name };
     stack.add(row.victim, "victim", row.victim === "DaemonSet" ? {} : { nodeSelector });
     stack.program(
       "victim",
-      crashesIf((node) => hasBegun && node === home && hasIt(node)),
+      crashesIf((node) => hasBegun && isAffected(node) && hasIt(node)),
     );
   }
-  const reached = stack.track(hasIt);
+
   stack.when(
     () => reached.size >= row.afterNodes && hasIt(home),
     () => (hasBegun = true),
