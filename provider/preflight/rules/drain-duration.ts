@@ -2,12 +2,13 @@ import type { Finding } from "../../model/plan";
 import { groupBy } from "../../model/text";
 import { addedDuration, approximately } from "../../plan/lines/estimate";
 import { isCoveredBy, type PlacedPodFacts } from "../../ports/inspection";
+import { isApplicationPod } from "../../workloads/kubelet-watch";
 import { isServing } from "../../workloads/pod";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
 import { assessNodes, staysForKubelet } from "../assess-nodes";
 import { drainsOf } from "../drain-counts";
 import { type Facts, isSingleNode } from "../facts";
-import { rescheduleCheck } from "../placement";
+import { rescheduleCheck, strandedPodFinder } from "../placement";
 import { surgingPods } from "../surge";
 import { watchTime } from "../watch-time";
 
@@ -15,12 +16,15 @@ import { watchTime } from "../watch-time";
 const pullMs = 15_000;
 const restartMs = 20_000;
 
+/** From the uncordon until a pod that has waited for its node is scheduled, ready and confirmed. */
+const returnMs = 40_000;
+
 /** The pulls for a node begin while the one before it is verified. */
 const overlapMs = 40_000;
 
 /** Less than both is within the error of the plan's own estimate. */
 const minReportedMs = 120_000;
-const minReportedShare = 0.15;
+const minReportedShare = 0.1;
 
 /** The time that the workloads add to the upgrade. The plan leaves it out, because it depends on where pods run. */
 export function drainDuration(facts: Facts): readonly Finding[] {
@@ -28,6 +32,7 @@ export function drainDuration(facts: Facts): readonly Finding[] {
   const parts = [
     { ms: drains ? pullTime(facts) : 0, purpose: "to pull images" },
     { ms: drains ? memberTime(facts) : 0, purpose: "to move StatefulSet pods in turn" },
+    { ms: returnTime(facts), purpose: "for pods that wait for their node" },
     { ms: watchTime(facts), purpose: "to watch slow probes under new kubelets" },
   ].filter(({ ms }) => ms > 0);
   const addedMs = parts.reduce((sum, { ms }) => sum + ms, 0);
@@ -63,6 +68,20 @@ function pullTime(facts: Facts): number {
     const leaving = pods.filter((pod) => !staysForKubelet(facts, pod));
     const { reboots, kubelets } = drainsOf(facts, node);
     return sum + reboots * timeFor(pods) + kubelets * timeFor(leaving);
+  }, 0);
+}
+
+/** The next node waits for the pods that could not run elsewhere during a reboot. */
+function returnTime(facts: Facts): number {
+  const findStranded = strandedPodFinder(facts);
+  const mayBePinned = ({ claims, nodeSelector, placement }: PlacedPodFacts): boolean =>
+    claims.length > 0 || placement !== undefined || Object.keys(nodeSelector).length > 0;
+  return assessNodes(facts).reduce((sum, { node, evicted, isAlone }) => {
+    const serving = evicted.filter(isServing);
+    const waiting = isAlone
+      ? serving.filter(isApplicationPod)
+      : findStranded(serving.filter(mayBePinned));
+    return waiting.length === 0 ? sum : sum + drainsOf(facts, node).reboots * returnMs;
   }, 0);
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { addedDuration } from "../../../provider/plan/lines/estimate";
-import { installObjects } from "../../../simulator/cluster/add-ons/install-objects";
+import { installObjects, withSpec } from "../../../simulator/cluster/add-ons/install-objects";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { appObject } from "../pinned-workloads";
@@ -60,6 +60,18 @@ describe("the estimate", () => {
       const ratio = (sim.clock.now() - started) / estimatedMs;
       assert.ok(ratio >= 0.7 && ratio <= 1.3, String(ratio));
     });
+
+  it("counts the start of replicas that wait for their nodes to reboot", async () => {
+    const labelSelector = { matchLabels: { app: "store" } };
+    const terms = [{ topologyKey: "kubernetes.io/hostname", labelSelector }];
+    const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: terms } };
+    const added = [];
+    for (const pod of [{}, { affinity }]) {
+      const { plan } = await open("3+0", [withSpec(appObject("store", pod), { replicas: 3 })]);
+      added.push(addedDuration((await plan({ ...settings, ...patch })).view.findings));
+    }
+    assert.deepEqual(added, [0, 120_000]);
+  });
 
   it("counts the pulls of every hop that drains", async () => {
     const { plan } = await open("3+0", apps(45));
