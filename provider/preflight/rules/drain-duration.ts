@@ -77,10 +77,8 @@ function returnTime(facts: Facts): number {
   const mayBePinned = ({ claims, nodeSelector, placement }: PlacedPodFacts): boolean =>
     claims.length > 0 || placement !== undefined || Object.keys(nodeSelector).length > 0;
   return assessNodes(facts).reduce((sum, { node, evicted, isAlone }) => {
-    const serving = evicted.filter(isServing);
-    const waiting = isAlone
-      ? serving.filter(isApplicationPod)
-      : findStranded(serving.filter(mayBePinned));
+    const pods = evicted.filter((pod) => isServing(pod) && mayBePinned(pod));
+    const waiting = isAlone ? pods.filter(isApplicationPod) : findStranded(pods);
     return waiting.length === 0 ? sum : sum + drainsOf(facts, node).reboots * returnMs;
   }, 0);
 }
