@@ -310,7 +310,7 @@ export interface DrainArgs {
   /**
    * When a node is drained before its kubelet changes: `never`, for a new `minor` of Kubernetes, or `always`. Kubernetes
    * requires a drain for a new minor, and only a drain shows whether the new kubelet can start pods. Pods that no other
-   * node can run stay where they are. Default `never`.
+   * node can run stay where they are, with the pods that serve them. Default `never`.
    */
   kubelets?: pulumi.Input<"never" | "minor" | "always">;
 }
