@@ -118,7 +118,9 @@ async function awaitResponse(
     what: "its API server to respond",
     deadlineMs: run.request.timeouts.verifyMs,
     intervalMs,
-    interruption: () => abortError(run, `while the API server of ${node.name} did not respond`),
+    // A cancelled run still verifies its node, so only the wait for a silent server ends.
+    interruption: () =>
+      control && abortError(run, `while the API server of ${node.name} did not respond`),
     poll,
   });
   return result.kind === "passed" ? undefined : control;
