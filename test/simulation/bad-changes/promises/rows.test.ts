@@ -327,7 +327,7 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
       culprit: "kubelet",
       ...failingCheck,
       obstacle: "closing window",
-      obstacleMinutes: 3,
+      obstacleMinutes: 4,
       repair: "schedulers",
     },
     fails,
