@@ -15,7 +15,7 @@ import { hasFinished, isActive, needsEviction, type PodFacts } from "../workload
 import { workloadName } from "../workloads/workload";
 import type { VolumeClients } from "./volume-servers";
 
-export interface KubeletDrainView<Pod extends PodFacts> {
+interface KubeletDrainView<Pod extends PodFacts> {
   readonly request: Partial<Pick<Request, "addOns" | "unevictedPods">>;
   /** Returns the pods that no other node can run. */
   readonly strandedPods: (pods: readonly Pod[]) => readonly PodFacts[];
