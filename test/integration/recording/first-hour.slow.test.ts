@@ -57,7 +57,8 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     const { directory } = await findPulumi();
     terminal = openTerminal({
       columns: 100,
-      rows: 40,
+      // The preview of a minor upgrade may take this many.
+      rows: 55,
       directory: project,
       environment: {
         // This machine has only Node.js and pulumi.

@@ -8,7 +8,7 @@ export function steady(screen: string, dir: string): string {
     .replace(/(\d+\/\d+ done).*/g, "$1 …")
     // The status text of the resource changes from moment to moment.
     .replace(/((?:creating|updating) \(…\) +)(?![\d ]).*/g, "$1…")
-    .replace(/(─ \S+ +→\S+).*/g, "$1")
+    .replace(/(─ \S+ +(?:→\S+|\d+ hops)).*/g, "$1")
     .replace(/Duration: .*/g, "Duration: …")
     .replace(/added \d+ packages.*/g, "added … packages")
     .split("\n")
