@@ -1,6 +1,6 @@
 // How a hop of any size is stored in the run record.
 import { deflateRawSync, inflateRawSync } from "node:zlib";
-import { type Fields, fieldsOf, isFields } from "../model/fields";
+import { fieldsOf, isFields } from "../model/fields";
 import type { UnsteadyTemplate } from "../model/regression";
 import type { BegunHop, ChangedNode } from "../model/unresolved";
 import { isOnNode, leaveOnNodes } from "./recorded-nodes";
@@ -31,8 +31,15 @@ const lists = [
   "kubernetes",
 ];
 
+interface StoredHop extends Partial<Omit<BegunHop, "failure">> {
+  readonly failure?: NonNullable<BegunHop["failure"]> | null;
+  readonly patchedNodes?: readonly ChangedNode[];
+  /** The fields in `lists`, compressed. */
+  readonly packed?: string;
+}
+
 /** The stored form of a hop: the first of these that fits. Only the last ones lose facts, and say so. */
-export function fitHop(whole: BegunHop): Fields {
+export function fitHop(whole: BegunHop): StoredHop {
   const hop = { ...whole, regressions: whole.regressions?.map(storableRegression) };
   const failing = new Set(hop.nodes.filter(hasVerdict));
   const complete = { ...hop, ...leaveOnNodes(hop, (each) => isOnNode(each) && !failing.has(each)) };
@@ -57,7 +64,7 @@ function byUrgency(entries: readonly ChangedNode[]): readonly ChangedNode[] {
 }
 
 /** Undefined if it is too long. */
-function toStored(hop: BegunHop): Fields | undefined {
+function toStored(hop: BegunHop): StoredHop | undefined {
   // Earlier releases would take the versions of patched nodes for those of Talos.
   const isPatched = hop.nodes.some(({ patched }) => patched !== undefined);
   const plain = {
@@ -134,7 +141,7 @@ function fitUnsteady(all: readonly UnsteadyTemplate[]): readonly UnsteadyTemplat
 }
 
 /** Halves the entries until the hop fits. */
-function withFewerNodes(hop: BegunHop): Fields {
+function withFewerNodes(hop: BegunHop): StoredHop {
   const ranked = byUrgency(hop.nodes);
   for (let count = ranked.length; count > 0; count = Math.floor(count / 2)) {
     const kept = new Set(ranked.slice(0, count));
@@ -142,6 +149,15 @@ function withFewerNodes(hop: BegunHop): Fields {
     if (stored !== undefined) return stored;
   }
   const { kind, to, from, isUpgrade, isRepair, goal, failure = null } = hop;
-  const essentials = { kind, to, from, isUpgrade, isRepair, goal, failure, isIncomplete: true };
+  const essentials: StoredHop = {
+    kind,
+    to,
+    from,
+    isUpgrade,
+    isRepair,
+    goal,
+    failure,
+    isIncomplete: true,
+  };
   return toStored({ ...hop, nodes: [], onNodes: undefined }) ?? essentials;
 }
