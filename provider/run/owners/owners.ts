@@ -2,7 +2,7 @@ import type { WorkWait } from "../../model/unresolved";
 import { ApiServers } from "./api-servers";
 import { BaselineAnnotations } from "./baseline-annotations";
 import { CrashLoops } from "./crash-loops";
-import { HopRecord } from "./hop-record";
+import type { HopRecord } from "./hop-record";
 import { JobSummary } from "./job-summary";
 import { NodeAddresses } from "./node-addresses";
 import { NodeComparisons } from "./node-comparisons";

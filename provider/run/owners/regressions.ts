@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import { UpgradeError } from "../../errors/upgrade-error";
+import type { UpgradeError } from "../../errors/upgrade-error";
 import { getOrCreate } from "../../model/memoize";
 import { isSameRegression, type Regression, type RegressionKey } from "../../model/regression";
 import type { PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
-import { HopRecord } from "./hop-record";
+import type { HopRecord } from "./hop-record";
 import {
   isCleared,
   judge,

@@ -1,5 +1,5 @@
 // What lasts only while nodes are being changed. No job stops in between, and after a kill the Nodes and pods show it.
-import { UpgradeError } from "../../errors/upgrade-error";
+import type { UpgradeError } from "../../errors/upgrade-error";
 import { createQueue } from "../../ports/waiting";
 import type { PodFacts } from "../../workloads/pod";
 

@@ -23,7 +23,7 @@ import {
   workloadOf,
 } from "../../workloads/workload";
 import type { Standing, TemplateStanding } from "./excuse";
-import { HopRecord } from "./hop-record";
+import type { HopRecord } from "./hop-record";
 
 type Stored = Pick<BegunHop, "upgradeBeganAt" | "failingTemplates" | "unsteadyTemplates">;
 

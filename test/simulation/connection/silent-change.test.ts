@@ -51,7 +51,7 @@ describe("a cluster that falls silent after a change", () => {
     for (const { text } of stack.jobs)
       assert.match(
         text,
-        /^Do next: [^]+Talos 1\.13\.4 on demo-control-plane-\d[^]+talosctl rollback[^]+^  pulumi config set talosVersion 1\.13\.0/m,
+        /^Do next: [^]+Talos 1\.13\.4 on demo-control-plane-\d[^]+talosctl rollback[^]+^ {2}pulumi config set talosVersion 1\.13\.0/m,
       );
 
     stack.connection.cut(0);
