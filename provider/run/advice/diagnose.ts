@@ -62,7 +62,10 @@ export async function recordDiagnosis(
 }
 
 /** The rollback that the error is the result of. */
-function rollbackOf(run: RunState, error: UpgradeError): RollbackOutcome | undefined {
+function rollbackOf(
+  run: Pick<RunState, "regressions">,
+  error: UpgradeError,
+): RollbackOutcome | undefined {
   return hasRolledBack(error) ? run.regressions.rollback : undefined;
 }
 
@@ -102,7 +105,10 @@ function describeCause({ code, explanation }: UpgradeError, own: UpgradeError): 
 }
 
 /** Whether the failure has outlasted a counter-test, an automatic rollback or a requested one. */
-function hasPersisted(run: RunState, error: UpgradeError): boolean {
+function hasPersisted(
+  run: Pick<RunState, "hopRecord" | "regressions">,
+  error: UpgradeError,
+): boolean {
   const hop = run.hopRecord.current;
   const rollback = rollbackOf(run, error);
   const regressions = run.regressions.concluded().filter(isFailing);

@@ -12,11 +12,11 @@ function upgradeOf({ request, planned, hopRecord }: RunState): CurrentUpgrade {
 }
 
 /** The findings, checks and signals that `allow` overrules in this run. */
-export function overruledIn(run: RunState): readonly string[] {
+export function overruledIn(run: Pick<RunState, "request">): readonly string[] {
   return overruledNames(run.request);
 }
 
-export function isOverruled(run: RunState, name: string): boolean {
+export function isOverruled(run: Pick<RunState, "request">, name: string): boolean {
   return overruledIn(run).includes(name);
 }
 

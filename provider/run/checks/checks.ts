@@ -419,7 +419,7 @@ export async function healthChecksPass(
 }
 
 /** The control plane of a Kubernetes hop does not count, so that the first kubelet is treated as the first node. */
-function hasChangedNode({ progress }: RunState): boolean {
+function hasChangedNode({ progress }: Pick<RunState, "progress">): boolean {
   return progress.begun.some((change) =>
     isPatch(change) ? scopeOf(change.part) === "node" : "node" in change,
   );

@@ -145,7 +145,7 @@ const entries = Object.values<NodeCondition>(nodeConditions);
  * A rollback does not wait for what the node's failure has broken. It does wait for the work that has started on the node
  * since its upgrade. Once the node's workloads had recovered, their data may depend on it again too.
  */
-function applies(entry: NodeCondition, { direction }: RunState): boolean {
+function applies(entry: NodeCondition, { direction }: Pick<RunState, "direction">): boolean {
   if (direction.kind === "apply") return true;
   const { otherNodes, etcd, stagedConfiguration, runningWork, storage, addOns } = nodeConditions;
   const required: NodeCondition[] = [otherNodes, etcd, stagedConfiguration, runningWork];
@@ -154,7 +154,11 @@ function applies(entry: NodeCondition, { direction }: RunState): boolean {
 }
 
 /** A new kubelet needs no reboot, and without a drain it stops no pod. */
-function isNeeded(entry: NodeCondition, { plannedHop: hop }: RunState, moment: Moment): boolean {
+function isNeeded(
+  entry: NodeCondition,
+  { plannedHop: hop }: Pick<RunState, "plannedHop">,
+  moment: Moment,
+): boolean {
   const { gate, etcd, stagedConfiguration, healthChecks, otherNodes } = nodeConditions;
   if (moment === "in-place") return entry === healthChecks || entry === otherNodes;
   const ofReboot: NodeCondition[] = [gate, etcd, stagedConfiguration];

@@ -4,7 +4,7 @@ import { hopPolicy } from "../hop/hop-policy";
 import type { RunState } from "../job/run-state";
 
 /** By default 15 minutes. The kubelet collects images every five, and keeps a condition for five after its cause. */
-export function pressureLimitMs({ request }: RunState): number {
+export function pressureLimitMs({ request }: Pick<RunState, "request">): number {
   return 1.5 * request.timeouts.recoveryMs;
 }
 

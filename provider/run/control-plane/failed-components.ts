@@ -57,7 +57,11 @@ export async function unlessComponentFailed<Result extends { readonly kind: stri
 }
 
 /** Whether one of these has ended a wait of this run. It may be between two exits by now. */
-export function hasFailedOn(run: RunState, node: string, components: readonly string[]): boolean {
+export function hasFailedOn(
+  run: Pick<RunState, "crashLoops">,
+  node: string,
+  components: readonly string[],
+): boolean {
   return components.some((component) => run.crashLoops.hasFailed(`${component} on ${node}`));
 }
 

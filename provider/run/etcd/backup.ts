@@ -128,7 +128,7 @@ function countObjects({ ports }: RunState): Promise<readonly ObjectCount[]> {
   });
 }
 
-function isAllowed({ request }: RunState, { code }: UpgradeError): boolean {
+function isAllowed({ request }: Pick<RunState, "request">, { code }: UpgradeError): boolean {
   return code === "BACKUP_UNPROVEN" && request.allow.includes("unproven-backup");
 }
 

@@ -299,7 +299,7 @@ export function recordSuspectRollouts(run: RunState, suspects: readonly Workload
 }
 
 /** Whether this run itself has begun a part of a Kubernetes hop. */
-export function hasChangedKubernetes({ progress }: RunState): boolean {
+export function hasChangedKubernetes({ progress }: Pick<RunState, "progress">): boolean {
   return progress.begun.some((change) => change.kind === "upgrade-kubernetes" || isPatch(change));
 }
 

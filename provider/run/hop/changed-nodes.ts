@@ -86,7 +86,10 @@ export function changingNodes(run: RunState): readonly string[] {
 }
 
 /** A downgrade is the way back, which no comparison may hold up. */
-export function isDowngraded({ hopRecord }: RunState, { from }: ChangedNode): boolean {
+export function isDowngraded(
+  { hopRecord }: Pick<RunState, "hopRecord">,
+  { from }: ChangedNode,
+): boolean {
   return isOlder(hopRecord.current?.to ?? from, from);
 }
 
@@ -108,7 +111,10 @@ export function isReplaced(
 }
 
 /** False once the node has returned to its previous system or configuration. */
-export function runsChange(run: RunState, changed: ChangedNode): boolean {
+export function runsChange(
+  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+  changed: ChangedNode,
+): boolean {
   const { progress, snapshot } = run;
   const own = changed.patched ? progress.patched : progress.upgraded;
   if (own.has(changed.node)) return !isRolledBack(run, changed.node);
@@ -158,7 +164,7 @@ export function describeChange(run: RunState, changed: ChangedNode): string {
 }
 
 /** What the current hop has changed on the node. */
-function partsOf({ hopRecord }: RunState, changed: ChangedNode): NodeChange {
+function partsOf({ hopRecord }: Pick<RunState, "hopRecord">, changed: ChangedNode): NodeChange {
   return recordedParts(changed, hopRecord.current?.to ?? changed.from);
 }
 

@@ -70,7 +70,10 @@ function earlierFailures(run: RunState): EarlierFailures {
 }
 
 /** Whether the version has failed, or `repair-from` declares it broken. No rollback returns to such a version. */
-export function isBrokenVersion({ hopRecord, request }: RunState, version: Version): boolean {
+export function isBrokenVersion(
+  { hopRecord, request }: Pick<RunState, "hopRecord" | "request">,
+  version: Version,
+): boolean {
   const { replaces, kubernetes } = hopRecord.current ?? {};
   return [replaces, kubernetes?.replaces, ...(request.repairFrom ?? [])].includes(version);
 }

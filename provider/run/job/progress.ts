@@ -117,7 +117,7 @@ export function containedFirst(
 
 /** Such a node goes before the others, whose drains would move rescued pods back to it. */
 export function leavesFailedVersion(
-  { unresolved: { hopAtStart: hop } }: RunState,
+  { unresolved: { hopAtStart: hop } }: Pick<RunState, "unresolved">,
   { from }: UpgradeNode,
 ): boolean {
   if (hop === undefined) return false;

@@ -332,7 +332,10 @@ export function requireControlPlaneNode(run: RunState): Node {
 }
 
 /** Whether this run has undone the node's change. */
-export function isRolledBack({ hopRecord, progress }: RunState, node: string): boolean {
+export function isRolledBack(
+  { hopRecord, progress }: Pick<RunState, "hopRecord" | "progress">,
+  node: string,
+): boolean {
   if (hopRecord.current?.kind === "kubernetes") return progress.patched.get(node) === "revert";
   return progress.upgraded.get(node)?.isRolledBack === true;
 }

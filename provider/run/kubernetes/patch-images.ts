@@ -143,7 +143,7 @@ export async function setImages(
 
 /** Why `rollbackOnFailure` does not revert the node's part of the current hop, as a clause. Undefined if it does. */
 export function whyPatchStays(
-  run: RunState,
+  run: Pick<RunState, "hopRecord" | "request" | "snapshot">,
   { node, from }: Pick<ChangedNode, "node" | "from">,
 ): string | undefined {
   const { request, hopRecord, snapshot } = run;

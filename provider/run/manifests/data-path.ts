@@ -152,7 +152,9 @@ export async function requirePodNetwork(run: RunState, node?: string): Promise<v
 }
 
 /** Whether an earlier run has ended without a verdict on a part of the Kubernetes hop. */
-function wasInterrupted({ unresolved: { hopAtStart: hop, failure } }: RunState): boolean {
+function wasInterrupted({
+  unresolved: { hopAtStart: hop, failure },
+}: Pick<RunState, "unresolved">): boolean {
   if (hop?.kind !== "kubernetes" || failure !== undefined) return false;
   return !hop.isControlPlaneVerified || hop.nodes.some(({ patched }) => !patched?.isWatched);
 }

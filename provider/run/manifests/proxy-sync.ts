@@ -28,7 +28,7 @@ export function sampleProxies(pods: readonly PodFacts[]): readonly PodFacts[] {
   return pods.filter(({ ready }) => ready).slice(0, maxPods);
 }
 
-export function expectsHealthPort({ hopRecord }: RunState): boolean {
+export function expectsHealthPort({ hopRecord }: Pick<RunState, "hopRecord">): boolean {
   return hopRecord.current?.kubernetes?.dataPath?.hasHealthPort === true;
 }
 

@@ -70,7 +70,10 @@ async function readRollout(run: RunState, workload: ShippedWorkload): Promise<Wo
 }
 
 /** A user who has disabled one of Talos' add-ons may ship another under its name. */
-function isTalosAddOn({ snapshot }: RunState, workload: ShippedWorkload): boolean {
+function isTalosAddOn(
+  { snapshot }: Pick<RunState, "snapshot">,
+  workload: ShippedWorkload,
+): boolean {
   const { name } = talosAddOns.find((each) => isSameWorkload(each, workload)) ?? {};
   if (name === undefined) return false;
   return name === "kube-flannel" || !snapshot.nodes.some((node) => disables(node, name));

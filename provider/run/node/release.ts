@@ -46,7 +46,7 @@ function awaitsRepair(run: RunState, { name, fallback }: Node): boolean {
   return isChanged && fallback !== undefined;
 }
 
-function hasRegression(run: RunState, node: string): boolean {
+function hasRegression(run: Pick<RunState, "regressions">, node: string): boolean {
   return run.regressions
     .recorded()
     .some(({ nodes, impact }) => impact !== "workload" && nodes.includes(node));

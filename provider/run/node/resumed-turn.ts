@@ -10,7 +10,10 @@ import { isUnverified } from "../workloads/workload-baseline";
 import { newTurn, type NodeTurn } from "./node-turn";
 
 /** Whether an earlier run was killed or lost its connection in the node's turn, so that no run has judged its boot. */
-export function wasInterrupted(run: RunState, node: string): boolean {
+export function wasInterrupted(
+  run: Pick<RunState, "before" | "unresolved">,
+  node: string,
+): boolean {
   return isUnverified(run, node) && run.unresolved.failure === undefined;
 }
 

@@ -48,7 +48,10 @@ export async function resumeKubeletWatches(run: RunState): Promise<void> {
 }
 
 /** The first kubelet and the first worker go alone. So do all others if no rollback would undo a fault that has spread. */
-function mayOverlap(run: RunState, node: string): boolean {
+function mayOverlap(
+  run: Pick<RunState, "hopRecord" | "request" | "snapshot">,
+  node: string,
+): boolean {
   const changed = run.hopRecord.current?.nodes ?? [];
   if (!run.request.rollbackOnFailure || changed.some((each) => whyPatchStays(run, each)))
     return false;

@@ -41,7 +41,10 @@ export function announceEnd(run: RunState, id: string): void {
     notify(run, { node: regression.nodes[0], reason, summary, outcome: "cleared" });
 }
 
-function wasReported({ unresolved, progress }: RunState, regression: Regression): boolean {
+function wasReported(
+  { unresolved, progress }: Pick<RunState, "progress" | "unresolved">,
+  regression: Regression,
+): boolean {
   if (progress.begun.length > 0) return false;
   const earlier = unresolved.hopAtStart?.regressions?.filter(isFailing) ?? [];
   const isKnown = earlier.some((each) => isSameRegression(each, regression));

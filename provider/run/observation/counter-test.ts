@@ -66,7 +66,7 @@ export function compareSiblings(run: RunState, test: CounterTest): TestResult {
   return { outcome: "needs-rollback", detail: "no unchanged node can start such a pod" };
 }
 
-export function canMove(run: RunState, { fault, targets }: CounterTest): boolean {
+export function canMove(run: Pick<RunState, "request">, { fault, targets }: CounterTest): boolean {
   return targets.length > 0 && whyProtected(run.request, fault.pod) === undefined;
 }
 
@@ -175,7 +175,7 @@ interface Trial {
 }
 
 /** Whether a ready pod has needed no longer than its predecessors. Pulls and volumes precede its start. */
-function hasStartedPromptly(run: RunState, pod: PodFacts): boolean {
+function hasStartedPromptly(run: Pick<RunState, "workloads">, pod: PodFacts): boolean {
   const startMs = (pod.readyChangedAt ?? 0) - (lastStartedAt(pod) ?? Infinity);
   const usualMs = usualStartMs + (pod.probeFailureMs ?? 0) + 2 * run.workloads.knownStartMs(pod);
   return restartCount(pod) <= 1 && startMs <= usualMs;

@@ -132,7 +132,7 @@ export async function retestRegression(
   return undefined;
 }
 
-export function hasMetRegression(run: RunState): boolean {
+export function hasMetRegression(run: Pick<RunState, "regressions">): boolean {
   return run.regressions.error !== undefined;
 }
 

@@ -43,7 +43,7 @@ function hasOtherChangedNode(run: RunState, drained: string): boolean {
 }
 
 /** Whether the pod can move, and belongs to a workload that the node ran. */
-function isDisplaced(run: RunState, pod: PodFacts, drained: string): boolean {
+function isDisplaced(run: Pick<RunState, "progress">, pod: PodFacts, drained: string): boolean {
   const { ready = {} } = run.progress.workloadBaselines.get(drained) ?? {};
   return needsEviction(pod) && workloadKey(workloadOf(pod)) in ready;
 }

@@ -203,14 +203,18 @@ function pathsBetween(servers: readonly string[], pods: readonly PodFacts[]): Ne
 }
 
 /** A request to a pod on the API server's own node crosses neither the network nor a policy. */
-function isRemote(run: RunState, { server, pod }: NetworkPath): boolean {
+function isRemote(run: Pick<RunState, "snapshot">, { server, pod }: NetworkPath): boolean {
   if (server !== "") return server !== pod.node;
   return controlPlaneOf(run.snapshot).every(({ name }) => name !== pod.node);
 }
 
 /** A node that is down for its upgrade, has failed or awaits its repair says nothing about the other end of a path. */
 function isUsable(
-  { progress: { nodes, upgraded }, hopRecord: { current: hop }, snapshot }: RunState,
+  {
+    progress: { nodes, upgraded },
+    hopRecord: { current: hop },
+    snapshot,
+  }: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
   node: string,
 ): boolean {
   if (nodes.statusOf(node) !== "in-service") return false;

@@ -92,7 +92,10 @@ export async function completeNodeBaseline(run: RunState, node: Node): Promise<v
 }
 
 /** Whether `allow` accepts this kind of loss in this upgrade, or with the version of the current hop. */
-export function isLossAllowed(run: RunState, signal: AcceptableLoss): boolean {
+export function isLossAllowed(
+  run: Pick<RunState, "hopRecord" | "request">,
+  signal: AcceptableLoss,
+): boolean {
   const entry = acceptLossEntry(signal, run.hopRecord.current?.to ?? "");
   return isOverruled(run, signal) || run.request.acceptedLosses?.includes(entry) === true;
 }
@@ -167,7 +170,10 @@ export function describeProbe({ server, pod, result }: Probe): string {
 }
 
 /** Whether no pod has shown yet that the node's network still works, although one did before. */
-export function isNetworkUnproven(run: RunState, { before }: ChangedNode): boolean {
+export function isNetworkUnproven(
+  run: Pick<RunState, "comparisons">,
+  { before }: ChangedNode,
+): boolean {
   const hadPaths = before?.network !== undefined && before.network.templates.length > 0;
   return hadPaths && !run.comparisons.wasIntact("network", before);
 }

@@ -181,7 +181,10 @@ async function testAndDecide(
 }
 
 /** A restart also cures one pod that hangs for a reason of its own, or that had worked with the change for hours. */
-function mayNeedOnlyRestart(run: RunState, [fault, other]: TemplateFaults): boolean {
+function mayNeedOnlyRestart(
+  run: Pick<RunState, "hopRecord" | "workloads">,
+  [fault, other]: TemplateFaults,
+): boolean {
   if (other !== undefined) return false;
   if (run.workloads.hasFailedLate(fault.pod)) return !failsAtEveryStart(fault);
   // No drain may follow that would try it under a new kubelet again.

@@ -107,7 +107,10 @@ function isException(
   return healthy.length >= pressed.length;
 }
 
-function hasLasted(run: RunState, pressed: PressedNode): boolean {
+function hasLasted(
+  run: Pick<RunState, "comparisons" | "regressions" | "request">,
+  pressed: PressedNode,
+): boolean {
   const known = run.regressions.find({ signal, subject: pressed.changed.node });
   return (
     known?.evidence.withChange === "keeps-failing" ||

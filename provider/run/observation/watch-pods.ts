@@ -14,7 +14,7 @@ const intervalMs = 15_000;
 /** Parallel workers share the polls. */
 const lastPoll = jobCache(() => ({ at: -Infinity }));
 
-export function isWatching({ watch }: RunState, node: string): boolean {
+export function isWatching({ watch }: Pick<RunState, "watch">, node: string): boolean {
   return watch?.nextChange(node) !== undefined;
 }
 

@@ -82,7 +82,7 @@ async function readCreationTime(run: RunState, pod: PodFacts): Promise<number> {
 
 /** False if the unready ones among these pods of one template are extra, like a standby or a new replica. */
 export function lacksReadyPods(
-  run: RunState,
+  run: Pick<RunState, "unresolved" | "workloads">,
   siblings: readonly [PodFacts, ...PodFacts[]],
 ): boolean {
   const template = templateKey(siblings[0]);

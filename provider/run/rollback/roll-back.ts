@@ -155,7 +155,7 @@ function dueRegressions(run: RunState): readonly ObservedRegression[] {
   return run.regressions.concluded().filter(isRollbackDue);
 }
 
-function isClusterRollbackOpen({ hopRecord }: RunState): boolean {
+function isClusterRollbackOpen({ hopRecord }: Pick<RunState, "hopRecord">): boolean {
   return hopRecord.current?.kubernetes?.controlPlane.some(({ rollback }) => rollback) === true;
 }
 

@@ -24,7 +24,10 @@ export const awaitRecovery: Step = {
   verify: () => Promise.resolve(),
 };
 
-function needsBaselines({ unresolved, progress }: RunState): boolean {
+function needsBaselines({
+  unresolved,
+  progress,
+}: Pick<RunState, "progress" | "unresolved">): boolean {
   return unresolved.isUnverified && progress.workloadBaselines.size === 0;
 }
 

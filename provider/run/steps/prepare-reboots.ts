@@ -22,7 +22,7 @@ export const prepareReboots: Step = {
   verify: () => Promise.resolve(),
 };
 
-function hasCause({ planned }: RunState, cause: RebootCause): boolean {
+function hasCause({ planned }: Pick<RunState, "planned">, cause: RebootCause): boolean {
   return planned.plan.changes.some((each) => "image" in each && each.causes?.includes(cause));
 }
 

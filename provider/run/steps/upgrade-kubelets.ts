@@ -85,7 +85,7 @@ async function startWithCanary(run: RunState, deadlineMs: number): Promise<void>
     await soak(run, due.node, due.since);
 }
 
-function isPresent({ snapshot }: RunState, changed: ChangedNode): boolean {
+function isPresent({ snapshot }: Pick<RunState, "snapshot">, changed: ChangedNode): boolean {
   return findMachine(changed, snapshot.nodes) !== undefined;
 }
 

@@ -66,11 +66,14 @@ async function chooseNext(
 }
 
 /** In a cluster with workers, the soak follows the first worker instead. */
-function soaksOnControlPlane({ request, snapshot }: RunState): boolean {
+function soaksOnControlPlane({
+  request,
+  snapshot,
+}: Pick<RunState, "request" | "snapshot">): boolean {
   return request.soakMs > 0 && snapshot.nodes.every(({ role }) => role === "controlplane");
 }
 
-function hasUpgradedNodeTo({ progress }: RunState, version: Version): boolean {
+function hasUpgradedNodeTo({ progress }: Pick<RunState, "progress">, version: Version): boolean {
   return [...progress.upgraded.values()].some(({ to }) => to === version);
 }
 

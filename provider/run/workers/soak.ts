@@ -40,7 +40,7 @@ export async function hasUnsoakedPods(run: RunState): Promise<boolean> {
   return lacksSoakWithPods(run) && isAnyOnChangedNode(run, await listApplicationPods(run));
 }
 
-export function lacksSoakWithPods(run: RunState): boolean {
+export function lacksSoakWithPods(run: Pick<RunState, "hopRecord" | "plannedHop">): boolean {
   return ifSameHop(run.hopRecord.current, run.plannedHop)?.needsSoakWithPods === true;
 }
 

@@ -10,14 +10,17 @@ import type { RunState } from "../job/run-state";
  * How long a pod that has just started may run without being ready, as far as anything suggests that it will be. Its
  * predecessors may have been slow, or it may have data to recover, whose progress Kubernetes does not show.
  */
-export function expectedStartMs(run: RunState, pod: PodFacts): number {
+export function expectedStartMs(
+  run: Pick<RunState, "request" | "workloads">,
+  pod: PodFacts,
+): number {
   const { waitMs } = run.request.drain;
   if (isStateful(workloadOf(pod)) || needsOperator(run, pod)) return waitMs;
   return Math.min(waitMs, 2 * run.workloads.knownStartMs(pod));
 }
 
 /** Whether the pod stays unready until someone acts, like a sealed Vault member. */
-export function needsOperator({ request }: RunState, pod: PodFacts): boolean {
+export function needsOperator({ request }: Pick<RunState, "request">, pod: PodFacts): boolean {
   return findAdvice(knownAddOns(request), pod, "unready") !== undefined;
 }
 
@@ -31,7 +34,11 @@ function isFirstStart(pod: PodFacts): boolean {
 }
 
 /** Whether a pod that is not ready after this wait is still within the time that it is expected to need. */
-export function isOnSchedule(run: RunState, pod: PodFacts, waitedMs: number): boolean {
+export function isOnSchedule(
+  run: Pick<RunState, "request" | "workloads">,
+  pod: PodFacts,
+  waitedMs: number,
+): boolean {
   return isFirstStart(pod) && waitedMs < expectedStartMs(run, pod);
 }
 

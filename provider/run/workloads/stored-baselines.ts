@@ -18,7 +18,10 @@ export const emptyBaseline: WorkloadBaseline = { ready: {}, resources: {} };
 /** Kubernetes allows 256 KiB for all annotations of a Node (apimachinery: TotalAnnotationSizeLimitB). */
 const maxBytes = 128 * 1024;
 
-export function hasStoredBaseline(run: RunState, node: string): boolean {
+export function hasStoredBaseline(
+  run: Pick<RunState, "baselineAnnotations">,
+  node: string,
+): boolean {
   return run.baselineAnnotations.own.has(node);
 }
 

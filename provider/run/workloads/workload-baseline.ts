@@ -136,7 +136,7 @@ function noteEarlierProblems(run: RunState, nodes: readonly LiveNode[]): void {
 }
 
 /** Whether an earlier run has upgraded the node, and did not see it recover. */
-export function isUnverified({ before }: RunState, node: string): boolean {
+export function isUnverified({ before }: Pick<RunState, "before">, node: string): boolean {
   return before.nodes.some(({ name, attempt, fallback }) => name === node && (attempt ?? fallback));
 }
 
