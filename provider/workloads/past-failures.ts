@@ -4,7 +4,7 @@ import { isCrashLooping, isStarting } from "./failing-pods";
 import { lastRunMsOf, lastStartedAt, type PodFacts, restartCount } from "./pod";
 
 /** What happened longer ago than this says nothing about the present. */
-const recentMs = 6 * 3_600_000;
+export const recentMs = 6 * 3_600_000;
 /** A container that becomes ready later than this after its start has probably been unready in between. */
 const startMs = 120_000;
 /** A longer run may have ended with its node's reboot. */

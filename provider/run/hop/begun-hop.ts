@@ -24,6 +24,7 @@ import {
   type WorkloadRollout,
 } from "../../model/unresolved";
 import { isOlder } from "../../model/version";
+import { timeOfDay } from "../../ports";
 import {
   checkId,
   isFailureOfHop,
@@ -33,11 +34,12 @@ import {
   repairFields,
 } from "../../state/repair";
 import { wayBackFields } from "../../state/way-back";
+import { recentMs } from "../../workloads/past-failures";
 import { clusterNow } from "../job/cluster-time";
-import { hopPolicy, pendingRepair, repairFacts } from "./hop-policy";
 import { pendingHop } from "../job/progress";
 import type { RunState } from "../job/run-state";
 import { isStop } from "../job/stopping";
+import { hopPolicy, pendingRepair, repairFacts } from "./hop-policy";
 
 type Run = Pick<RunState, "planned" | "hopRecord">;
 
@@ -396,4 +398,16 @@ function checkIds(
   checks: readonly HealthCheck[],
 ): readonly string[] {
   return checks.map((check) => checkId(healthChecks.map(nameOfCheck), healthChecks.indexOf(check)));
+}
+
+/**
+ * Whether this job continues one that has stopped or was killed in the last six hours. What that job has changed is then as
+ * recent as if this one had. After longer, it may have worked for days.
+ */
+export function continuesRecentJob({
+  unresolved,
+  ports,
+}: Pick<RunState, "unresolved" | "ports">): boolean {
+  const { startedAt = -Infinity, failure } = unresolved;
+  return failure === undefined && timeOfDay(ports.clock) - startedAt <= recentMs;
 }

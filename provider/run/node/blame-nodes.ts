@@ -4,10 +4,11 @@ import type { ChangedNode } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import { hasKind, isOfHealth } from "../failure/error-kinds";
 import { concludeRegression } from "../failure/regressions";
+import { continuesRecentJob } from "../hop/begun-hop";
 import { runsChange } from "../hop/changed-nodes";
+import { isRolledBack, type RunState } from "../job/run-state";
 import { needsRollbackTest, type ObservedRegression } from "../owners/judge";
 import type { TurnOutcome } from "../owners/turns";
-import { isRolledBack, type RunState } from "../job/run-state";
 import { changedTurn, outcomeOf } from "./changed-turns";
 import { findFault, isAnotherNodeFailing, isHealthyNow, recoversOnOldSystem } from "./node-faults";
 import type { NodeTurn } from "./node-turn";
@@ -86,14 +87,17 @@ async function blameEarlierNode(
   changed: ChangedNode,
   outcome: TurnOutcome | undefined,
 ): Promise<ObservedRegression | undefined> {
-  // A node of an earlier run may have worked for days, unless that run was interrupted during its turn.
+  // A node of an earlier run may have worked for days, unless that run is recent, or was interrupted during its turn.
   const mayAct = run.progress.backup !== undefined || run.request.rollbackOnFailure;
   const isRecent = outcome !== undefined || (wasInterrupted(run, changed.node) && mayAct);
-  const turn = isRecent ? changedTurn(run, changed) : undefined;
+  const isFollowed = !isRecent && mayAct && continuesRecentJob(run);
+  const turn = isRecent || isFollowed ? changedTurn(run, changed) : undefined;
   const signal = turn && (await findFault(turn));
+  // The signals observe its pods in every job.
+  if (isFollowed && signal !== "node") return undefined;
   if (turn === undefined || signal === undefined) return undefined;
   // A fault that all nodes have would otherwise leave none in service.
-  const isBroken = outcome !== "followed" && !(await isHealthyNow(turn));
+  const isBroken = outcome !== "followed" && !isFollowed && !(await isHealthyNow(turn));
   return { ...ofNode(changed.node, definite, { isBroken }), signal };
 }
 

@@ -9,16 +9,16 @@ import { unlessPortError } from "../../ports";
 import { isPullFailing } from "../../workloads/failing-pods";
 import type { PodFacts } from "../../workloads/pod";
 import { isSystemTemplate, templateKey } from "../../workloads/workload";
-import { hasChangedKubernetes } from "../hop/begun-hop";
+import { readFromNode } from "../connection/follow-node";
 import { hasKind, isOfHealth, kindOfCode } from "../failure/error-kinds";
 import { concludeRegression } from "../failure/regressions";
-import { readFromNode } from "../connection/follow-node";
+import { continuesRecentJob, hasChangedKubernetes } from "../hop/begun-hop";
+import { runsChange } from "../hop/changed-nodes";
+import type { RunState } from "../job/run-state";
 import { patchEffects } from "../kubernetes/patch-effects";
 import { concludeRollout, observeRollouts } from "../manifests/verify-rollouts";
-import { runsChange } from "../hop/changed-nodes";
 import { pollPods } from "../observation/pod-regressions";
 import { isRollbackDue, type ObservedRegression } from "../owners/judge";
-import type { RunState } from "../job/run-state";
 import { excuseOf } from "../workloads/excuses";
 import { mayBeSlow } from "../workloads/start-times";
 import { findLosses } from "../workloads/workload-baseline";
@@ -56,15 +56,15 @@ export async function blameKubernetesParts(run: RunState, error: UpgradeError): 
   if (hop?.kind !== "kubernetes" || !isOfHealth(error)) return;
   // What an earlier run has verified may have worked for days.
   const wasInterrupted = run.unresolved.failure === undefined;
-  const recent = changedNodes(hop)
-    .filter(
-      (each) =>
-        patched.has(each.node) ||
-        each.hasFailed === true ||
-        (wasInterrupted && !each.patched?.isWatched),
-    )
-    .filter((each) => runsChange(run, each));
-  for (const changed of recent.toReversed()) await blameComponents(run, changed, hop.to);
+  const running = changedNodes(hop).filter((each) => runsChange(run, each));
+  const recent = running.filter(
+    (each) =>
+      patched.has(each.node) ||
+      each.hasFailed === true ||
+      (wasInterrupted && !each.patched?.isWatched),
+  );
+  for (const changed of (continuesRecentJob(run) ? running : recent).toReversed())
+    await blameComponents(run, changed, hop.to);
 
   const isClusterRecent =
     hasChangedKubernetes(run) || (wasInterrupted && !hop.isControlPlaneVerified);

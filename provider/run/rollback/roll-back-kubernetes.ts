@@ -11,22 +11,23 @@ import { isSameRegression } from "../../model/regression";
 import { groupBy, listed } from "../../model/text";
 import type { ChangedNode, KubernetesChange } from "../../model/unresolved";
 import { patchRejection, templateRejection } from "../../state/held-kubernetes";
+import { isSystemTemplate, templateKey } from "../../workloads/workload";
+import { checksFailedError } from "../checks/checks";
+import { restoreCordon } from "../cordon/cordon";
+import { reattachPods } from "../drain/surge";
+import { concludeRegression, reportRegression } from "../failure/regressions";
 import {
   recordRollback,
   recordSuspectRollouts,
   recordUnverifiedControlPlane,
   updateControlPlane,
 } from "../hop/begun-hop";
-import { checksFailedError } from "../checks/checks";
-import { restoreCordon } from "../cordon/cordon";
-import { reattachPods } from "../drain/surge";
-import { concludeRegression, reportRegression } from "../failure/regressions";
+import type { RunState } from "../job/run-state";
 import { awaitPodNetwork } from "../manifests/data-path";
 import { describeRestored } from "../manifests/restore-add-ons";
 import { awaitRollouts, describeFailure } from "../manifests/verify-rollouts";
 import { setTaints } from "../observation/move-pods";
 import type { ObservedRegression } from "../owners/judge";
-import type { RunState } from "../job/run-state";
 import { clearBaselines } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
 import type { UndoneChange, Verdict } from "./end-rollback";
@@ -37,7 +38,8 @@ import { revertRound } from "./revert-round";
 import {
   awaitSteadyReplacements,
   concludeTests,
-  restartCrashedPods,
+  findCrashedPods,
+  restartPods,
   retestHealthChecks,
   retestSignals,
   testedRegressions,
@@ -172,7 +174,12 @@ async function testRound(
   // Their reverts have waited for them.
   for (const signal of patchKinds) concludeTests(run, testedRegressions(run, signal), "works");
   if (run.hopRecord.current?.kind === "kubernetes") await releaseNodes(run);
-  const crashed = await restartCrashedPods(run);
+  const crashed = await findCrashedPods(run);
+  // The rollouts may need these. Any other pod would start again on an add-on that has yet to be replaced.
+  await restartPods(
+    run,
+    crashed.filter((pod) => isSystemTemplate(templateKey(pod))),
+  );
   const ofDataPath = await testDataPath(run, change);
   if (ofDataPath !== undefined) {
     concludeTests(run, testedRegressions(run), "keeps-failing");
@@ -181,8 +188,7 @@ async function testRound(
   for (const signal of ["data-path", "rollout"] as const)
     concludeTests(run, testedRegressions(run, signal), "works");
 
-  // Until the rollouts were complete, the restarted pods may have crashed again.
-  await restartCrashedPods(run);
+  await restartPods(run, await findCrashedPods(run, crashed));
   const { confirmed, unconfirmed } = await retestSignals(run, testedRegressions(run));
   const unrecovered =
     unconfirmed ??

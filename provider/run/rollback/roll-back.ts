@@ -7,21 +7,21 @@ import { listed } from "../../model/text";
 import { unlessPortError } from "../../ports";
 import { openRollbacks } from "../../state/rollbacks";
 import { callFailedError } from "../../verify/wait-for";
-import { recordSuspectRollouts, updateControlPlane } from "../hop/begun-hop";
 import { removeTaints } from "../cordon/taints";
 import { isOfBoot } from "../failure/error-kinds";
 import { concludeRegression } from "../failure/regressions";
+import { recordSuspectRollouts, updateControlPlane } from "../hop/begun-hop";
+import type { RunState } from "../job/run-state";
+import { ignoringGracefulStops } from "../job/stopping";
 import { noteRollouts } from "../manifests/record-rollouts";
 import { blameHealthChecks } from "../node/blame-health-checks";
 import { blameChangedNodes } from "../node/blame-nodes";
 import { blameKubernetesParts, regressionOfCode } from "../node/blame-patches";
 import { saveEvidence } from "../node/evidence";
-import { readPreviousConfigurations, wasInterrupted } from "../node/resumed-turn";
+import { readPreviousConfigurations } from "../node/resumed-turn";
 import { awaitNodeReady } from "../node/verify-node";
 import { isConfirmed, isRollbackDue, type ObservedRegression, originOf } from "../owners/judge";
-import type { RunState } from "../job/run-state";
 import { backUpEtcd } from "../steps/back-up";
-import { ignoringGracefulStops } from "../job/stopping";
 import { recordBaseline } from "../workloads/workload-baseline";
 import { endRollback, unfinishedError } from "./end-rollback";
 import { assignBlame, planRounds, type Round, suspectRollouts } from "./kubernetes-suspects";
@@ -73,16 +73,16 @@ async function undoFailedChange(run: RunState, error: UpgradeError): Promise<Upg
       await saveEvidence(run, node);
     return (await undoKubernetes(run, cause, dueRegressions(run))) ?? error;
   }
-  await prepareForInterruptedTurns(run);
+  await prepareForEarlierTurns(run);
   const rollbacks = await applyRemedies(run, error);
   if (rollbacks.length > 0) return undoBoots(run, cause, rollbacks);
   const ofCluster = dueRegressions(run).filter(({ nodes }) => nodes.length === 0);
   return (await undoKubernetes(run, cause, ofCluster)) ?? error;
 }
 
-/** A node that an interrupted run has left broken fails the first health check, which precedes the backup. */
-async function prepareForInterruptedTurns(run: RunState): Promise<void> {
-  const isDue = run.regressions.judgedNodes("reverted").some((node) => wasInterrupted(run, node));
+/** A node that an earlier job has changed, and that is broken now, fails the first health check, which precedes the backup. */
+async function prepareForEarlierTurns(run: RunState): Promise<void> {
+  const isDue = run.regressions.judgedNodes("reverted").length > 0;
   if (!isDue || !run.request.rollbackOnFailure) return;
   await readPreviousConfigurations(run);
   if (run.progress.backup === undefined) await backUpForRollback(run, { isRetry: true });

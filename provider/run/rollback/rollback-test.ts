@@ -79,15 +79,22 @@ export async function retestHealthChecks(run: RunState): Promise<UpgradeError | 
   return problem;
 }
 
-/** After a revert, the kubelet would keep them in their backoff for up to five minutes. Returns these pods. */
-export async function restartCrashedPods(run: RunState): Promise<readonly PodFacts[]> {
+/** The pods that the kubelet would keep in their backoff for up to five minutes after a revert. */
+export async function findCrashedPods(
+  run: RunState,
+  earlier: readonly PodFacts[] = [],
+): Promise<readonly PodFacts[]> {
   const pods = (await unlessPortError(run.ports.kubernetes.listPods({}))) ?? [];
   const isReplaced = (pod: PodFacts): boolean => pod.controller !== undefined && !pod.isMirror;
-  const crashed = pods
+  const hasCrashed = (pod: PodFacts): boolean =>
+    stallReason(pod) === "CrashLoopBackOff" || earlier.some(({ uid }) => uid === pod.uid);
+  return pods
     .filter((pod) => isActive(pod) && isReplaced(pod))
-    .filter((pod) => stallReason(pod) === "CrashLoopBackOff" && excuseOf(run, pod) === undefined);
-  if (crashed.length > 0) await moveFailingPods(run, crashed);
-  return crashed;
+    .filter((pod) => hasCrashed(pod) && excuseOf(run, pod) === undefined);
+}
+
+export async function restartPods(run: RunState, pods: readonly PodFacts[]): Promise<void> {
+  if (pods.length > 0) await moveFailingPods(run, pods);
 }
 
 /** A pod that crashes some time after each start is ready until then. Returns the error if a replacement does that. */

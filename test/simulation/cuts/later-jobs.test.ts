@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
+import { programComponents } from "../../../simulator/cluster/node/component-programs";
 import { joinWorker, leaveCluster } from "../../../simulator/cluster/node/join-and-leave";
 import { actAs } from "../../../simulator/cluster/record";
-import { minuteMs } from "../bad-changes/applications";
+import { hourMs, minuteMs } from "../bad-changes/applications";
 import {
   hasNewApiServer,
   hasNewTalos,
@@ -36,7 +37,35 @@ describe("an API server that responded before its change", () => {
   }
 });
 
+describe("a kubelet that keeps exiting on the new Talos, and is first seen by the next job", () => {
+  for (const [hours, codes, reverts] of [
+    [0, ["RUN_STOPPED", "ROLLED_BACK", "NODE_FELL_BACK_BEFORE"], 1],
+    [7, ["RUN_STOPPED", "HEALTH_CHECK_FAILED", "HEALTH_CHECK_FAILED"], 0],
+  ] as const)
+    it(`is ${reverts ? "" : "not "}rolled back after ${hours + 1} hours`, async () => {
+      const stack = await openHourlyStack("1+2", {
+        ...talosPatch,
+        nodes: "demo-worker-1,demo-worker-2",
+      });
+      programComponents(stack.sim, ({ component, node }) =>
+        component === "kubelet" && hasNewTalos(node) ? 1_800 : Infinity,
+      );
+      stack.when(() => stack.workers.some(hasNewTalos), stack.endJob);
+      await stack.job();
+      await stack.wait(hours * hourMs);
+      assert.deepEqual([await stack.hourly(2), stack.reverts.talos], [codes, reverts]);
+    });
+});
+
 describe("a healthy release", () => {
+  it("is not held if a changed worker is off when the next job starts", async () => {
+    const stack = await openHourlyStack("1+2", talosPatch);
+    stack.when(() => stack.workers.some(hasNewTalos), stack.endJob);
+    await stack.job();
+    stack.later(90 * minuteMs, stack.switchOff(stack.workers.find(hasNewTalos) ?? assert.fail()));
+    assert.deepEqual([(await stack.hourly()).at(-1), stack.reverts.talos], ["done", 0]);
+  });
+
   it("is not held if a worker is replaced after the connection was lost in its reboot", async () => {
     const stack = await openHourlyStack("3+2", talosPatch);
     const { sim, workers } = stack;

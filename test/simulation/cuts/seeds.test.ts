@@ -13,6 +13,15 @@ describe("an upgrade that is cut into jobs", () => {
       assert.ok(await compare(seeds, (line) => lines.push(line)), lines.join("\n"));
     });
 
+  for (const [seed, title] of [
+    [107, "a kubelet that dies between two jobs is rolled back"],
+    [115, "a crashed pod is restarted only once the restored add-on runs"],
+  ] as const)
+    it(`seed ${seed}: ${title}`, async () => {
+      const lines: string[] = [];
+      assert.ok(await compareRows([seed], (line) => lines.push(line)), lines.join("\n"));
+    });
+
   const rows: readonly LargeRow[] = [
     {
       nodes: 24,
