@@ -1,6 +1,10 @@
 import { withAddresses } from "../errors/commands";
 import { type Message, msg } from "../errors/message";
+import type { ConfigurationRollout } from "../model/configuration-rollout";
+import { desiredSystem, selects } from "../model/desired-system";
 import { quorumOf } from "../model/etcd";
+import type { PendingInstallation, Rejection } from "../model/fallback";
+import { ownImageAdvice } from "../model/image-overrides";
 import type { Node } from "../model/node";
 import type {
   FinishHooks,
@@ -14,20 +18,20 @@ import type {
   RestoreCordon,
   UpdateProfile,
 } from "../model/plan";
-import type { Hazard, NodeIdentity, Request } from "../model/request";
-import type { ClusterSnapshot } from "../model/snapshot";
-import type { StepDurations } from "../model/state";
-import { isOlder, type Version } from "../model/version";
 import type { SupportMatrix } from "../model/releases";
-import { builtInMatrix } from "../releases/matrix";
-import { planDuration } from "./lines/estimate";
+import type { Hazard, NodeIdentity, Request } from "../model/request";
+import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
+import type { StepDurations } from "../model/state";
 import { byName, mergeByNode } from "../model/text";
-import { etcdRefusals, voterCount } from "./etcd-refusals";
+import type { ChangedNode, WayBack } from "../model/unresolved";
+import { isOlder, type Version } from "../model/version";
+import { builtInMatrix } from "../releases/matrix";
 import {
-  type UnresolvedFallback,
   fallbacksOnNodes,
   pendingInstallations,
+  type UnresolvedFallback,
 } from "../state/fallbacks";
+import { withAllowScope } from "./allow-scope";
 import {
   containerRefusals,
   lockRefusals,
@@ -35,31 +39,28 @@ import {
   unreadableRefusals,
   unreadSettingRefusals,
 } from "./cluster-refusals";
+import { markRepairs, withTalosRepairFirst } from "./declared-repair";
+import { etcdRefusals, voterCount } from "./etcd-refusals";
 import {
-  heldChanges,
-  fallbackRefusals,
   blockingFallbacks,
+  fallbackRefusals,
+  heldChanges,
   planFallbackClearing,
   withFallbacks,
 } from "./fallbacks";
-import { hazardRefusals, sortHazards, missingHazards, refuse, allowLine } from "./refusal";
+import { markIrreversible } from "./irreversible";
 import { describePlan } from "./lines/describe";
+import { planDuration } from "./lines/estimate";
 import { conflictRefusals, misspeltPinRefusals } from "./overrides";
-import { pathRequest } from "./requested";
-import { desiredSystem, selects } from "../model/desired-system";
-import { findKeptKubernetes, findPathOrWayBack, takesOnlyWayBack } from "./way-back";
+import { downgradesOnlyFrom, takesOnlyRequestedBack } from "./path/downgrades";
+import type { PathRequest } from "./path/search-space";
+import { bootableInstallations, installationRefusals } from "./pending-installations";
 import { planHops, planUngated } from "./plan-hops";
 import { rebootEtcdRefusals, revertedRefusals, stagedRefusals } from "./reboot-refusals";
-import type { ChangedNode, WayBack } from "../model/unresolved";
-import type { PendingInstallation, Rejection } from "../model/fallback";
-import { installationRefusals, bootableInstallations } from "./pending-installations";
-import { downgradesOnlyFrom, takesOnlyRequestedBack } from "./path/downgrades";
-import type { ConfigurationRollout } from "../model/configuration-rollout";
-import { markIrreversible } from "./irreversible";
+import { allowLine, hazardRefusals, missingHazards, refuse, sortHazards } from "./refusal";
 import { withBrokenNodesFirst } from "./repair-order";
-import { markRepairs, withTalosRepairFirst } from "./declared-repair";
-import { withAllowScope } from "./allow-scope";
-import { ownImageAdvice } from "../model/image-overrides";
+import { pathRequest } from "./requested";
+import { findKeptKubernetes, findPathOrWayBack, takesOnlyWayBack } from "./way-back";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
@@ -85,6 +86,8 @@ export interface PlanContext {
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   /** An interrupted run did not run its afterRun hooks. */
   readonly areHooksPending?: boolean;
+  /** The last hop of an unfinished run is one of Kubernetes that has failed, or that repairs a failure. */
+  readonly isKubernetesBroken?: boolean;
 }
 
 /**
@@ -106,6 +109,20 @@ export function makePlan(
   return { ...planned, plan: { ...planned.plan, keptKubernetes } };
 }
 
+/** No node can be drained until a broken Kubernetes is repaired, so staged configurations do not put Talos first then. */
+function withRepairBeforeStaged(
+  path: PathRequest,
+  { snapshot, request }: { readonly snapshot: ClusterSnapshot; readonly request: Request },
+  { isKubernetesBroken = false }: PlanContext,
+): PathRequest {
+  const isDeclared = kubernetesVersionsOf(snapshot).some((each) =>
+    request.repairFrom?.includes(each),
+  );
+  return (isKubernetesBroken || isDeclared) && !request.rebootIfStaged
+    ? { ...path, staged: [] }
+    : path;
+}
+
 function planRequest(observed: ClusterSnapshot, request: Request, context: PlanContext): Planned {
   const { fallbacks = fallbacksOnNodes(observed), matrix = builtInMatrix } = context;
   const { installations = pendingInstallations(observed) } = context;
@@ -113,7 +130,7 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
   const held = heldChanges(fallbacks, context.rejected ?? []);
   const planInput = { snapshot, request };
   const pathFacts = { snapshot, matrix, wayBack: context.wayBack };
-  const requested = pathRequest(snapshot, request);
+  const requested = withRepairBeforeStaged(pathRequest(snapshot, request), planInput, context);
   const shortest = findPathOrWayBack(requested, pathFacts);
   const path = withTalosRepairFirst(shortest, requested, {
     repairFrom: request.repairFrom,

@@ -34,6 +34,7 @@ export async function planUpgrade(
 ): Promise<Planned> {
   const request = withAllowScope(given, snapshot, state.unresolved.hopAtStart);
   const { profile, backupDirectory: directory } = request;
+  const hop = state.unresolved.hopAtStart;
   const planned = makePlan(snapshot, withCurrentDowngrades(request, snapshot, state.lastHop), {
     ...(profile !== undefined && { profile: await readProfileVersions(profile, files) }),
     matrix,
@@ -42,11 +43,12 @@ export async function planUpgrade(
     rejected: state.rejected,
     installations: state.installations,
     rollouts: state.rollouts,
-    suspects: suspectNodes(state.unresolved.hopAtStart),
+    suspects: suspectNodes(hop),
     corrected: findCorrectedNodes(state.lastHop, snapshot.nodes),
-    changed: state.unresolved.hopAtStart?.nodes,
+    changed: hop?.nodes,
     wayBack: findWayBack(state.lastHop, request),
     areHooksPending: state.unresolved.areHooksPending,
+    isKubernetesBroken: hop?.kind === "kubernetes" && (hop.failure !== undefined || hop.isRepair),
   });
   const isSettled = !state.unresolved.isUnverified && !state.fallbacks.some(isLostInUpgrade);
   const isRefusedForNothing = isSettled && isOnlyOutage(planned, snapshot, request);

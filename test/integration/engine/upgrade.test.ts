@@ -108,10 +108,13 @@ describe("engine: the lifecycle of a cluster in a stack", function () {
     assert.match(output, /~ talosVersion\s*: "v1\.13\.0" => "1\.13\.4"/);
   });
 
-  it("has nothing pending afterwards, also with renewed credentials", async () => {
+  it("stores renewed credentials in one update that changes no node, and then has nothing pending", async () => {
+    const before = mutationsOf(fixture).length;
     const talosconfig = await fixture.simulator.sign({});
     assert.notEqual(talosconfig, fixture.simulator.talosconfig);
     await fixture.engine.setSecret("dev", "talosconfig", talosconfig);
+    succeed(await run("up", "--yes", "--skip-preview"));
+    assert.equal(mutationsOf(fixture).length, before);
     succeed(await run("preview", "--expect-no-changes"));
   });
 

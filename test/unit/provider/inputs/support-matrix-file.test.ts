@@ -131,7 +131,7 @@ kubernetes: [{ minor: 1.34, latest: 1.34.1 }]`;
         "talos[0].latest … missing … 1.15.2",
         "talos[0].hosts.from … missing … 1.15",
         "talos[0].hosts.to … missing … 1.15",
-        "talos[0].hosts.form … unknown … from, to",
+        'talos[0].hosts.form … unknown … "from"?',
         "talos[0].kubernetes … { from: 1.33, to: 1.38 }",
         "talos[0].etcd … missing … 3.7",
         "talos[0].upgradeApi … legacy or lifecycle",
