@@ -90,6 +90,7 @@ const defaults: Required<InvariantOptions> = {
   controlPlaneMayStop: false,
   budgetsMayBreak: false,
   forcedBudgets: [],
+  droppedExtensions: [],
   backupMayBeDamaged: false,
   earlierBackupCovers: "nothing",
   retryFallback: [],

@@ -17,6 +17,8 @@ export interface InvariantOptions {
   readonly budgetsMayBreak?: boolean;
   /** The same for only these PDBs, as `namespace/name`. Default none. */
   readonly forcedBudgets?: readonly string[];
+  /** The extensions that nodes may lose. Default none. */
+  readonly droppedExtensions?: readonly string[];
   /** A corrupted snapshot counts as the backup. Default false. */
   readonly backupMayBeDamaged?: boolean;
   /** What a retry may do without a snapshot of its own. `preparation` changes no version. Default `nothing`. */

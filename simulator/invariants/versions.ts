@@ -169,14 +169,16 @@ export function minorNumber(version: string): number {
 /** Every image that a node boots has its overlay and its previous extensions, possibly renamed. */
 export const noExtensionLost: Invariant = {
   name: "no-extension-lost",
-  watch(sim, report) {
+  watch(sim, report, { droppedExtensions }) {
     const before = new Map([...sim.nodes.values()].map((node) => [node.name, extensions(node)]));
     return {
       onChange(change) {
         if (change.kind !== "node") return;
         const node = sim.nodes.get(change.node);
         if (node === undefined) return;
-        const has = extensionsOfImage(sim, node).map(currentExtensionName);
+        const has = [...extensionsOfImage(sim, node), ...droppedExtensions].map(
+          currentExtensionName,
+        );
         const lost =
           before.get(node.name)?.filter((name) => !has.includes(currentExtensionName(name))) ?? [];
         if (lost.length > 0) report(`${node.name} lost ${lost.join(", ")}`);

@@ -80,10 +80,13 @@ async function movePods(turn: NodeTurn, traffic: TrafficWithdrawal): Promise<Rep
   const { run } = turn;
   const node = turn.node.name;
   const { kubernetes } = run.ports;
-  const volumeClients = await withRetry(run.ports, {
+  const { pods, volumeClients } = await withRetry(run.ports, {
     node,
     what: "the volumes of its pods to be read",
-    request: async () => readVolumeClients(kubernetes, await evictablePods(kubernetes, node)),
+    request: async () => {
+      const listed = await evictablePods(kubernetes, node);
+      return { pods: listed, volumeClients: await readVolumeClients(kubernetes, listed) };
+    },
   });
   const evicted = new Set<string>();
   const deleted = new Set<string>();
@@ -97,7 +100,7 @@ async function movePods(turn: NodeTurn, traffic: TrafficWithdrawal): Promise<Rep
     findFailure,
   };
   try {
-    return await withReplacements(run, task, () => drainNode(turn, task));
+    return await withReplacements(run, task, () => drainNode(turn, task, pods));
   } finally {
     const { notes } = run.progress;
     const counts = run.summary.evictions;
@@ -112,6 +115,7 @@ async function movePods(turn: NodeTurn, traffic: TrafficWithdrawal): Promise<Rep
 async function drainNode(
   { run, drain: facts }: NodeTurn,
   shared: SurgeTask & Pick<DrainTask, "deleted">,
+  pods: readonly PodFacts[],
 ): Promise<ReplacedPods> {
   const { ports, request, progress } = run;
   const { node } = shared;
@@ -127,8 +131,7 @@ async function drainNode(
   const predecessors = await withRetry(ports, {
     node,
     what: "its PodDisruptionBudgets to be listed",
-    request: async () =>
-      readPredecessors(ports.kubernetes, await evictablePods(ports.kubernetes, node), request),
+    request: () => readPredecessors(ports.kubernetes, pods, request),
   });
   const task = {
     ...shared,

@@ -68,7 +68,8 @@ function assertKeepsSystem(
     assert.equal(`${name} ${platformOf({ options }, { running })}`, `${name} ${options.platform}`);
   }
   const created = options.schematic?.id;
-  if (mayLoseExtensions(request)) return;
+  // The invariant `no-extension-lost` checks that no other extension is gone.
+  if (mayLoseExtensions(request) || droppedExtensions(request).length > 0) return;
   const { schematic } = overrideFor(request, name);
   const hasAdded = running.extensions.some((extension) => extension.name === addedExtension);
   assert.equal(
@@ -188,6 +189,10 @@ function mayLoseExtensions(request: Properties): boolean {
   return allowedEntries(request).includes("generic-image");
 }
 
+function droppedExtensions(request: Properties): readonly string[] {
+  return allowedEntries(request).flatMap((name) => /^generic-image:(.+)/.exec(name)?.[1] ?? []);
+}
+
 /** What the request allows. Parsed here independently of the code under test. */
 export function invariantOptions(request: Properties): InvariantOptions {
   const allow = allowedEntries(request);
@@ -199,6 +204,7 @@ export function invariantOptions(request: Properties): InvariantOptions {
     controlPlaneMayStop: allow.includes("control-plane-downtime"),
     budgetsMayBreak: allow.includes("force-drain"),
     forcedBudgets: allow.flatMap((name) => /^force-drain:(.+)/.exec(name)?.[1] ?? []),
+    droppedExtensions: droppedExtensions(request),
     backupMayBeDamaged: allow.includes("unproven-backup"),
     retryFallback: allow.flatMap((name) =>
       name.startsWith("retry-fallback:") ? [name.slice("retry-fallback:".length)] : [],

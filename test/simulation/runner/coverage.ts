@@ -20,7 +20,9 @@ export function coveredBy(lines: Iterable<string>, allowed: readonly string[]): 
   return {
     steps: allSteps.filter(({ title }) => text.includes(`${title}.`)).map(({ name }) => name),
     checks: checks.filter(({ name }) => all.includes(`${name}: `)).map(({ name }) => name),
-    hazards: hazards.filter((name) => allowed.includes(name) || all.includes(`"${name}"`)),
+    hazards: hazards.filter(
+      (name) => allowed.some((entry) => entry.split(":")[0] === name) || all.includes(`"${name}"`),
+    ),
   };
 }
 

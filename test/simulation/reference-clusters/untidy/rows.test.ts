@@ -162,13 +162,20 @@ describe("healthy releases in an untidy cluster", () => {
     assert.deepEqual([errors, reverts], [[], noReverts]);
   });
 
-  for (const [seed, title] of [
-    [439, "an autoscaler removes the node whose rollback has not helped"],
-    [668, "a shared dependency recovers between the tests of two workloads"],
-  ] as const)
-    it(`holds nothing if ${title}`, async () => {
-      assert.deepEqual((await runUntidy(drawUntidyScenario(seed))).errors, []);
-    });
+  it("holds nothing if an autoscaler removes the node whose rollback has not helped", async () => {
+    const drawn = drawUntidyScenario(439);
+    // As drawn, the first fault ends within seconds of the rollback's deadline.
+    const disturbances = drawn.disturbances.map((each) => ({
+      ...each,
+      lengthMs: each.lengthMs + (each.who === "DaemonSet" ? 5 * minuteMs : 0),
+    }));
+    const { codes, errors } = await runUntidy({ ...drawn, disturbances });
+    assert.deepEqual([codes[0], errors], ["ROLLBACK_DID_NOT_HELP", []]);
+  });
+
+  it("holds nothing if a shared dependency recovers between the tests of two workloads", async () => {
+    assert.deepEqual((await runUntidy(drawUntidyScenario(668))).errors, []);
+  });
 
   async function upgradeWithLeak(exitsAfter: number, onNewTalos = { exitsAfter }) {
     const stack = await stackWithApplications("3+0", both);

@@ -5,7 +5,7 @@ import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
 describe("a plan for both versions, with a staged configuration", () => {
   const running = buildSnapshot({ talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
-  const staged = { fields: ["machine.env"], digest: "0123abcd" };
+  const staged = { fields: ["machine.env"], digest: "0123abcd", images: {}, settings: [] };
   const snapshot = withNode(running, "demo-worker-1", { staged });
   for (const [title, repairFrom, isKubernetesBroken, first] of [
     ["an upgrade", [], false, "talos"],
