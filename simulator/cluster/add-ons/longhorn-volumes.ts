@@ -1,7 +1,7 @@
 // Longhorn's volumes and replicas. Paths refer to longhorn/longhorn-manager at 5ddaa36.
 import { timestampOf } from "../clocks";
 import { internalsOf } from "../internals";
-import { isNodeReady, nodeNameOf } from "../kubernetes/read-objects";
+import { isFinished, isNodeReady, nodeNameOf } from "../kubernetes/read-objects";
 import { claimsOf } from "../kubernetes/schedule";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster } from "../types";
@@ -179,8 +179,10 @@ function isAvailable(sim: SimulatedCluster, replica: Replica): boolean {
 /** A volume follows the pod that uses it, and detaches before it attaches elsewhere. */
 function attachmentOf(sim: SimulatedCluster, { metadata, status }: Volume) {
   const { namespace, pvcName } = status.kubernetesStatus;
+  // A pod that has ended releases its volumes (Kubernetes: pkg/controller/volume/attachdetach/util, DetermineVolumeAction).
   const pod = internalsOf(sim)
     .store.peekAll("Pod", namespace)
+    .filter((each) => !isFinished(each))
     .find(({ spec }) => claimsOf(spec as Record<string, unknown>).includes(pvcName));
   const node = pod && nodeNameOf(pod);
   if (node === undefined || ![node, ""].includes(status.currentNodeID))

@@ -173,6 +173,10 @@ describe("healthy releases in an untidy cluster", () => {
     assert.deepEqual([codes[0], errors], ["ROLLBACK_DID_NOT_HELP", []]);
   });
 
+  it("drains a node on which a reboot has terminated a pod with a Longhorn volume", async () => {
+    assert.deepEqual((await runUntidy(drawUntidyScenario(887))).errors, []);
+  });
+
   it("holds nothing if a shared dependency recovers between the tests of two workloads", async () => {
     assert.deepEqual((await runUntidy(drawUntidyScenario(668))).errors, []);
   });
