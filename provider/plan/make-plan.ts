@@ -86,7 +86,7 @@ export interface PlanContext {
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   /** An interrupted run did not run its afterRun hooks. */
   readonly areHooksPending?: boolean;
-  /** The last hop of an unfinished run is one of Kubernetes that has failed, or that repairs a failure. */
+  /** The last hop of an unfinished run is one of Kubernetes that has broken something, or that repairs it. */
   readonly isKubernetesBroken?: boolean;
 }
 

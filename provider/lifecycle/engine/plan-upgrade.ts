@@ -3,17 +3,17 @@ import type { Planned } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
+import { withAllowScope } from "../../plan/allow-scope";
 import { makePlan } from "../../plan/make-plan";
 import { isOnlyOutage } from "../../plan/outage";
-import type { Files } from "../../ports";
-import type { UpgradeState } from "../../state/read-state";
-import { readDurations } from "../connect/durations-file";
-import { readProfileVersions } from "../connect/profile-file";
-import { findCorrectedNodes, suspectNodes } from "../../state/repair";
-import { findWayBack } from "../../state/way-back";
 import { withRecoveryFirst } from "../../plan/recovery";
 import { withCurrentDowngrades } from "../../plan/unused-allow";
-import { withAllowScope } from "../../plan/allow-scope";
+import type { Files } from "../../ports";
+import type { UpgradeState } from "../../state/read-state";
+import { findCorrectedNodes, hasBrokenKubernetes, suspectNodes } from "../../state/repair";
+import { findWayBack } from "../../state/way-back";
+import { readDurations } from "../connect/durations-file";
+import { readProfileVersions } from "../connect/profile-file";
 
 /** Nothing is optional, so that the preview, the run and the CLI cannot plan from different facts. */
 interface LiveCluster {
@@ -48,7 +48,7 @@ export async function planUpgrade(
     changed: hop?.nodes,
     wayBack: findWayBack(state.lastHop, request),
     areHooksPending: state.unresolved.areHooksPending,
-    isKubernetesBroken: hop?.kind === "kubernetes" && (hop.failure !== undefined || hop.isRepair),
+    isKubernetesBroken: hasBrokenKubernetes(hop),
   });
   const isSettled = !state.unresolved.isUnverified && !state.fallbacks.some(isLostInUpgrade);
   const isRefusedForNothing = isSettled && isOnlyOutage(planned, snapshot, request);
