@@ -3,6 +3,7 @@ import { drawRow, isCoincidence, type Row } from "../bad-changes/promises/row";
 import { runUntidy, type UntidyResult } from "../reference-clusters/untidy/run-untidy";
 import { drawUntidyScenario } from "../reference-clusters/untidy/scenario";
 import { findDifference, type Outcome, runHourly } from "./compare-row";
+import { EndlessUpgrade } from "./cutter";
 
 /** The documented limits of what a later job can know. */
 function findException({ culprit }: Row, cut: Outcome): string | undefined {
@@ -53,10 +54,13 @@ export async function compareUntidy(seeds: readonly number[], print: Log): Promi
   const isHeld = ({ codes }: UntidyResult): boolean => codes.includes("NODE_FELL_BACK_BEFORE");
   for (const seed of seeds) {
     const scenario = drawUntidyScenario(seed);
-    const [whole, cut] = [
-      await runUntidy(scenario),
-      await runUntidy(scenario, undefined, { isCut: true }),
-    ];
+    const whole = await runUntidy(scenario);
+    const cut = await runUntidy(scenario, undefined, { isCut: true }).catch(
+      (error: unknown): UntidyResult => {
+        if (!(error instanceof EndlessUpgrade)) throw error;
+        return { ...whole, codes: ["RUN_STOPPED"], errors: [error.message] };
+      },
+    );
     totals.heldWhole += Number(isHeld(whole));
     totals.heldCut += Number(isHeld(cut));
     if (cut.errors.length === 0) continue;

@@ -13,6 +13,11 @@ interface CutStack {
 /** Longer than any confirmation that a run may reuse, and short enough to keep the simulation quick. */
 const pauseMs = 10 * 60_000;
 
+/** An autoscaler can replace an upgraded node with one of the old version after each job, without end. */
+const maxNewNodes = 10;
+
+export class EndlessUpgrade extends Error {}
+
 const titles = new Set(
   Object.values(steps)
     .flat()
@@ -27,6 +32,7 @@ export function createCutter({ stop, wait }: CutStack, nodesPerJob = 1) {
   let isCut = false;
   let isRunning = false;
   let nodes = 0;
+  const newNodes = () => [...visited].filter((each) => each.startsWith("demo-scaled-")).length;
   return {
     cuts: () => visited.size,
     onLine: ({ text }: ReportedLine): void => {
@@ -45,6 +51,7 @@ export function createCutter({ stop, wait }: CutStack, nodesPerJob = 1) {
         const result = await job();
         isRunning = false;
         if (!isCut || result.code !== "RUN_STOPPED") return result;
+        if (newNodes() > maxNewNodes) throw new EndlessUpgrade("every job finds another new node");
         await wait(pauseMs);
       }
     },
