@@ -80,7 +80,7 @@ export function closestName(text: string, names: readonly string[]): string | un
   );
 }
 
-/** Two neighbouring letters in the wrong order are one mistake, although they take two edits. */
+/** Two neighbouring letters in the wrong order are one typo, although they take two edits. */
 function typingDistance(text: string, name: string): number {
   const at = Array.from(text).findIndex((letter, index) => letter !== name[index]);
   const swapped = text.slice(0, at) + text.charAt(at + 1) + text.charAt(at) + text.slice(at + 2);

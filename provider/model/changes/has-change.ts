@@ -7,7 +7,7 @@ export interface HopChange extends Pick<BegunHop, "kind" | "to" | "isUpgrade"> {
   readonly nodes: readonly Pick<ChangedNode, "image" | "staged">[];
 }
 
-/** Whether the node has the hop's version, image or configuration, whoever has installed it. */
+/** Whether the node has the hop's version, image or configuration, no matter who installed it. */
 export function hasChangeOf(
   hop: HopChange,
   node: Pick<Node, "talosVersion" | "kubeletVersion" | "schematic" | "staged">,

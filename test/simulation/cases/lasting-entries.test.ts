@@ -36,8 +36,8 @@ describe("a printed entry of allow that stays in the stack", () => {
     assert.deepEqual(allow, ["generic-image:intel-ucode@1.13.4"]);
     assert.equal((await stack.up({ ...withExtensions("iscsi-tools"), allow })).code, "done");
     assert.ok(stack.lines.some((line) => line.includes(`Allowed by "${allow.join()}"`)));
-    const mistake = await stack.up({ ...withExtensions("intel-ucode"), allow });
-    assert.equal(mistake.code, "EXTENSIONS_WOULD_BE_LOST");
+    const refused = await stack.up({ ...withExtensions("intel-ucode"), allow });
+    assert.equal(refused.code, "EXTENSIONS_WOULD_BE_LOST");
     assert.ok(extensionsOf(stack).includes("iscsi-tools"));
   });
 

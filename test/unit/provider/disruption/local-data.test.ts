@@ -4,7 +4,7 @@ import { likelyDataDirectories } from "../../../../provider/disruption/local-dat
 describe("likelyDataDirectories", () => {
   const mounts = [
     ["data", "/var/loki", true],
-    ["ollama-data", "/root/.ollama", true],
+    ["ollama-data", "/var/lib/ollama", true],
     ["pgdata", "/var/lib/postgresql", true],
     ["alertmanager-main-db", "/alertmanager", true],
     ["storage-volume", "/prometheus", true],

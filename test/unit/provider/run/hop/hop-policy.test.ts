@@ -7,21 +7,13 @@ import type { RunState } from "../../../../../provider/run/job/run-state";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { jobStateAfter } from "../job-state";
+import { buildHop } from "../owners/hops";
 
 const [first, second] = ["demo-worker-1", "demo-worker-2"];
 const healthy = buildSnapshot({ talosVersion: "1.13.4", kubernetesVersion: "1.35.1" });
 const before = withNode(healthy, second, { kubernetesReady: false });
 
-const failed: BegunHop = {
-  kind: "talos",
-  to: "1.13.4",
-  isUpgrade: true,
-  isRepair: false,
-  goal: { talos: "1.13.4" },
-  tolerated: [],
-  nodes: [],
-  failure: {},
-};
+const failed = buildHop({ failure: {} });
 const begun: BegunHop = { ...failed, to: "1.13.9", isRepair: true, replaces: "1.13.4" };
 const earlierFailures = { nodes: [first], regressions: [] };
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { ApiServers } from "../../../../../provider/run/owners/api-servers";
 
 describe("ApiServers", () => {
-  it("tells the next job which servers responded before their change, but not what it could reach", () => {
+  it("stores which servers responded before their change, but not what it could reach", () => {
     const first = new ApiServers(["cp-3"]);
     first.noteResponse("cp-1", 5);
     first.noteBeforeChange("cp-1", true);

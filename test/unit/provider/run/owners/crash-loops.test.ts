@@ -26,7 +26,7 @@ describe("a component that exits", () => {
 
   for (const [title, changes, hasFailed] of [
     ["has failed once it still exits at the deadline", [1, 1, 1], true],
-    ["starts anew after another change", [1, 2, 2], false],
+    ["starts again after another change", [1, 2, 2], false],
   ] as const)
     it(title, () => {
       const loops = new CrashLoops();

@@ -30,7 +30,7 @@ describe("Regressions", () => {
     assert.deepEqual(record.current?.regressions, [db]);
   });
 
-  it("dates a regression from its first report, and anew once it was cleared", () => {
+  it("dates a regression from its first report, and again after it was cleared", () => {
     const regressions = new Regressions(recordOf(buildHop()));
     regressions.report(web, 10);
     regressions.report(web, 20);
@@ -40,7 +40,7 @@ describe("Regressions", () => {
     assert.equal(regressions.openMs(web, 100), 60);
   });
 
-  it("tells the next job which templates were rescued", () => {
+  it("stores which templates were rescued", () => {
     const record = recordOf(buildHop());
     new Regressions(record).noteRescue(web.subject);
     const next = new Regressions(recordOf(record.current));

@@ -38,7 +38,7 @@ describe("WorkloadHistory", () => {
       assert.equal(history.templateOf(pod).worked, worked);
     });
 
-  it("tells the next job what exited before the upgrade, and when that began", () => {
+  it("stores what exited before the upgrade, and when that began", () => {
     const first = historyAfter();
     first.start([exiting], now);
     const next = historyAfter(buildHop(first.stored()));
