@@ -26,41 +26,45 @@ import { explainFailure } from "./advice/explain-failure";
 import { hasRolledBack } from "./advice/failure-facts";
 import { explainSilence } from "./advice/silent-change";
 import { describeEffects, rememberStart } from "./allow/allow-effects";
-import { continuedHop, recordSuspectRollouts } from "./hop/begun-hop";
-import { measureClusterTime } from "./job/cluster-time";
+import { announceOverruled, overruledIn } from "./allow/overruling";
+import { sharedObservations } from "./checks/shared-observations";
 import { guardRun } from "./connection/guard-run";
-import { abandonProtection, withoutOwnProtection } from "./cordon/autoscalers";
-import { withUnevictedPods } from "./drain/pods";
+import {
+  abandonProtection,
+  releaseRemainingWorkers,
+  withoutOwnProtection,
+} from "./cordon/autoscalers";
 import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./cordon/taints";
+import { withUnevictedPods } from "./drain/pods";
 import { hasKind } from "./failure/error-kinds";
-import { factsOfEnd, runCommandHooks, runHooks } from "./notify/hooks";
+import { continuedHop, recordSuspectRollouts } from "./hop/begun-hop";
+import { announceLostFacts } from "./hop/changed-nodes";
 import { hopPolicy } from "./hop/hop-policy";
+import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./hop/other-writers";
+import { measureClusterTime } from "./job/cluster-time";
+import { pendingHop, requireAllowed, requireProgress } from "./job/progress";
+import { warnOfOtherNodes } from "./job/repeated-warnings";
+import { replan } from "./job/replan";
+import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./job/run-result";
+import { newJobState, type RunState, type Step, type UpgradeRun } from "./job/run-state";
+import { throwIfStopped } from "./job/stopping";
+import { warnOfError } from "./job/warn-of-error";
 import { restoreEdits } from "./kubernetes/keep-edits";
 import { completeManualUndo } from "./manifests/restore-add-ons";
 import { containmentAdvice } from "./node/containment";
 import { withEvidence } from "./node/evidence";
 import { removeCopies } from "./node/node-copies";
 import { resumeKubeletWatches } from "./node/watch-kubelet";
+import { factsOfEnd, runCommandHooks, runHooks } from "./notify/hooks";
 import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
 import { finishNotifications, notifyFailure } from "./notify/run-messages";
 import { maintainSilence } from "./notify/silence";
-import { announceLostFacts } from "./hop/changed-nodes";
 import { endEarlierObservation } from "./observation/detect-regressions";
-import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./hop/other-writers";
-import { announceOverruled, overruledIn } from "./allow/overruling";
-import { pendingHop, requireAllowed, requireProgress } from "./job/progress";
-import { warnOfOtherNodes } from "./job/repeated-warnings";
-import { replan } from "./job/replan";
 import { refusedRollbacks } from "./rollback/outcomes";
 import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
-import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./job/run-result";
-import { newJobState, type RunState, type Step, type UpgradeRun } from "./job/run-state";
-import { sharedObservations } from "./checks/shared-observations";
 import { hopSteps, steps } from "./steps";
 import { requireEarlierDataPath } from "./steps/finish";
 import { verifyBeforeStop } from "./steps/verify-before-stop";
-import { throwIfStopped } from "./job/stopping";
-import { warnOfError } from "./job/warn-of-error";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -118,6 +122,7 @@ async function upgradeOrRollBack(
     }
     await runHops(run);
     await removeTaints(run, observedTaints(run));
+    await releaseRemainingWorkers(run);
     for (const step of steps.last) await runStep(run, step);
     requireNoOtherWriter(run);
     await removeCopies(run);
@@ -269,7 +274,7 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
 async function failed(run: RunState, error: UpgradeError, started: number): Promise<RunResult> {
   const isRolledBack = hasRolledBack(error);
   await abandonTaints(run, { isRolledBack });
-  await abandonProtection(run, { isRolledBack });
+  await abandonProtection(run, { error, isRolledBack });
   await cleanUp(run, "The afterRun hooks did not finish", finishHooks(run, error));
   const isObserved = await observeAfterFailure(run);
   const facts = factsOf(run, started);

@@ -33,18 +33,25 @@ export async function notifyExpiry(
     if (cluster === undefined) return;
     const reporter = dependencies.openProgress(request.urn);
     const summary = redact(renderScreen(msg`${message} ${remedy}`, stack));
-    await deliverFailure({ clock, external, reporter, kubernetes: cluster.kubernetes }, webhooks, {
-      notification: {
-        moment: "expiring",
-        cluster: cluster.name,
-        stack: stack?.name,
-        outcome: code,
-        summary,
-      },
-      identity: [code],
-      sent: sentOnLease(cluster.leases, request, "expiry"),
-    });
-    cluster.close();
-    await reporter.end();
+    try {
+      await deliverFailure(
+        { clock, external, reporter, kubernetes: cluster.kubernetes },
+        webhooks,
+        {
+          notification: {
+            moment: "expiring",
+            cluster: cluster.name,
+            stack: stack?.name,
+            outcome: code,
+            summary,
+          },
+          identity: [code],
+          sent: sentOnLease(cluster.leases, request, "expiry"),
+        },
+      );
+    } finally {
+      cluster.close();
+      await reporter.end();
+    }
   }
 }

@@ -14,7 +14,7 @@ import { warnOfError } from "../job/warn-of-error";
 /** Call after each hop, because the record keeps only the rollouts that are still suspects. */
 export function rememberRollouts(run: RunState): void {
   const change = run.hopRecord.current?.kubernetes;
-  if (change !== undefined) run.summary.rollouts.set(change.to, begunRollouts(change));
+  if (change !== undefined) run.summary.noteRollouts(change.to, begunRollouts(change));
 }
 
 /** What this run has changed: one sentence per change, without a full stop. */
@@ -96,8 +96,7 @@ function readPatchedNodes({
 function describeRollouts(run: RunState): readonly string[] {
   rememberRollouts(run);
   const earlier = begunRollouts(run.unresolved.hopAtStart?.kubernetes).map(describeRollout);
-  return [...run.summary.rollouts.values()]
-    .flat()
+  return run.summary.rollouts
     .filter((rollout) => !isKubeProxy(rollout))
     .map(describeRollout)
     .filter((text) => !earlier.includes(text));

@@ -9,7 +9,6 @@ import {
   resetPrefix,
 } from "../../model/allow";
 import { extensionName } from "../../model/images";
-import { getOrCreate } from "../../model/memoize";
 import { describeMove, type Hop } from "../../model/plan";
 import { counted, listed } from "../../model/text";
 import { acceptableLosses } from "../../model/unresolved";
@@ -26,18 +25,17 @@ export function noteEffect(run: RunState, entry: string, object: string): void {
   const find = (wanted: string) =>
     inForce.find((each) => each === wanted || splitEntry(each).bare === wanted);
   const written = find(entry) ?? find(splitEntry(entry).name);
-  if (written !== undefined)
-    getOrCreate(run.summary.allowEffects, written, () => new Set()).add(object);
+  if (written !== undefined) run.summary.noteAllowEffect(written, object);
 }
 
 /** Call before the first change. */
 export async function rememberStart(run: RunState): Promise<void> {
-  const start = run.summary.atStart;
-  start.hops = run.planned.plan.hops;
+  const readyPods = new Map<string, number>();
   for (const workload of run.request.loseWorkloads ?? []) {
     const pods = (await readPods(run, workload)) ?? [];
-    start.readyPods.set(workload, pods.filter(({ ready }) => ready).length);
+    readyPods.set(workload, pods.filter(({ ready }) => ready).length);
   }
+  run.summary.noteStart({ hops: run.planned.plan.hops, readyPods });
 }
 
 /** Call once the run has succeeded. One sentence for each entry of `allow` that had an effect, with its objects. */

@@ -15,7 +15,7 @@ export function pressureLimitMs({ request }: Pick<RunState, "request">): number 
 export function pressureHasEnded(run: RunState): Condition {
   if (!hopPolicy(run).requiresHealthyStart)
     for (const { name, pressure } of run.before.nodes)
-      if (pressure) run.waits.toleratedPressure.add(name);
+      if (pressure) run.waits.giveUp("pressure", name);
   const upToMs = pressureLimitMs(run);
   return {
     what: "the pressure on the nodes to end",
@@ -25,14 +25,14 @@ export function pressureHasEnded(run: RunState): Condition {
       const changed = new Set(run.hopRecord.current?.nodes.map(({ node }) => node));
       const pressed = nodes.filter(
         ({ name, pressure }) =>
-          pressure !== undefined && !changed.has(name) && !run.waits.toleratedPressure.has(name),
+          pressure !== undefined && !changed.has(name) && !run.waits.hasGivenUp("pressure", name),
       );
       if (pressed.length === 0) return { kind: "passed" };
       const reason = pressed
         .map(({ name, pressure = [] }) => `${name} ${describePressure(pressure)}`)
         .join("; ");
       if (blockedMs < upToMs) return { kind: "waiting", reason, upToMs };
-      for (const { name } of pressed) run.waits.toleratedPressure.add(name);
+      for (const { name } of pressed) run.waits.giveUp("pressure", name);
       run.ports.reporter.warn(
         `${reason}. That has lasted, so evicted pods must fit on the other nodes.`,
       );

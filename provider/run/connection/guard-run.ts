@@ -2,7 +2,6 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { startWait, type WaitSubject } from "../../model/progress-event";
 import { describeDuration, listed } from "../../model/text";
 import { createStatusReporter } from "../../verify/wait-status";
-import type { SilentReboot } from "../owners/work-in-flight";
 import type { RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
 import { controlRequest, type Silence } from "./control-request";
@@ -15,18 +14,6 @@ import {
 } from "./guard-calls";
 import { describeControlPlane } from "./known-nodes";
 import { ConnectionMonitor, type Outage } from "./monitor";
-
-export async function whileRebooting<T>(
-  run: RunState,
-  reboot: SilentReboot,
-  wait: () => Promise<T>,
-): Promise<T> {
-  run.inFlight.reboots.add(reboot);
-  run.inFlight.awaitedNodes.add(reboot.node);
-  const result = await wait().finally(() => run.inFlight.reboots.delete(reboot));
-  run.inFlight.awaitedNodes.delete(reboot.node);
-  return result;
-}
 
 export interface GuardedRun {
   /** Its reads never take a lost connection for a response. See `ConnectionMonitor`. */
@@ -86,7 +73,7 @@ const wait: WaitSubject = { what: "the connection to the cluster" };
 function outageHandlers(run: RunState) {
   const { ports, request, progress } = run;
   let shown: { readonly report: (reason: string) => void; readonly end: () => void } | undefined;
-  const expectation = () => [...run.inFlight.reboots].find(({ expected }) => expected)?.expected;
+  const expectation = () => run.inFlight.reboots.find(({ expected }) => expected)?.expected;
   const onOutage = (outage: Outage): UpgradeError | undefined => {
     const expected = expectation();
     // A reboot of the only endpoint may take this long.
@@ -114,7 +101,7 @@ function outageHandlers(run: RunState) {
 }
 
 function lostError(run: RunState, outage: Outage): UpgradeError {
-  const rebooting = [...run.inFlight.reboots];
+  const rebooting = run.inFlight.reboots;
   const values = {
     silence: silences[outage.silence],
     after: describeDuration(outage.elapsedMs),

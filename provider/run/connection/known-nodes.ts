@@ -6,7 +6,7 @@ export function describeControlPlane(run: RunState): readonly ControlPlaneNode[]
   return controlPlaneOf(run.snapshot).map((node) => ({
     name: node.name,
     address: run.addresses.of(node),
-    isAwaited: run.inFlight.awaitedNodes.has(node.name),
+    isAwaited: run.inFlight.isAwaited(node.name),
     hasServed: run.apiServers.hasResponded(node.name),
   }));
 }

@@ -1,13 +1,17 @@
 import { cliCommand, withToolCommands } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
+import { UpgradeError } from "../../errors/upgrade-error";
 import { fieldsOf, parseJson } from "../../model/fields";
 import { autoscalerAnnotation, cordonAnnotation } from "../../model/node";
+import { listed } from "../../model/text";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { KubernetesNodeFacts } from "../../ports";
 import { watched } from "../../ports/requests";
 import { withRetry } from "../../verify/wait-for";
+import { pendingTurns } from "../job/progress";
 import type { RunState } from "../job/run-state";
+import { isGracefulStop } from "../job/stopping";
 
 type Annotations = Readonly<Record<string, string | null>>;
 type AnnotatedNode = Pick<KubernetesNodeFacts, "role" | "annotations">;
@@ -56,7 +60,7 @@ export async function releaseWorkers(run: RunState): Promise<void> {
         const { [autoscalerAnnotation]: saved, [cordonAnnotation]: cordon } = node.annotations;
         if (saved !== undefined && cordon === undefined)
           await ports.kubernetes.annotateNode(node.name, withoutScaleDownProtection(node));
-        if (cordon === undefined) run.inFlight.protectedWorkers.delete(node.name);
+        if (cordon === undefined) run.inFlight.releaseWorker(node.name);
       }
     },
   });
@@ -67,7 +71,7 @@ export async function releaseWorkersOrWarn(run: RunState): Promise<void> {
   try {
     await releaseWorkers(run);
   } catch {
-    run.inFlight.protectedWorkers.clear();
+    run.inFlight.forgetProtectedWorkers();
     run.ports.reporter.warn(
       msg`An upgraded worker may still be protected from autoscalers. ${await releaseAdvice(run)}`,
     );
@@ -96,16 +100,41 @@ export function annotateCommand(node: string, annotations: Annotations): string 
 }
 
 /**
- * Call at the end of a failed run, when no further drain will fill its workers. After a rollback the next run may be
- * refused, so the workers of an interrupted run are released too.
+ * Call at the end of a failed run, when no further drain will fill its workers. The workers of an earlier run are released
+ * too once this one has begun a hop, and after a rollback, because the next run may be refused.
  */
 export async function abandonProtection(
   run: RunState,
-  { isRolledBack }: { readonly isRolledBack: boolean },
+  { error, isRolledBack }: { readonly error: UpgradeError; readonly isRolledBack: boolean },
 ): Promise<void> {
   const hasLeftovers = run.before.nodes.some((node) => node.isProtectedFromAutoscalers);
-  if (run.inFlight.protectedWorkers.size > 0 || (isRolledBack && hasLeftovers))
-    await releaseWorkersOrWarn(run);
+  const hasTakenOver = hasLeftovers && (isRolledBack || run.plannedHop !== undefined);
+  if (!run.inFlight.hasProtectedWorkers && !hasTakenOver) return;
+  const joined = isGracefulStop(run, error) ? await findJoinedWorkers(run) : [];
+  if (joined.length === 0) return releaseWorkersOrWarn(run);
+  run.ports.reporter.warn(
+    `Workers with the old version have joined during the upgrade: ${listed(joined)}. So that an autoscaler does not replace upgraded workers with more of them, those that are still empty stay protected until the next run. Make the autoscaler use the requested versions.`,
+  );
+}
+
+/**
+ * The pending workers that are younger than the upgrade. An autoscaler that creates them would also replace the last
+ * upgraded worker between two jobs, so that short jobs never finish.
+ */
+async function findJoinedWorkers(run: RunState): Promise<readonly string[]> {
+  const beganAt = run.hopRecord.current?.upgradeBeganAt ?? Infinity;
+  const pending = new Set(pendingTurns(run, "upgrade-worker").map(({ node }) => node));
+  const nodes = await watched(run.ports.kubernetes)
+    .nodes()
+    .catch(() => []);
+  return nodes
+    .filter(({ name, times }) => pending.has(name) && (times?.created ?? 0) > beganAt)
+    .map(({ name }) => name);
+}
+
+/** Call after the last hop. An earlier run may have protected its workers for a drain that is no longer needed. */
+export async function releaseRemainingWorkers(run: RunState): Promise<void> {
+  if (run.snapshot.nodes.some((node) => node.isProtectedFromAutoscalers)) await releaseWorkers(run);
 }
 
 /** The snapshot to plan from. Leftovers are removed before the first node, so any later protection is this run's own. */

@@ -7,25 +7,27 @@ import { PortError } from "../../ports";
 import { nodesThatRookWouldSkip } from "../../storage/rook-taints";
 import { waitFor } from "../../verify/wait-for";
 import { changeKey, pendingTurns } from "../job/progress";
-import type { RunState } from "../job/run-state";
+import { jobCache, type RunState } from "../job/run-state";
 
 const removeDeadlineMs = 60_000;
 const intervalMs = 2_000;
 const concurrentNodes = 8;
 const maxNames = 10;
 
+const warning = jobCache(() => ({ isGiven: false }));
+
 /** The snapshot to plan from: a run's own taints are not pending changes. */
 export function withoutOwnTaints(
   snapshot: ClusterSnapshot,
-  run: Pick<RunState, "inFlight">,
+  run: Pick<RunState, "taints">,
 ): ClusterSnapshot {
-  if (!run.inFlight.taints.areOwned) return snapshot;
+  if (!run.taints.areOwned) return snapshot;
   return { ...snapshot, nodes: snapshot.nodes.map(({ hasWaitingTaint: _, ...node }) => node) };
 }
 
 /** A client that writes a Node's taints from an old copy can restore one that this run has removed. */
 export function observedTaints(run: RunState): readonly string[] {
-  return run.inFlight.taints.areOwned ? taintedNodes(run) : [];
+  return run.taints.areOwned ? taintedNodes(run) : [];
 }
 
 function taintedNodes({ snapshot }: RunState): readonly string[] {
@@ -38,7 +40,7 @@ function taintedNodes({ snapshot }: RunState): readonly string[] {
  * warning, and the next call tries again.
  */
 export async function taintWaitingNodes(run: RunState): Promise<void> {
-  const taints = run.inFlight.taints;
+  const { taints } = run;
   if (!run.request.taintWaitingNodes) return;
   try {
     await taints.queue(async () => {
@@ -46,17 +48,17 @@ export async function taintWaitingNodes(run: RunState): Promise<void> {
       const names = new Set(waiting.map(({ node }) => node));
       await untaint(
         run,
-        [...taints.tainted].filter((node) => !names.has(node)),
+        taints.nodes.filter((node) => !names.has(node)),
       );
       await taint(
         run,
-        waiting.filter((change) => !taints.handled.has(changeKey(change))),
+        waiting.filter((change) => !taints.isHandled(changeKey(change))),
       );
     });
   } catch (error) {
     if (!(error instanceof PortError) && !(error instanceof UpgradeError)) throw error;
-    if (taints.hasWarned || run.stopping.reason() !== undefined) return;
-    taints.hasWarned = true;
+    if (warning(run).isGiven || run.stopping.reason() !== undefined) return;
+    warning(run).isGiven = true;
     run.ports.reporter.warn(
       `Cannot update the taint ${waitingTaint.key}, so pods may be evicted more than once: ${reasonOf(error)}`,
     );
@@ -76,10 +78,10 @@ function waitingNodes(run: RunState): readonly UpgradeNode[] {
 async function taint(run: RunState, changes: readonly UpgradeNode[]): Promise<void> {
   if (changes.length === 0) return;
   const { kubernetes, reporter } = run.ports;
-  const taints = run.inFlight.taints;
+  const { taints } = run;
   const exempt = await nodesThatRookWouldSkip(kubernetes, run.snapshot.nodes);
   const skipped = changes.filter(({ node }) => exempt.has(node));
-  for (const change of skipped) taints.handled.add(changeKey(change));
+  for (const change of skipped) taints.noteHandled(changeKey(change));
   if (skipped.length > 0) {
     const names = listed(skipped.map(({ node }) => node));
     reporter.info(
@@ -90,17 +92,16 @@ async function taint(run: RunState, changes: readonly UpgradeNode[]): Promise<vo
   const others = changes.filter(({ node }) => !exempt.has(node));
   await inBatches(others, async (change) => {
     if (run.stopping.reason() !== undefined) return;
-    taints.areOwned = true;
-    taints.tainted.add(change.node);
+    taints.claim(change.node);
     await kubernetes.setNodeTaint(change.node, waitingTaint, "present");
-    taints.handled.add(changeKey(change));
+    taints.noteHandled(changeKey(change));
   });
 }
 
 function untaint(run: RunState, nodes: readonly string[]): Promise<void> {
   return inBatches(nodes, async (node) => {
     await run.ports.kubernetes.setNodeTaint(node, waitingTaint, "absent");
-    run.inFlight.taints.tainted.delete(node);
+    run.taints.noteRemoved(node);
   });
 }
 
@@ -124,8 +125,8 @@ export async function abandonTaints(
   run: RunState,
   { isRolledBack }: { readonly isRolledBack: boolean },
 ): Promise<void> {
-  const leftOn = isRolledBack && !run.inFlight.taints.areOwned ? taintedNodes(run) : [];
-  if (!(await removeTaints(run, leftOn))) run.inFlight.taints.areOwned = false;
+  const leftOn = isRolledBack && !run.taints.areOwned ? taintedNodes(run) : [];
+  if (!(await removeTaints(run, leftOn))) run.taints.disown();
 }
 
 /**
@@ -138,21 +139,19 @@ export async function removeTaints(
   run: RunState,
   leftOn: readonly string[] = [],
 ): Promise<boolean> {
-  const taints = run.inFlight.taints;
-  const { tainted } = taints;
-  for (const node of leftOn) tainted.add(node);
-  taints.handled.clear();
-  if (tainted.size === 0) return true;
-  taints.areOwned = true;
+  const { taints } = run;
+  for (const node of [...taints.nodes, ...leftOn]) taints.claim(node);
+  taints.forgetHandled();
+  if (taints.nodes.length === 0) return true;
   const reason = await waitFor(run.ports, {
     what: "the taints of this upgrade to be removed",
     awaitsResponse: true,
     deadlineMs: removeDeadlineMs,
     intervalMs,
-    poll: async () => ({ kind: "passed", value: await untaint(run, [...tainted]) }),
+    poll: async () => ({ kind: "passed", value: await untaint(run, taints.nodes) }),
   }).then((result) => (result.kind === "passed" ? undefined : result.lastReason), reasonOf);
   if (reason === undefined) return true;
-  const names = [...tainted].toSorted();
+  const names = taints.nodes.toSorted();
   const { key, effect } = waitingTaint;
   const selection = names.length > maxNames ? "--all" : names.join(" ");
   run.ports.reporter.warn(

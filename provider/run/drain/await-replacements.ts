@@ -32,7 +32,7 @@ export type SurgeTask = EarlyEviction & Pick<DrainTask, "findFailure">;
 
 /** The pods that unfinished surges have waited for. One that has failed is deleted when its surge ends. */
 export function lastSeenReplacements(run: RunState): readonly PodFacts[] {
-  return [...run.inFlight.replacements.values()].flat();
+  return run.inFlight.replacements;
 }
 
 interface Delay {
@@ -188,7 +188,7 @@ async function pollSurge(run: RunState, { pod, readyBefore }: Surge): Promise<De
     ({ node }) => node !== pod.node && !progress.nodes.inFlight.has(node),
   );
   const isReplaced = isAvailable && ready.length >= wanted && isElsewhere;
-  run.inFlight.replacements.set(workloadName(pod), isReplaced ? [] : others);
+  run.inFlight.noteReplacements(workloadName(pod), isReplaced ? [] : others);
   if (isReplaced) return undefined;
   // After a scale-down, the ReplicaSet may be content with its other pods on this node.
   const [sibling] = others;

@@ -1,6 +1,5 @@
 import { readPodOwners } from "../../disruption/pod-owners";
 import { findRunningWork, type RunningWork } from "../../disruption/running-work";
-import { getOrCreate } from "../../model/memoize";
 import type { Node } from "../../model/node";
 import { listed } from "../../model/text";
 import type { Condition, Verdict } from "../../verify/await-conditions";
@@ -19,9 +18,10 @@ export async function observeWork(
   const { ports, request } = run;
   const owners = await readPodOwners(ports.kubernetes, request, pods);
   const work = findRunningWork(pods, request, owners);
-  for (const { uid, runsToCompletion } of pods) if (runsToCompletion) run.waits.idlePods.add(uid);
+  for (const { uid, runsToCompletion } of pods)
+    if (runsToCompletion) run.waits.notePod(uid, "idle");
   for (const { pod } of work) {
-    run.waits.idlePods.delete(pod.uid);
+    run.waits.notePod(pod.uid, "working");
     run.waits.noteWork(workKey(pod), ports.clock.now());
   }
   return work;
@@ -77,7 +77,7 @@ export function workHasFinished(
     return { kind: "waiting", reason, upToMs };
   };
   const create = () => ({ what: "running work to finish", intervalMs, probe });
-  return getOrCreate(run.waits.ofNodes, `${name} ${bootId}`, create);
+  return run.waits.workCondition({ name, bootId }, create);
 }
 
 /**

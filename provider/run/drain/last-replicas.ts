@@ -35,7 +35,6 @@ export async function awaitOtherReplicas(
   run: RunState,
   node: string,
 ): Promise<readonly WorkloadRef[]> {
-  const awaitedWorkloads = run.waits.overdueWorkloads;
   let missing: readonly LastReplica[] = [];
   await waitFor(run.ports, {
     node,
@@ -46,7 +45,7 @@ export async function awaitOtherReplicas(
     poll: async () => {
       const last = await findLastReplicas(run, node, []);
       const wanting = last.filter(
-        (each) => each.hasMore && !awaitedWorkloads.has(describeWorkload(each)),
+        (each) => each.hasMore && !run.waits.hasGivenUp("replica", describeWorkload(each)),
       );
       const starting = await Promise.all(
         wanting.map((each) => isStartingElsewhere(run, each, node)),
@@ -56,7 +55,7 @@ export async function awaitOtherReplicas(
       return { kind: "waiting", reason: `${namesOf(missing)}: no other replica is ready` };
     },
   });
-  for (const workload of missing) awaitedWorkloads.add(describeWorkload(workload));
+  for (const workload of missing) run.waits.giveUp("replica", describeWorkload(workload));
   return lastReplicas(run, node, []);
 }
 

@@ -27,11 +27,11 @@ export async function leavingStrandedPods(
   const found = nodes.length === 0 ? [] : await withRetry(run.ports, { what, request });
   const stranded = found.flatMap((each) => each.stranded);
   const tied = found.flatMap((each) => each.tied);
-  for (const { uid } of [...stranded, ...tied]) run.inFlight.strandedPods.add(uid);
+  const release = run.inFlight.strand([...stranded, ...tied]);
   try {
     await work({ stranded, tied });
   } finally {
-    for (const { uid } of [...stranded, ...tied]) run.inFlight.strandedPods.delete(uid);
+    release();
   }
 }
 
@@ -49,11 +49,7 @@ export async function leavePodsWithoutKubelet(run: RunState, node: string): Prom
     return facts?.ready === false ? ports.kubernetes.podsOnNode(node) : [];
   };
   const pods = await withRetry(ports, { node, what: "its pods to be listed", request });
-  const unready = pods.filter(({ ready }) => !ready);
-  for (const { uid } of unready) run.inFlight.strandedPods.add(uid);
-  return () => {
-    for (const { uid } of unready) run.inFlight.strandedPods.delete(uid);
-  };
+  return run.inFlight.strand(pods.filter(({ ready }) => !ready));
 }
 
 /** What the drain for a kubelet leaves on each of the nodes. Throws PortError. */

@@ -36,7 +36,7 @@ export async function withReplacements<Result>(
   const workloads = surges.map(({ pod }) => workloadName(pod));
   ports.reporter.info(`${node}: starting a replacement of ${listed(workloads)} first`, "progress");
   for (const { pod } of surges)
-    run.inFlight.surges.set(workloadName(pod), () => !task.evicted.has(pod.uid));
+    run.inFlight.beginSurge(workloadName(pod), () => !task.evicted.has(pod.uid));
   try {
     await detachAndAwaitReplacements(run, task, surges).catch((error: unknown) => {
       // The replacement may be on another node that has yet to be rolled back.
@@ -45,7 +45,7 @@ export async function withReplacements<Result>(
         `${node}: the rollback continues, although not every replacement of ${listed(workloads)} is ready`,
       );
     });
-    for (const workload of workloads) run.inFlight.surges.delete(workload);
+    for (const workload of workloads) run.inFlight.endSurge(workload);
     return await drain();
   } catch (error) {
     if (hasCode(error, "CHANGED_NODE_UNHEALTHY")) throw error;
@@ -124,8 +124,8 @@ export function countingDetachedPods(run: RunState): Ports {
   const { kubernetes } = run.ports;
   const workload: KubernetesApi["workload"] = async (kind, namespace, name) => {
     const counts = await kubernetes.workload(kind, namespace, name);
-    const serves = run.inFlight.surges.get(describeWorkload({ kind, namespace, name }));
-    if (counts === undefined || !serves?.()) return counts;
+    const serves = run.inFlight.hasServingDetachedPod(describeWorkload({ kind, namespace, name }));
+    if (counts === undefined || !serves) return counts;
     return { ...counts, ready: counts.ready + 1 };
   };
   return { ...run.ports, kubernetes: { ...kubernetes, workload } };

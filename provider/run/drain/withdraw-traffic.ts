@@ -9,10 +9,9 @@ import { listed, nameOf } from "../../model/text";
 import { type KubernetesNodeFacts, unlessPortError } from "../../ports";
 import { watched } from "../../ports/requests";
 import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
-import { jobCache, type RunState } from "../job/run-state";
-import { getOrCreate } from "../../model/memoize";
 import type { PodFacts } from "../../workloads/pod";
 import { withoutExclusion } from "../cordon/cordon";
+import { jobCache, type RunState } from "../job/run-state";
 
 // Kubernetes does not report when a load balancer has applied a change, so these are fixed times.
 /** From the label until the eviction of a pod that gets traffic only through this node. */
@@ -150,8 +149,7 @@ function isWarm(run: RunState, { name, bootId }: KubernetesNodeFacts): boolean {
     run.progress.upgraded.has(name) ||
     run.before.nodes.some((node) => node.name === name && node.cordonState !== undefined);
   if (!wasOut) return true;
-  const now = run.ports.clock.now();
-  return now - getOrCreate(run.waits.returnedAt, `${name} ${bootId}`, () => now) >= warmUpMs;
+  return run.waits.inServiceMs({ name, bootId }, run.ports.clock.now()) >= warmUpMs;
 }
 
 async function setLabel(

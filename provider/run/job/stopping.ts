@@ -121,6 +121,14 @@ export function isStop(error: unknown): boolean {
   return hasCode(error, "RUN_STOPPED", "LEASE_LOST", "CONNECTION_LOST");
 }
 
+/** Whether a window, a deadline, a gate or a pause has stopped the run, which therefore has time to finish its work. */
+export function isGracefulStop(
+  { stopping }: Pick<UpgradeRun, "stopping">,
+  error: unknown,
+): boolean {
+  return hasCode(error, "RUN_STOPPED") && !stopping.signal.aborted;
+}
+
 /** Where a run stopped, for `stopError` and `throwIfStopped`. */
 export function beforeDown(node: string): string {
   return `before ${node} went down`;

@@ -59,7 +59,7 @@ export async function awaitComponents(
     const server = await checkApiServer(run, node);
     return server.kind === "passed" ? checkPods(run, node.name, wanted) : server;
   };
-  run.inFlight.awaitedNodes.add(node.name);
+  run.inFlight.noteRestart(node.name);
   const result = await waitFor(run.ports, {
     node: node.name,
     what: "its control-plane components to restart",
@@ -73,7 +73,7 @@ export async function awaitComponents(
     poll,
   });
   const missing = result.kind === "passed" ? result.value : result.lastReason;
-  if (missing === undefined) run.inFlight.awaitedNodes.delete(node.name);
+  if (missing === undefined) run.inFlight.noteReturn(node.name);
   return missing;
 }
 

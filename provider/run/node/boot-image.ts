@@ -1,23 +1,22 @@
-import { UpgradeError, hasCode } from "../../errors/upgrade-error";
+import { hasCode, UpgradeError } from "../../errors/upgrade-error";
+import { changesBootEntry } from "../../model/changes/part-traits";
 import { schematicIn } from "../../model/images";
 import type { UpgradeNode } from "../../model/plan";
 import type { RebootMode, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { type CommandResult, pacedMs, unlessPortError, type UpgradeCommand } from "../../ports";
 import { awaitNodeConditions } from "../conditions/node-conditions";
+import { bootsAsPlanned } from "../conditions/staged-configuration";
+import { bootIdWithRetry, followNode } from "../connection/follow-node";
+import { startCommand, type StartedCommand, waitForExit } from "../connection/talosctl-command";
 import { requireNoCoveredPod } from "../drain/drain-guards";
 import { isSafeNow, obstacleReader, quorumAtRisk } from "../etcd/quorum";
-import { jobCache, isReverting } from "../job/run-state";
-import { waitForExit, startCommand, type StartedCommand } from "../connection/talosctl-command";
-import { followNode, bootIdWithRetry } from "../connection/follow-node";
+import { isReverting, jobCache } from "../job/run-state";
 import { recordStaticPods } from "../workloads/static-pods";
-import { type Reboot, waitForReboot } from "./wait-for-reboot";
-import { installsWithReboot, type NodeTurn, installedImage } from "./node-turn";
-import { bootsAsPlanned } from "../conditions/staged-configuration";
-import { reportSlowShutdown } from "./slow-shutdown";
-import { changesBootEntry } from "../../model/changes/part-traits";
-import { whileRebooting } from "../connection/guard-run";
+import { installedImage, installsWithReboot, type NodeTurn } from "./node-turn";
 import { describeReboot } from "./silent-reboot";
+import { reportSlowShutdown } from "./slow-shutdown";
+import { type Reboot, waitForReboot } from "./wait-for-reboot";
 
 // Each attempt waits a minute, which is long enough for the Talos upgrade mutex of a dead upgrade to expire.
 const maxAttempts = 5;
@@ -66,7 +65,7 @@ async function rebootWithRetries(turn: NodeTurn): Promise<void> {
     turn.change = await followNode(run.ports, turn.change);
     if (node.role === "controlplane") await recordStaticPods(run, node.name);
     if (!(await isStillSafe(turn))) await awaitSafe(turn);
-    const reboot = await whileRebooting(run, describeReboot(turn), () => rebootOnce(turn));
+    const reboot = await run.inFlight.duringReboot(describeReboot(turn), () => rebootOnce(turn));
     if (reboot.kind === "booted") {
       turn.change = { ...turn.change, address: reboot.address };
       run.addresses.noteFound(node, reboot.address);

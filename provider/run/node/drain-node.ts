@@ -103,8 +103,7 @@ async function movePods(turn: NodeTurn, traffic: TrafficWithdrawal): Promise<Rep
     return await withReplacements(run, task, () => drainNode(turn, task, pods));
   } finally {
     const { notes } = run.progress;
-    const counts = run.summary.evictions;
-    if (evicted.size > 0) counts.set(node, (counts.get(node) ?? 0) + evicted.size);
+    run.summary.countEvictions(node, evicted.size);
     if (deleted.size > 0) {
       const names = [...deleted].toSorted().join(", ");
       notes.push(`pods deleted from ${node} despite disruption budgets: ${names}`);

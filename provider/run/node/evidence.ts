@@ -65,7 +65,7 @@ async function save(
   if (location === undefined) return;
   const what = boot === "unreachable" ? "pods and events" : `logs (boot ${boot})`;
   const advice = msg`To see the saved ${what} of ${node.name}, which may contain secrets, ${readAdvice(run, location)}`;
-  run.summary.savedLogs.push(advice);
+  run.summary.noteSavedLogs(advice);
   // The run may be killed before it reports its error.
   ports.reporter.info(advice, "progress");
 }

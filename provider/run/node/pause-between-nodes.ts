@@ -8,7 +8,7 @@ import { stopError } from "../job/stopping";
 const intervalMs = 10_000;
 
 export function startPause(run: RunState): void {
-  run.waits.lastRecoveryAt = clusterNow(run);
+  run.waits.noteRecovery(clusterNow(run));
 }
 
 /**

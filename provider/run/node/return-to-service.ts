@@ -94,7 +94,7 @@ export async function uncordon(
   if (turn.cordon === undefined) return;
   const { wasCordoned } = turn.cordon;
   turn.cordon = undefined;
-  if (staysProtected && node.role === "worker") run.inFlight.protectedWorkers.add(node.name);
+  if (staysProtected && node.role === "worker") run.inFlight.protectWorker(node.name);
   try {
     await restoreCordon(run.ports, node.name, { wasCordoned, staysProtected });
   } finally {

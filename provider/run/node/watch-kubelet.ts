@@ -1,4 +1,3 @@
-import { getOrCreate } from "../../model/memoize";
 import { startWait } from "../../model/progress-event";
 import { describeDuration } from "../../model/text";
 import { findMachine } from "../../model/unresolved";
@@ -8,10 +7,10 @@ import { defaultWatchMs, watchDuration } from "../../workloads/kubelet-watch";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
 import { isDeleted } from "../cordon/cordon";
-import { updatePatch, whyPatchStays } from "../kubernetes/patch-images";
-import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import type { RunState } from "../job/run-state";
 import { throwIfStopped } from "../job/stopping";
+import { updatePatch, whyPatchStays } from "../kubernetes/patch-images";
+import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 
 const intervalMs = 2_000;
 /** Every kubelet is observed alone for as long as a probe with Kubernetes' defaults needs to fail. */
@@ -33,7 +32,7 @@ export async function watchKubelet(run: RunState, node: string, runningMs = 0): 
 
 /** Observes the kubelets until all their periods have ended. Throws as `watchKubelet`. */
 export async function finishKubeletWatches(run: RunState): Promise<void> {
-  for (const [node, { until }] of run.inFlight.kubeletWatches) await observeUntil(run, until, node);
+  for (const { node, until } of run.inFlight.kubeletWatches()) await observeUntil(run, until, node);
 }
 
 /** Observes the running kubelets whose periods an earlier run has not finished. Throws as `watchKubelet`. */
@@ -63,10 +62,10 @@ function mayOverlap(
 /** Returns when the period ends. */
 async function openWatch(run: RunState, node: string, runningMs = 0): Promise<number> {
   const pods = await readPods(run, node);
-  const proven = run.waits.provenTemplates.get(run.hopRecord.current?.to ?? "");
+  const proven = run.waits.verifiedTemplates(run.hopRecord.current?.to ?? "");
   const { clock } = run.ports;
   const until = clock.now() + pacedMs(clock, watchDuration(pods, proven, runningMs));
-  run.inFlight.kubeletWatches.set(node, { pods, until });
+  run.inFlight.openKubeletWatch({ node, pods, until });
   return until;
 }
 
@@ -90,19 +89,20 @@ async function observeUntil(run: RunState, until: number, node: string): Promise
   } finally {
     endWait();
   }
-  for (const [name, watch] of run.inFlight.kubeletWatches)
-    if (watch.until <= until) await closeWatch(run, name, watch.pods);
+  for (const watch of run.inFlight.kubeletWatches())
+    if (watch.until <= until) await closeWatch(run, watch.node, watch.pods);
 }
 
 async function closeWatch(run: RunState, node: string, pods: readonly PodFacts[]): Promise<void> {
   const version = run.hopRecord.current?.to ?? "";
-  run.inFlight.kubeletWatches.delete(node);
+  run.inFlight.closeKubeletWatch(node);
   // A node that was removed meanwhile has not shown that the kubelet works.
   if (await isDeleted(run.ports.kubernetes, node)) return;
   updatePatch(run, node, { kind: "kubelet", isWatched: true });
-  const proven = getOrCreate(run.waits.provenTemplates, version, () => new Set<string>());
+
   const remaining = new Set((await readPods(run, node)).map(({ uid }) => uid));
-  for (const pod of pods) if (remaining.has(pod.uid)) proven.add(templateKey(pod));
+  for (const pod of pods)
+    if (remaining.has(pod.uid)) run.waits.noteVerifiedTemplate(version, templateKey(pod));
 }
 
 async function readPods({ ports }: RunState, node: string): Promise<readonly PodFacts[]> {

@@ -2,7 +2,7 @@ import { redact } from "../../errors/redact";
 import { describeWait, type ProgressEvent } from "../../model/progress-event";
 import { describeDuration } from "../../model/text";
 import { timeOfDay } from "../../ports";
-import type { Absence } from "../owners/job-summary";
+import type { Absence } from "../owners/absences";
 import { meanDurations } from "../job/run-result";
 import type { RunState } from "../job/run-state";
 import { hasAnnouncedRegression } from "./announce-regression";
@@ -31,59 +31,53 @@ export function withOverdueWatch(begun: RunState): RunState {
 
 /** False while alerts may be real: after a node was overdue, during a regression, and in a retry that has not got past its failure. */
 export function areAlertsExpected(run: RunState): boolean {
-  if (run.summary.overdue.size > 0 || hasAnnouncedRegression(run)) return false;
+  if (run.absences.hasOverdueNodes || hasAnnouncedRegression(run)) return false;
   const { nodes, begun } = run.progress;
   return run.unresolved.failure === undefined || nodes.inFlight.size > 0 || begun.length > 0;
 }
 
 function follow(run: RunState, event: ProgressEvent): void {
-  const { absences } = run.summary;
+  const { absences } = run;
   if (event.kind === "phase-started") {
     if (event.of === "node") followPhase(run, event.name, event.does);
-    if (event.of === "cluster" && event.does === undefined) absences.clear();
+    if (event.of === "cluster" && event.does === undefined) absences.endAll();
     return;
   }
   if (event.kind === "node-stopping") beginAbsence(run, event.node);
   if (!("wait" in event)) return;
-  const absence = absences.get(event.wait.node ?? "");
-  if (absence === undefined) return;
-  if (event.wait.isHook === true) absence.isInHook = event.kind !== "wait-ended";
+  const { node = "", isHook } = event.wait;
+  if (isHook === true) absences.amend(node, { isInHook: event.kind !== "wait-ended" });
   else if (event.kind === "waiting")
-    absence.lastWait = [describeWait(event.wait), event.reason ?? []].flat().join(": ");
+    absences.amend(node, {
+      lastWait: [describeWait(event.wait), event.reason ?? []].flat().join(": "),
+    });
 }
 
 function followPhase(run: RunState, node: string, phase: string | undefined): void {
-  const { absences, overdue } = run.summary;
-  if (phase === undefined) absences.delete(node);
-  // The run has moved on to another node, so those whose turn has ended were only slow.
-  if (phase === "drains" && !overdue.has(node)) {
-    for (const name of overdue) if (!absences.has(name)) overdue.delete(name);
-  }
-  const known = absences.get(node);
-  if (known !== undefined) known.isUp = phase === "settles";
+  const { absences } = run;
+  if (phase === undefined) absences.end(node);
+  if (phase === "drains") absences.noteDrain(node);
+  absences.amend(node, { isUp: phase === "settles" });
   if (phase === "reboots") beginAbsence(run, node);
 }
 
 function beginAbsence(run: RunState, node: string): void {
-  const { absences } = run.summary;
-  if (absences.has(node)) return;
-  const absence = { since: timeOfDay(run.ports.clock), isUp: false, isInHook: false };
-  absences.set(node, absence);
-  void watchAbsence(run, node, absence);
+  const absence = run.absences.begin(node, timeOfDay(run.ports.clock));
+  if (absence !== undefined) void watchAbsence(run, node, absence);
 }
 
 async function watchAbsence(run: RunState, node: string, absence: Absence): Promise<void> {
   const { clock, reporter } = run.ports;
-  const { absences, overdue } = run.summary;
+  const { absences } = run;
   const { address, role } = run.snapshot.nodes.find(({ name }) => name === node) ?? {};
   const kind = role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
   const measuredMs = meanDurations(run.progress.timings)[kind] ?? run.durations?.[kind] ?? 0;
   const limitMs = Math.min(Math.max(measuredMs, minExpectedMs), maxExpectedMs) + graceMs;
   while (timeOfDay(clock) - absence.since < limitMs || absence.isInHook) {
     await clock.sleep(pollMs);
-    if (absences.get(node) !== absence) return;
+    if (absences.of(node) !== absence) return;
   }
-  overdue.add(node);
+  absences.noteOverdue(node);
   const state = absence.isUp ? "is up but not verified" : "is not back";
   const elapsed = describeDuration(timeOfDay(clock) - absence.since);
   const reason = redact(`The run is still ${absence.lastWait ?? "waiting"}`);

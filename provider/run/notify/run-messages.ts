@@ -20,7 +20,7 @@ export function post(
   webhook: Webhook,
   message: Omit<Notification, "cluster">,
 ): void {
-  run.summary.deliveries.push(deliver(run.ports, webhook, { ...sender(run), ...message }));
+  run.summary.noteDelivery(deliver(run.ports, webhook, { ...sender(run), ...message }));
 }
 
 function sender({ clusterName, stack }: RunState): Pick<Notification, "cluster" | "stack"> {

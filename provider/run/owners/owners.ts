@@ -1,4 +1,5 @@
 import type { WorkWait } from "../../model/unresolved";
+import { Absences } from "./absences";
 import { ApiServers } from "./api-servers";
 import { BaselineAnnotations } from "./baseline-annotations";
 import { CrashLoops } from "./crash-loops";
@@ -10,6 +11,7 @@ import { PodHistories } from "./pod-histories";
 import { Regressions } from "./regressions";
 import { RepairScope } from "./repair-scope";
 import { Turns } from "./turns";
+import { WaitingTaints } from "./waiting-taints";
 import { Waits } from "./waits";
 import { WorkInFlight } from "./work-in-flight";
 import { WorkloadHistory } from "./workload-history";
@@ -29,6 +31,8 @@ export interface Owners {
   readonly turns: Turns;
   readonly waits: Waits;
   readonly inFlight: WorkInFlight;
+  readonly taints: WaitingTaints;
+  readonly absences: Absences;
   readonly summary: JobSummary;
 }
 
@@ -50,6 +54,8 @@ export function createOwners(
     turns: new Turns(),
     waits: new Waits(workWaits),
     inFlight: new WorkInFlight(),
+    taints: new WaitingTaints(),
+    absences: new Absences(),
     summary: new JobSummary(),
   };
 }

@@ -1,4 +1,5 @@
 import { getOrCreate } from "../../model/memoize";
+import type { Node } from "../../model/node";
 import type { WorkWait } from "../../model/unresolved";
 import type { Condition } from "../../verify/await-conditions";
 
@@ -6,6 +7,19 @@ interface Allowance {
   readonly spentMs: number;
   readonly countedUntil: number;
 }
+
+/** What the job stops waiting for. */
+type Outlasting =
+  /** Of a node. */
+  | "pressure"
+  /** The second replica of a workload has not become ready. */
+  | "replica"
+  /** An add-on's resource was unsafe before the job, and its rule tolerates that. */
+  | "unsafe-resource"
+  /** The operation of an add-on's resource has not finished. */
+  | "operation";
+
+type Boot = Pick<Node, "name" | "bootId">;
 
 /** Each record is a write to the Lease. */
 const recordIntervalMs = 30_000;
@@ -17,29 +31,16 @@ const recordIntervalMs = 30_000;
  * again, which costs time and changes no verdict.
  */
 export class Waits {
-  /** The nodes whose pressure has outlasted a wait. */
-  readonly toleratedPressure = new Set<string>();
-  /** The workloads whose second replica did not become ready in time. */
-  readonly overdueWorkloads = new Set<string>();
-  /** All by the key of an add-on's resource. */
-  readonly resources = {
-    /** Unsafe before the job, which its rule tolerates. */
-    tolerated: new Set<string>(),
-    /** Its operation did not finish in time. */
-    abandoned: new Set<string>(),
-    /** The signals with which it was last seen healthy. */
-    healthy: new Map<string, readonly string[]>(),
-  };
-  /** By Kubernetes version, the templates whose pods have kept working under its kubelet. */
-  readonly provenTemplates = new Map<string, Set<string>>();
-  /** When each boot of a node that was out of service was first seen back in it. */
-  readonly returnedAt = new Map<string, number>();
-  /** The cluster's time at which the latest node had recovered. */
-  lastRecoveryAt: number | undefined;
-  /** The UIDs of the pods that run to completion, and had no work when they were last seen. */
-  readonly idlePods = new Set<string>();
-  /** By node and boot ID, so that reading the conditions again does not restart the wait for its work. */
-  readonly ofNodes = new Map<string, Condition>();
+  readonly #outlasted = new Set<`${Outlasting} ${string}`>();
+  /** By the key of an add-on's resource. */
+  readonly #healthySignals = new Map<string, readonly string[]>();
+  /** By Kubernetes version. */
+  readonly #verifiedTemplates = new Map<string, Set<string>>();
+  /** By node and boot ID, like the next one. */
+  readonly #returnedAt = new Map<string, number>();
+  readonly #workConditions = new Map<string, Condition>();
+  readonly #idlePods = new Set<string>();
+  #lastRecoveryAt: number | undefined;
   readonly #earlier: readonly WorkWait[];
   /** When the job first saw each piece of work, less the time for which earlier jobs saw it. */
   readonly #firstSeen = new Map<string, number>();
@@ -49,6 +50,61 @@ export class Waits {
 
   constructor(stored: readonly WorkWait[] = []) {
     this.#earlier = stored;
+  }
+
+  giveUp(what: Outlasting, subject: string): void {
+    this.#outlasted.add(`${what} ${subject}`);
+  }
+
+  hasGivenUp(what: Outlasting, subject: string): boolean {
+    return this.#outlasted.has(`${what} ${subject}`);
+  }
+
+  /** The signals with which an add-on's resource was last seen healthy. */
+  healthySignals(resource: string): readonly string[] | undefined {
+    return this.#healthySignals.get(resource);
+  }
+
+  noteHealthy(resource: string, signals: readonly string[]): void {
+    this.#healthySignals.set(resource, signals);
+  }
+
+  /** The templates whose pods have kept working under the kubelet of this version. */
+  verifiedTemplates(version: string): ReadonlySet<string> | undefined {
+    return this.#verifiedTemplates.get(version);
+  }
+
+  noteVerifiedTemplate(version: string, template: string): void {
+    getOrCreate(this.#verifiedTemplates, version, () => new Set()).add(template);
+  }
+
+  /** How long ago this boot of a node was first seen back in service. */
+  inServiceMs({ name, bootId }: Boot, now: number): number {
+    return now - getOrCreate(this.#returnedAt, `${name} ${bootId}`, () => now);
+  }
+
+  /** The cluster's time at which the latest node had recovered. */
+  get lastRecoveryAt(): number | undefined {
+    return this.#lastRecoveryAt;
+  }
+
+  noteRecovery(clusterTime: number): void {
+    this.#lastRecoveryAt = clusterTime;
+  }
+
+  /** One per boot, so that reading a node's conditions again does not restart the wait for its work. */
+  workCondition({ name, bootId }: Boot, create: () => Condition): Condition {
+    return getOrCreate(this.#workConditions, `${name} ${bootId}`, create);
+  }
+
+  /** The UIDs of the pods that run to completion, and had no work when they were last seen. */
+  get idlePods(): ReadonlySet<string> {
+    return this.#idlePods;
+  }
+
+  notePod(uid: string, state: "idle" | "working"): void {
+    if (state === "idle") this.#idlePods.add(uid);
+    else this.#idlePods.delete(uid);
   }
 
   /** How long stopped or killed jobs have waited for a piece of work, or for a boot of a node. */

@@ -3,15 +3,14 @@ import { patchStateOn, previousImages } from "../../model/changes/kubernetes-ima
 import { describePrevious } from "../../model/changes/part-traits";
 import type { PatchPart } from "../../model/changes/parts";
 import { patchTraits } from "../../model/changes/patch-traits";
-import { getOrCreate } from "../../model/memoize";
 import type { Node } from "../../model/node";
 import { callFailedError } from "../../verify/wait-for";
 import { checksFailedError } from "../checks/checks";
+import type { RunState } from "../job/run-state";
+import { throwIfStopped } from "../job/stopping";
 import { patchEffects } from "../kubernetes/patch-effects";
 import { readConfigured } from "../kubernetes/patch-images";
 import { replaceImages } from "../kubernetes/replace-images";
-import type { RunState } from "../job/run-state";
-import { throwIfStopped } from "../job/stopping";
 
 /** A node, and the part of a Kubernetes hop that it has got. */
 export interface PatchedNode {
@@ -53,7 +52,7 @@ export async function revertPatch(
       await replaceImages(run, node, previousImages(part, node));
     }
     run.progress.patched.set(name, "revert");
-    getOrCreate(run.summary.reverts, target, () => new Set()).add(name);
+    run.summary.noteRevert(name, target);
     reporter.emit({ kind: "phase-started", of: "node", name, does: "settles" });
     const reason = await patchEffects[part.kind].awaitReverted(run, node, part);
     if (reason !== undefined)

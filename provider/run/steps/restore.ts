@@ -1,20 +1,21 @@
+import { hasCode, UpgradeError } from "../../errors/upgrade-error";
+import { isContained } from "../../model/containment";
+import type { Node } from "../../model/node";
 import type { ClearFallback, RestoreCordon } from "../../model/plan";
-import { cordonsRestored, coredns, machinesRunning, nodesReady } from "../../verify/checks";
 import { counted } from "../../model/text";
-import { UpgradeError, hasCode } from "../../errors/upgrade-error";
+import { cordonsRestored, coredns, machinesRunning, nodesReady } from "../../verify/checks";
+import { waitForChecks } from "../checks/checks";
 import { releaseWorkers } from "../cordon/autoscalers";
 import { restoreCordon } from "../cordon/cordon";
 import { removeTaints } from "../cordon/taints";
-import { runHooks } from "../notify/hooks";
-import { requireBackup, type RunState, type Step } from "../job/run-state";
-import { waitForChecks } from "../checks/checks";
-import { clearFallback } from "../node/fallback";
 import { reattachPods } from "../drain/surge";
-import { isContained } from "../../model/containment";
-import type { Node } from "../../model/node";
-import { releaseNodes } from "../node/release";
-import { awaitRecovery } from "./await-recovery";
 import { hopPolicy } from "../hop/hop-policy";
+import { pendingTurns } from "../job/progress";
+import { requireBackup, type RunState, type Step } from "../job/run-state";
+import { clearFallback } from "../node/fallback";
+import { releaseNodes } from "../node/release";
+import { runHooks } from "../notify/hooks";
+import { awaitRecovery } from "./await-recovery";
 
 /** After the backup, because it is a change, and before any drain, which needs these nodes to be schedulable. */
 export const restoreCordons: Step = {
@@ -98,8 +99,10 @@ export const restoreAutoscalerAnnotations: Step = {
   title: "Restore the autoscaler annotations of an interrupted run",
   repeats: "once",
   changesCluster: true,
-  isDue: ({ planned }) =>
-    planned.plan.changes.some(({ kind }) => kind === "restore-autoscaler-annotations"),
+  // If a worker is pending, its drain fills the protected ones first, and then releases them.
+  isDue: (run) =>
+    run.planned.plan.changes.some(({ kind }) => kind === "restore-autoscaler-annotations") &&
+    pendingTurns(run, "upgrade-worker").length === 0,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: async (run) => {

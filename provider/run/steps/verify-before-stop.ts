@@ -1,20 +1,19 @@
-import type { RunState } from "../job/run-state";
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { ignoringGracefulStops } from "../job/stopping";
-import { toUpgradeError } from "../job/run-result";
-import { requireChangedNodesHealthy } from "../observation/detect-regressions";
-import { requirePodNetwork } from "../manifests/data-path";
-import { requireRecovery } from "../workloads/workload-baseline";
-import { finishKubeletWatches } from "../node/watch-kubelet";
 import { requireChecksOfChange } from "../checks/checks";
+import { toUpgradeError } from "../job/run-result";
+import type { RunState } from "../job/run-state";
+import { ignoringGracefulStops, isGracefulStop } from "../job/stopping";
+import { requirePodNetwork } from "../manifests/data-path";
+import { finishKubeletWatches } from "../node/watch-kubelet";
+import { requireChangedNodesHealthy } from "../observation/detect-regressions";
+import { requireRecovery } from "../workloads/workload-baseline";
 
 /**
  * A window, a deadline or a pause can end a run between a change and the checks before the next one. This makes those
  * checks, and returns their failure in place of the stop. Any other error is returned as it is.
  */
 export async function verifyBeforeStop(run: RunState, error: UpgradeError): Promise<UpgradeError> {
-  const isGraceful = error.code === "RUN_STOPPED" && !run.stopping.signal.aborted;
-  if (!isGraceful || run.progress.begun.length === 0) return error;
+  if (!isGracefulStop(run, error) || run.progress.begun.length === 0) return error;
   try {
     await verifyLastChange(ignoringGracefulStops(run));
     return error;

@@ -5,11 +5,11 @@ import type { UpgradeNode } from "../../model/plan";
 import { groupReader } from "../../plan/requested";
 import type { WorkloadRef } from "../../workloads/workload";
 import { releaseWorkers, releaseWorkersOrWarn } from "../cordon/autoscalers";
-import { upgradeAndAwaitReplicas } from "../node/upgrade-node";
 import { changeKey, containedFirst, pendingTurns, requireAllowed } from "../job/progress";
 import { recordAdded, replan } from "../job/replan";
 import type { RunState } from "../job/run-state";
-import { throwIfStopped } from "../job/stopping";
+import { isGracefulStop, throwIfStopped } from "../job/stopping";
+import { upgradeAndAwaitReplicas } from "../node/upgrade-node";
 import { locatePrimaries } from "../workloads/primaries";
 import { detectingRemoval } from "./removed-worker";
 import { dueSoak, hasUnsoakedPods, lacksSoakWithPods, soak } from "./soak";
@@ -91,10 +91,10 @@ function upcomingWorkers({ run, done, gone }: Roll): readonly string[] {
     .slice(0, workerLimit(run.request.workersParallel, run.snapshot.nodes));
 }
 
-/** Removes the autoscaler protection from all workers, however the roll ended. */
+/** Removes the autoscaler protection from all workers. After a graceful stop, `abandonProtection` decides on that. */
 async function finish({ run, failures }: Roll): Promise<readonly RollFailure[]> {
   if (failures.length > 0) {
-    await releaseWorkersOrWarn(run);
+    if (!failures.every(({ error }) => isGracefulStop(run, error))) await releaseWorkersOrWarn(run);
     return failures;
   }
   try {

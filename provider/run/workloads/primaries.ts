@@ -101,11 +101,7 @@ async function readApplications(run: RunState): Promise<Applications> {
   );
 }
 
-/** During a switchover, an application can have no primary or two, so only a new one counts. */
 function recordPrimaries(run: RunState, application: string, primaries: readonly PodFacts[]): void {
-  if (primaries.length === 0) return;
-  const before = (run.inFlight.primaries.get(application) ?? primaries).map(({ name }) => name);
-  if (primaries.some(({ name }) => !before.includes(name)))
+  if (run.inFlight.notePrimaries(application, primaries))
     run.ports.reporter.emit({ kind: "switched-over", application });
-  run.inFlight.primaries.set(application, primaries);
 }

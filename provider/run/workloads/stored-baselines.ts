@@ -22,12 +22,12 @@ export function hasStoredBaseline(
   run: Pick<RunState, "baselineAnnotations">,
   node: string,
 ): boolean {
-  return run.baselineAnnotations.own.has(node);
+  return run.baselineAnnotations.of(node) !== undefined;
 }
 
 /** What unfinished earlier runs expect of stateful workloads and custom resources, on any node. */
 export function inheritedBaseline(run: RunState): WorkloadBaseline {
-  return statefulPart([...run.baselineAnnotations.inherited.values()].reduce(merge, emptyBaseline));
+  return statefulPart(run.baselineAnnotations.inherited.reduce(merge, emptyBaseline));
 }
 
 export function holdsCopies(node: Fields): boolean {
@@ -39,28 +39,27 @@ export function holdsCopies(node: Fields): boolean {
  * a Node that `holdsCopies` needs `allNodes`.
  */
 export function loadBaseline(
-  run: RunState,
+  { baselineAnnotations: annotations }: Pick<RunState, "baselineAnnotations">,
   node: Fields,
   allNodes: readonly Fields[],
 ): WorkloadBaseline | undefined {
-  const { own, copies, uids, inherited } = run.baselineAnnotations;
-  const name = metadataOf(node, "name");
-  const isFirstRead = !uids.has(name);
-  uids.set(name, metadataOf(node, "uid"));
+  const [name, uid] = [metadataOf(node, "name"), metadataOf(node, "uid")];
   const text = annotationText(node);
-  if (text === undefined) return undefined;
+  if (text === undefined) {
+    annotations.noteRead(name, uid, undefined);
+    return undefined;
+  }
   const stored = fieldsOf(parseJson(text));
   let baseline = parseBaseline(stored);
   for (const [origin, value] of Object.entries(fieldsOf(stored["copies"]))) {
     const copy = { ...parseBaseline(fieldsOf(value)), uid: String(fieldsOf(value)["uid"]) };
     const live = allNodes.find((each) => metadataOf(each, "uid") === copy.uid);
-    copies.delete(origin);
+    annotations.dropCopy(origin);
     if (live === undefined) baseline = merge(baseline, copy);
     // Otherwise the original counts, and a user may have removed it.
-    else if (annotationText(live) !== undefined) copies.set(origin, { holder: name, copy });
+    else if (annotationText(live) !== undefined) annotations.setCopy(origin, name, copy);
   }
-  own.set(name, baseline);
-  if (isFirstRead) inherited.set(name, baseline);
+  annotations.noteRead(name, uid, baseline);
   return baseline;
 }
 
@@ -77,7 +76,7 @@ function annotationText({ metadata }: Fields): string | undefined {
  */
 export async function storeBaselines(run: RunState, nodes: readonly string[]): Promise<void> {
   for (const node of nodes) {
-    run.baselineAnnotations.own.set(
+    run.baselineAnnotations.replace(
       node,
       run.progress.workloadBaselines.get(node) ?? emptyBaseline,
     );
@@ -94,12 +93,11 @@ export async function storeBeforeEviction(run: RunState, node: string): Promise<
   const { ready, health } = statefulPart(run.progress.workloadBaselines.get(node) ?? emptyBaseline);
   if (health === undefined && Object.keys(ready).length === 0) return;
   await storeBaselines(run, [node]);
-  const { copies, uids } = run.baselineAnnotations;
   const holder =
-    copies.get(node)?.holder ??
+    run.baselineAnnotations.holderOf(node) ??
     run.snapshot.nodes.find(({ name, role }) => role === "controlplane" && name !== node)?.name;
   if (holder === undefined) return;
-  copies.set(node, { holder, copy: { uid: uids.get(node) ?? "", ready, health } });
+  run.baselineAnnotations.setCopy(node, holder, { ready, health });
   await write(run, holder);
 }
 
@@ -109,11 +107,10 @@ export async function storeAwaited(
   node: string,
   awaited: Partial<WorkloadBaseline>,
 ): Promise<void> {
-  const { own } = run.baselineAnnotations;
-  const stored = own.get(node) ?? emptyBaseline;
+  const stored = run.baselineAnnotations.of(node) ?? emptyBaseline;
   const merged = merge(stored, awaited);
   if (JSON.stringify(merged) === JSON.stringify(stored)) return;
-  own.set(node, merged);
+  run.baselineAnnotations.replace(node, merged);
   await write(run, node);
 }
 
@@ -132,10 +129,8 @@ export async function clearBaselines(run: RunState, nodes: readonly string[]): P
 
 /** Removes the copy of a node's baseline. The node's own annotation loses it with the next write. */
 export async function releaseBaseline(run: RunState, node: string): Promise<void> {
-  const { own, copies } = run.baselineAnnotations;
-  const holder = copies.get(node)?.holder;
-  own.delete(node);
-  copies.delete(node);
+  const holder = run.baselineAnnotations.holderOf(node);
+  run.baselineAnnotations.release(node);
   if (holder !== undefined) await write(run, holder);
 }
 
@@ -143,15 +138,15 @@ export async function releaseBaseline(run: RunState, node: string): Promise<void
 export function baselinePatch(
   run: RunState,
   node: string,
-  baseline: WorkloadBaseline | undefined = run.baselineAnnotations.own.get(node),
+  baseline: WorkloadBaseline | undefined = run.baselineAnnotations.of(node),
 ): Readonly<Record<string, string | null>> {
-  const held = [...run.baselineAnnotations.copies].filter(([, { holder }]) => holder === node);
-  if (baseline === undefined && held.length === 0) return { [baselineAnnotation]: null };
-  const copies = Object.fromEntries(held.map(([origin, { copy }]) => [origin, copy]));
+  const copies = run.baselineAnnotations.copiesOn(node);
+  const hasCopies = Object.keys(copies).length > 0;
+  if (baseline === undefined && !hasCopies) return { [baselineAnnotation]: null };
   const own = baseline ?? emptyBaseline;
   // Stateful workloads come first, so that they are dropped last.
   const ready = { ...statefulPart(own).ready, ...own.ready };
-  const stored: StoredBaseline = { ...own, ready, ...(held.length > 0 && { copies }) };
+  const stored: StoredBaseline = { ...own, ready, ...(hasCopies && { copies }) };
   let text = JSON.stringify(stored);
   if (Buffer.byteLength(text) > maxBytes)
     run.ports.reporter.warn(

@@ -52,14 +52,15 @@ export async function addOnsAreSafeAtStart(
     request: () => readOn(run, newCachedReads(run), nodes),
   });
   warnUnreadable(run, unreadable);
-  const { tolerated } = run.waits.resources;
+  const { waits } = run;
   const unsafe = resources.filter(unsafeReason);
   for (const resource of unsafe)
-    if (resource.rule.toleratedAtStart === true) tolerated.add(workloadKey(resource));
+    if (resource.rule.toleratedAtStart === true)
+      waits.giveUp("unsafe-resource", workloadKey(resource));
   // A repair decides for each node, since the unsafe member may be on the one that it repairs.
   if (
     !hopPolicy(run).requiresHealthyStart ||
-    unsafe.every((each) => tolerated.has(workloadKey(each)))
+    unsafe.every((each) => waits.hasGivenUp("unsafe-resource", workloadKey(each)))
   )
     return undefined;
   return addOnsAreSafe(run, nodes);
@@ -74,7 +75,7 @@ export function addOnsAreSafe(
   subject: string | readonly string[],
 ): Condition<CachedReads> {
   const { waitMs } = run.request.drain;
-  const { tolerated, abandoned } = run.waits.resources;
+  const { waits } = run;
   const node = typeof subject === "string" ? subject : undefined;
   let unsafe: readonly AddOnResource[] = [];
   let busy: readonly AddOnResource[] = [];
@@ -92,9 +93,14 @@ export function addOnsAreSafe(
       const { health = {} } = expectedByRepair(run);
       unsafe = (node !== undefined && mayBeCause(run, node) ? [] : resources)
         .filter(unsafeReason)
-        .filter((each) => !tolerated.has(workloadKey(each)) || expectsHealthy(health, each));
+        .filter(
+          (each) =>
+            !waits.hasGivenUp("unsafe-resource", workloadKey(each)) || expectsHealthy(health, each),
+        );
       if (node === undefined) return verdictFor(run, unsafe.map(describeAwaited));
-      busy = resources.filter((each) => isBusy(each) && !abandoned.has(workloadKey(each)));
+      busy = resources.filter(
+        (each) => isBusy(each) && !waits.hasGivenUp("operation", workloadKey(each)),
+      );
       await storeAwaited(run, node, { health: safeBaseline(unsafe) });
       if (unsafe.length === 0 && busy.length > 0 && blockedMs >= waitMs) {
         abandon(run, node, busy);
@@ -106,7 +112,7 @@ export function addOnsAreSafe(
 }
 
 function abandon(run: RunState, node: string, busy: readonly AddOnResource[]): void {
-  for (const resource of busy) run.waits.resources.abandoned.add(workloadKey(resource));
+  for (const resource of busy) run.waits.giveUp("operation", workloadKey(resource));
   const limit = describeDuration(run.request.drain.waitMs);
   const note = `${listed(busy.map(describeResource))} did not finish in ${limit}, and may fail`;
   run.ports.reporter.warn(`${node}: ${note}`);
@@ -134,7 +140,7 @@ async function readOn(
  * and the stateful workloads have also recovered from the failed run.
  */
 export function resourcesAreHealthy(run: RunState, node: string): Condition<CachedReads> {
-  const { healthy } = run.waits.resources;
+  const { waits } = run;
   let first: WorkloadRef | undefined;
   return {
     what: "custom resources and stateful workloads to be healthy",
@@ -145,10 +151,11 @@ export function resourcesAreHealthy(run: RunState, node: string): Condition<Cach
       const all = await reads.workloads.podsOn([node]);
       const pods = all.filter((pod) => isServing(pod) && !isBroken(reads, pod));
       const current = await readResourceHealth(reads, pods);
-      for (const [key, signals] of Object.entries(current)) healthy.set(key, signals);
+      for (const [key, signals] of Object.entries(current)) waits.noteHealthy(key, signals);
       const inherited = expectedByRepair(run);
       const expected = (await owningResources(reads, pods)).map(workloadKey).flatMap((key) => {
-        const signals = inherited.health?.[key] ?? (key in current ? undefined : healthy.get(key));
+        const signals =
+          inherited.health?.[key] ?? (key in current ? undefined : waits.healthySignals(key));
         return signals === undefined ? [] : [[key, signals] as const];
       });
       const unhealthy = await findUnhealthyResources(reads, Object.fromEntries(expected), []);

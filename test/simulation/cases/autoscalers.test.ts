@@ -2,12 +2,14 @@ import assert from "node:assert/strict";
 import { installKarpenter } from "../../../simulator/cluster/add-ons/autoscalers";
 import { armFault } from "../../../simulator/cluster/faults";
 import { internalsOf } from "../../../simulator/cluster/internals";
+import { joinWorker } from "../../../simulator/cluster/node/join-and-leave";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
+import { runInVirtualTime } from "../../../simulator/in-process";
 import { sample } from "../../support/sample";
+import { kubeletStack, old, patch } from "../kubelets/kubelet-stack";
 import { simulate } from "../simulate";
 import { caseCluster } from "./case-cluster";
-import { runInVirtualTime } from "../../../simulator/in-process";
-import { kubeletStack, old, patch } from "../kubelets/kubelet-stack";
+import { existingStack } from "./existing-stack";
 
 const optOuts = [
   "cluster-autoscaler.kubernetes.io/scale-down-disabled",
@@ -58,6 +60,39 @@ describe("an autoscaler", () => {
     const removed = sim.log.filter(({ action }) => action === "left");
     assert.ok(removed.length <= 1, removed.map(({ node }) => node).join());
   });
+
+  it("cannot keep jobs of one node each from finishing, by replacing every upgraded worker", async () => {
+    const { sim, up } = await existingStack({ workers: 4 }, {}, { isCut: true });
+    installKarpenter(sim, { maxWorkers: 8 });
+    assert.equal((await up({ talosVersion: "1.13.4" })).code, "done");
+    assert.ok(sim.log.some(({ action }) => action === "left"));
+    assert.deepEqual(optOutsIn(sim), []);
+  });
+
+  for (const [title, hasJoined, end, expected] of [
+    [
+      "stays away from an upgraded worker after a stop, if a worker has joined with the old version",
+      true,
+      "endJob",
+      optOuts,
+    ],
+    ["gets its annotations back after a stop, if no worker has joined", false, "endJob", []],
+    ["gets its annotations back after Ctrl-C, even if a worker has joined", true, "interrupt", []],
+  ] as const)
+    it(title, async () => {
+      const stack = await existingStack({ workers: 3 });
+      const request = { talosVersion: "1.13.4" };
+      if (hasJoined)
+        stack.at("uncordon", 1, () =>
+          joinWorker(stack.sim, "demo-new", stack.node("demo-worker-3")),
+        );
+      stack.at("uncordon", 4, stack[end]);
+      assert.equal((await stack.up(request)).code, "RUN_STOPPED");
+      assert.deepEqual(optOutsIn(stack.sim), expected);
+
+      assert.equal((await stack.up(request)).code, "done");
+      assert.deepEqual(optOutsIn(stack.sim), []);
+    });
 
   for (const [action, node] of [
     ["down", "demo-worker-1"],

@@ -19,6 +19,26 @@ describe("Waits", () => {
     assert.deepEqual(stored, [30, 60]);
   });
 
+  it("gives up one kind of wait for one subject only", () => {
+    const waits = new Waits();
+    waits.giveUp("operation", "db");
+    assert.deepEqual(
+      [
+        waits.hasGivenUp("operation", "db"),
+        waits.hasGivenUp("unsafe-resource", "db"),
+        waits.hasGivenUp("operation", "queue"),
+      ],
+      [true, false, false],
+    );
+  });
+
+  it("starts the time in service again with each boot", () => {
+    const waits = new Waits();
+    const elapsed = (bootId: string, now: number) =>
+      waits.inServiceMs({ name: "w-1", bootId }, now);
+    assert.deepEqual([elapsed("a", 100), elapsed("a", 130), elapsed("b", 150)], [0, 30, 0]);
+  });
+
   it("counts overlapping waits for one owner once", () => {
     const waits = new Waits();
     waits.spend("CronJob", 0, 100);
