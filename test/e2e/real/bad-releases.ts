@@ -37,7 +37,16 @@ export const losesDns: BadRelease = ({ nodes }) =>
     }`,
   );
 
-/** Adds the nftables rules to each node that boots `badVersion`. A reboot removes them. */
+/** Nothing outside the cluster reaches the node's port 6443, as with a wrong firewall rule. Nodes and pods still do. */
+export const closedApiPort: BadRelease = ({ nodes }) =>
+  dropPackets(
+    nodes.directory,
+    `table ip closed {
+      chain in { type filter hook input priority 0; iifname "eth0" ip saddr != { ${[...nodes.controlPlanes, ...nodes.workers].join()}, 10.244.0.0/16 } tcp dport 6443 drop; }
+    }`,
+  );
+
+/** Adds the nftables rules to each node whenever it boots `badVersion`. A reboot removes them. */
 async function dropPackets(directory: string, rules: string): ReturnType<BadRelease> {
   const name = (await readFile(join(directory, "name"), "utf8")).trim();
   const root = join(directory, `root-${badVersion}`);
@@ -49,7 +58,9 @@ async function dropPackets(directory: string, rules: string): ReturnType<BadRele
   const watch = async (): Promise<void> => {
     const broken = new Set<string>();
     while (!ended.signal.aborted) {
-      for (const node of await nodesOnBadVersion(directory)) {
+      const affected = await nodesOnBadVersion(directory);
+      for (const node of broken) if (!affected.includes(node)) broken.delete(node);
+      for (const node of affected) {
         if (!broken.has(node) && !(await nft(node, rules)).failed) broken.add(node);
       }
       await setTimeout(1_000);

@@ -13,6 +13,7 @@ import { forgetUpgrade } from "./forget-upgrade";
 import { assertVersions, countKubeletStarts, readPodUids } from "./live-state";
 import { longestMs } from "./real-cluster";
 import { underTraffic } from "./under-traffic";
+import { pinnedOnStorage } from "./workloads";
 
 const running: Versions = { talos: "1.13.0", kubernetes: kubernetesReleases.running };
 const raised: Versions = { talos: badVersion, kubernetes: kubernetesReleases.nextPatch };
@@ -61,14 +62,21 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
 
   const readCoreDnsImage = () => kubectl("get deployment coredns --output jsonpath={..image}");
 
-  it("drained minor: has one API server down at a time, and loses requests only in MetalLB's handovers", async () => {
+  it("drained minor: leaves pinned and per-node pods, has one API server down at a time, and loses requests only in MetalLB's handovers and at CoreDNS' exits", async () => {
+    const { objects, addOn } = pinnedOnStorage("worker-1");
+    const storage = await upgrades.inNamespace("storage");
+    repairs.push(() => storage("delete -f -", objects));
+    await storage("apply -f -", objects);
+    await storage("rollout status deployment --timeout 3m");
+    const staying = await readPodUids(kubectl, "storage");
     const pods = await readPodUids(kubectl, "default");
-    const run = await up(running);
+    const run = await up(running, { addOns: [addOn] });
     succeed(run);
     await assertVersions(kubectl, running);
+    assert.deepEqual(await readPodUids(kubectl, "storage"), staying);
     assert.notDeepEqual(await readPodUids(kubectl, "default"), pods);
     assert.equal(run.apiServersDown, 1);
-    assert.equal(run.failedRequests, run.lostInHandovers);
+    assert.equal(run.failedRequests, run.lostInHandovers + run.lostInDnsExits);
   });
 
   it("kube-proxy cannot sync: is undone before any drain, and not installed again", async () => {
@@ -128,6 +136,9 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
     await assertVersions(kubectl, raised);
     assert.equal(await readCoreDnsImage(), `registry.k8s.io/${workingCoreDns.name}`);
     assert.equal(run.apiServersDown, 1);
-    assert.equal(run.failedRequests, run.lostInHandovers + run.lostInKubeletRestarts);
+    assert.equal(
+      run.failedRequests,
+      run.lostInHandovers + run.lostInKubeletRestarts + run.lostInDnsExits,
+    );
   });
 });

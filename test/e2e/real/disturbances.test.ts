@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { copyFile, readFile } from "node:fs/promises";
+import { copyFile, readFile, stat } from "node:fs/promises";
 import { delimiter, dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { execa } from "execa";
@@ -27,7 +27,7 @@ import { sensors } from "./untidy-workloads";
 import { replicaOn, unevictableReplica } from "./workloads";
 
 /** Each test that upgrades Talos takes the next of these, which is quicker than going back. */
-const talosPatches = ["1.13.0", "1.13.4", "1.13.5", "1.13.6", "1.13.7"];
+const talosPatches = ["1.13.0", "1.13.4", "1.13.5", "1.13.6", "1.13.7", "1.13.8"];
 
 interface NodeObject {
   readonly metadata: { readonly labels: object; readonly annotations: Record<string, string> };
@@ -120,6 +120,33 @@ describe("healthy upgrades of real Talos nodes that are disturbed, under traffic
       assert.match(output, /Code: CONNECTION_LOST/);
       succeed(await upgrades.up().ended);
     });
+    await assertUpgradedOnce();
+  });
+
+  it("manual installation: is booted if it is the requested image, and nothing is installed over the running system", async () => {
+    const { workers, directory } = real().nodes;
+    // talosctl installs before it drains, so a drain that fails leaves the installation behind.
+    const blocker = unevictableReplica("worker-1", "ledger");
+    await kubectl("apply -f -", blocker);
+    await kubectl("rollout status deployment/ledger --timeout 3m");
+    const image = `ghcr.io/siderolabs/installer:v${nextTalos.talos}`;
+    await assert.rejects(
+      upgrades.talosctl(workers, "upgrade", "--image", image, "--drain-timeout", "10s"),
+    );
+    await kubectl("delete -f -", blocker);
+    await kubectl("uncordon worker-1");
+    await kubectl("rollout status deployment --timeout 3m");
+    // The installer writes this file.
+    const readInstalledAt = async () =>
+      (await stat(join(directory, "nodes/worker-1/slots/next"))).mtimeMs;
+    const installedAt = await readInstalledAt();
+
+    const other = talosPatches[talosPatches.indexOf(nextTalos.talos) + 1] ?? assert.fail();
+    upgrades.request({ ...running, talos: other }, templateSettings);
+    assert.match(fail(await upgrades.up().ended), /INSTALLATION_PENDING/);
+
+    succeed(await up(nextTalos));
+    assert.equal(await readInstalledAt(), installedAt);
     await assertUpgradedOnce();
   });
 

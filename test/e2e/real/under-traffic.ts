@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import { startClient } from "../../bench/requests/start-client";
-import type { RealCluster } from "./real-cluster";
+import { collectDnsExits, findLostInDnsExits } from "./dns-exits";
 import { collectHandovers, findLostInHandovers } from "./handovers";
 import { findLostInRestarts, readKubeletRestarts } from "./kubelet-restarts";
+import type { RealCluster } from "./real-cluster";
 
 interface Traffic<Result> {
   readonly result: Result;
@@ -12,6 +13,8 @@ interface Traffic<Result> {
   readonly lostInHandovers: number;
   /** Those of the rest that were sent just after a kubelet had restarted. */
   readonly lostInKubeletRestarts: number;
+  /** Those of the rest that needed DNS just after a pod of CoreDNS had ended. */
+  readonly lostInDnsExits: number;
 }
 
 /** Prints the duration and the failed requests, and requires that every service responds afterwards. */
@@ -22,7 +25,10 @@ export async function underTraffic<Result>(
   const stopClient = await startClient(nodes);
   const startedAt = Date.now();
   const working = work();
-  const handovers = await collectHandovers(nodes.directory, working);
+  const [handovers, dnsExits] = await Promise.all([
+    collectHandovers(nodes.directory, working),
+    collectDnsExits(nodes.directory, working),
+  ]);
   const [result] = await Promise.allSettled([working]);
   const endedAt = Date.now();
   await setTimeout(15_000);
@@ -33,14 +39,18 @@ export async function underTraffic<Result>(
   const restarts = await readKubeletRestarts(nodes.directory);
   let lostInHandovers = 0;
   let lostInKubeletRestarts = 0;
+  let lostInDnsExits = 0;
   for (const route of routes) {
     const handedOver = findLostInHandovers(route, handovers);
     const rest = route.failures.filter((at) => !handedOver.includes(at));
     lostInHandovers += handedOver.length;
-    lostInKubeletRestarts += new Set(findLostInRestarts(rest, restarts)).size;
+    const inRestarts = new Set(findLostInRestarts(rest, restarts));
+    lostInKubeletRestarts += inRestarts.size;
+    const others = rest.filter((at) => !inRestarts.has(at));
+    lostInDnsExits += findLostInDnsExits({ ...route, failures: others }, dnsExits).length;
   }
   console.error(
-    `${seconds} s; ${failures.length} of ${sent} requests failed, ${lostInHandovers} of them in MetalLB's ${handovers.filter(({ at }) => at > startedAt).length} handovers, ${lostInKubeletRestarts} at a kubelet's restart`,
+    `${seconds} s; ${failures.length} of ${sent} requests failed, ${lostInHandovers} of them in MetalLB's ${handovers.filter(({ at }) => at > startedAt).length} handovers, ${lostInKubeletRestarts} at a kubelet's restart, ${lostInDnsExits} after ${dnsExits.length} exits of CoreDNS`,
   );
   for (const route of routes.filter((each) => each.failures.length > 0))
     console.error(
@@ -57,5 +67,6 @@ export async function underTraffic<Result>(
     failedRequests: failures.length,
     lostInHandovers,
     lostInKubeletRestarts,
+    lostInDnsExits,
   };
 }

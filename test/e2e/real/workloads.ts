@@ -52,6 +52,36 @@ export function unevictableReplica(node: string, name: string): readonly object[
   ];
 }
 
+/**
+ * A pod that no other node can run, and next to it the per-node pod of a storage system, with a description of that add-on.
+ * Like that of a Longhorn instance manager, its PDB allows no disruption while the other pod stays.
+ */
+export function pinnedOnStorage(node: string) {
+  const pinned = (name: string): object =>
+    deployment(
+      name,
+      {},
+      {
+        nodeSelector: { "kubernetes.io/hostname": node },
+        containers: [{ name, image: "registry.k8s.io/pause:3.10" }],
+      },
+    );
+  const [name, labels] = ["engine", { app: "engine" }];
+  const spec = { minAvailable: 1, selector: { matchLabels: labels } };
+  return {
+    objects: [
+      pinned("recorder"),
+      pinned(name),
+      { apiVersion: "policy/v1", kind: "PodDisruptionBudget", metadata: { name }, spec },
+    ],
+    addOn: {
+      name: "Storage",
+      pods: [{ labels: `app=${name}`, perNode: true }],
+      pdbs: [{ name: `^${name}$`, release: "on-cordon" }],
+    },
+  };
+}
+
 /** A Deployment and its PDB. Changing `release` starts a rollout that takes hours, since new pods are never available. */
 export function shop(release: number): readonly object[] {
   const env = [{ name: "RELEASE", value: String(release) }];
