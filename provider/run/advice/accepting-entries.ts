@@ -41,7 +41,10 @@ export function recordingAcceptingEntries(
 }
 
 /** Adds those entries to an error that only quotes the failure, or stands for several. */
-export function withAcceptingEntries(run: RunState, error: UpgradeError): UpgradeError {
+export function withAcceptingEntries(
+  run: Pick<RunState, "regressions" | "request">,
+  error: UpgradeError,
+): UpgradeError {
   const entries = run.regressions.acceptingEntries;
   if (entries === undefined) return error;
   const isQuoting = hasCode(error, "ROLLED_BACK", "ROLLBACK_DID_NOT_HELP", "WORKERS_FAILED");

@@ -33,7 +33,7 @@ export function changedSoFar(run: RunState): readonly string[] {
 export function changedEarlier({
   unresolved: { begun },
   snapshot: { nodes },
-}: RunState): readonly string[] {
+}: Pick<RunState, "snapshot" | "unresolved">): readonly string[] {
   const talos = nodes.filter(({ talosVersion }) => talosVersion === begun.talos);
   const kubernetes = nodes.filter(
     ({ kubeletVersion, components }) =>
@@ -66,7 +66,7 @@ export async function observeAfterFailure(run: RunState): Promise<boolean> {
 }
 
 /** A node on its old system looks unchanged, although it may have rebooted and had its other slot overwritten. */
-function describeUnfinished({ progress }: RunState): readonly string[] {
+function describeUnfinished({ progress }: Pick<RunState, "progress">): readonly string[] {
   const changes = progress.begun
     .filter((change) => "node" in change)
     .filter((change) => !isPatch(change));
@@ -103,7 +103,9 @@ function describeRollouts(run: RunState): readonly string[] {
 }
 
 /** What the run has started since its last observation. */
-function describeUnseen(run: RunState): readonly string[] {
+function describeUnseen(
+  run: Pick<RunState, "planned" | "progress" | "snapshot">,
+): readonly string[] {
   const { progress, planned, snapshot } = run;
   const pending = new Set(planned.plan.changes.map(changeKey));
   const started = progress.begun
@@ -116,7 +118,10 @@ function describeUnseen(run: RunState): readonly string[] {
   ];
 }
 
-function describeUnseenPatches({ progress, snapshot }: RunState): readonly string[] {
+function describeUnseenPatches({
+  progress,
+  snapshot,
+}: Pick<RunState, "progress" | "snapshot">): readonly string[] {
   const unseen = progress.begun.filter(isPatch).filter(({ node, part }) => {
     const known = snapshot.nodes.find(({ name }) => name === node);
     const isSeen = known !== undefined && patchStateOn(part, known) === "applied";

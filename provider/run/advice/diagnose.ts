@@ -9,13 +9,13 @@ import { isFailing } from "../../model/regression";
 import { boundedLine } from "../../model/text";
 import type { BegunHop, ChangedNode } from "../../model/unresolved";
 import { upgradesOf } from "../../state/way-back";
-import { recordFailure, recordSuspectRollouts } from "../hop/begun-hop";
 import { causesOf, hasKind, isOfGuards } from "../failure/error-kinds";
 import { areAllApiServersFailing } from "../failure/only-api-server";
+import { recordFailure, recordSuspectRollouts } from "../hop/begun-hop";
+import { isRolledBack, type KnownFacts, type RunState } from "../job/run-state";
+import { isStop } from "../job/stopping";
 import { isConfirmed } from "../owners/judge";
 import type { RollbackOutcome } from "../owners/regressions";
-import { isRolledBack, type RunState } from "../job/run-state";
-import { isStop } from "../job/stopping";
 import { suspectsEarlierHop } from "./explain-failure";
 import { type FailureFacts, hasRolledBack, mayBeOfChange } from "./failure-facts";
 import { headlineOf } from "./headline";
@@ -70,7 +70,10 @@ function rollbackOf(
 }
 
 /** Undefined if the error is about something else than what the run has observed of its change. */
-function findHeadline(run: RunState, error: UpgradeError): string | undefined {
+function findHeadline(
+  run: Pick<RunState, "hopRecord" | "progress" | "regressions">,
+  error: UpgradeError,
+): string | undefined {
   const hop = run.hopRecord.current;
   const { restoredVersions } = run.progress;
   const rollback = rollbackOf(run, error);
@@ -130,7 +133,7 @@ function hasPersisted(
 
 /** The facts as later jobs will find them, with what only this run knows. */
 export function factsOfFailure(
-  run: RunState,
+  run: KnownFacts,
   error: UpgradeError,
   { diagnosis, isObserved }: { readonly diagnosis: Diagnosis; readonly isObserved: boolean },
 ): FailureFacts {
@@ -148,7 +151,11 @@ export function factsOfFailure(
 }
 
 /** A stop and a refusal record no failure, and neither does a run that has met a new request. */
-function withFailure(hop: BegunHop, run: RunState, error: UpgradeError): BegunHop {
+function withFailure(
+  hop: BegunHop,
+  run: Pick<RunState, "regressions" | "request">,
+  error: UpgradeError,
+): BegunHop {
   if (hop.kind === "reboot" || isStop(error) || error.code === "PLAN_REFUSED") return hop;
   const isRequested = hop.goal[hop.kind] === run.request[`${hop.kind}Version`];
   const failure = hop.failure ?? (isRequested ? {} : undefined);

@@ -2,10 +2,10 @@ import { unlessPortError } from "../../ports";
 import { isPullFailing, isStalled } from "../../workloads/failing-pods";
 import { isActive, needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadKey, workloadOf } from "../../workloads/workload";
-import { clusterNow } from "../job/cluster-time";
 import { lastSeenReplacements } from "../drain/await-replacements";
 import { nodesRunningChange } from "../hop/changed-nodes";
-import type { RunState } from "../job/run-state";
+import { clusterNow } from "../job/cluster-time";
+import type { KnownFacts, RunState } from "../job/run-state";
 
 /** A pod that has been unready for less time may only be starting. */
 const startMs = 120_000;
@@ -43,7 +43,7 @@ export async function failsOnUnchangedNodes(run: RunState): Promise<boolean> {
     .some((pod) => failsToStart(run, pod));
 }
 
-function failsToStart(run: RunState, pod: PodFacts): boolean {
+function failsToStart(run: KnownFacts, pod: PodFacts): boolean {
   const { progress } = run;
   if (pod.ready || !isActive(pod) || !needsEviction(pod) || isPullFailing(pod)) return false;
   // A retry finds the victims of the first run among the pods that were unready at its start.

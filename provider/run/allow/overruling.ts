@@ -7,7 +7,11 @@ import { noteEffect } from "./allow-effects";
 
 const warned = jobCache(() => new Set<string>());
 
-function upgradeOf({ request, planned, hopRecord }: RunState): CurrentUpgrade {
+function upgradeOf({
+  request,
+  planned,
+  hopRecord,
+}: Pick<RunState, "hopRecord" | "planned" | "request">): CurrentUpgrade {
   return { request, plan: planned.plan, unresolved: { hopAtStart: hopRecord.current } };
 }
 
@@ -20,7 +24,10 @@ export function isOverruled(run: Pick<RunState, "request">, name: string): boole
   return overruledIn(run).includes(name);
 }
 
-export function overruleCommand(run: RunState, names: readonly string[]): Message {
+export function overruleCommand(
+  run: Pick<RunState, "hopRecord" | "request">,
+  names: readonly string[],
+): Message {
   return commandToOverrule(names, run.request, run.hopRecord.current?.kind);
 }
 

@@ -1,50 +1,50 @@
 import type { Message } from "../../errors/message";
-import { failingGuards } from "../failure/error-kinds";
 import { UpgradeError } from "../../errors/upgrade-error";
+import { warmUpMs } from "../../health-checks/prometheus";
+import {
+  describeFailedCheck,
+  type FailedCheck,
+  logCheckOutput,
+  nameOfCheck,
+  runHealthChecks,
+} from "../../health-checks/run-health-checks";
+import { isPatch } from "../../model/changes/parts";
+import { scopeOf } from "../../model/changes/patch-traits";
 import { leadershipFingerprint } from "../../model/etcd";
 import { schematicIn } from "../../model/images";
+import { getOrCreate } from "../../model/memoize";
 import { isSameMachine, type Node } from "../../model/node";
+import { isOverrulable } from "../../model/overrulable";
+import { hasClusterChanges, isRebootOnly } from "../../model/plan";
+import type { HealthCheck } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
+import type { Focus } from "../../observe/settled-workers";
+import { timeOfDay } from "../../ports";
+import { isRollback } from "../../state/repair";
+import { type Condition, maxPassAgeMs } from "../../verify/await-conditions";
 import {
   type Check,
   type Expectation,
+  failedNames,
   failuresOf,
   type NamedResult,
   remedyOf,
   runChecks,
-  failedNames,
 } from "../../verify/check";
 import { checks as allChecks, diagnostics } from "../../verify/checks";
-import { type PollResult, waitFor, type Wait, asWaiting } from "../../verify/wait-for";
-import {
-  describeFailedCheck,
-  runHealthChecks,
-  type FailedCheck,
-  logCheckOutput,
-  nameOfCheck,
-} from "../../health-checks/run-health-checks";
-import { warmUpMs } from "../../health-checks/prometheus";
-import type { HealthCheck } from "../../model/request";
-import { toleratedChecks } from "../hop/begun-hop";
-import { type Condition, maxPassAgeMs } from "../../verify/await-conditions";
-import { requireConditions } from "../workloads/require-conditions";
-import { jobCache, type RunState } from "../job/run-state";
-import { stopError, ignoringGracefulStops } from "../job/stopping";
-import { isRollback } from "../../state/repair";
-import { getOrCreate } from "../../model/memoize";
-import type { Focus } from "../../observe/settled-workers";
-import { isTalosLagging } from "../workloads/static-pods";
-import { oneAtATime } from "./shared-observations";
-import { hasClusterChanges, isRebootOnly } from "../../model/plan";
-import { isPatch } from "../../model/changes/parts";
-import { scopeOf } from "../../model/changes/patch-traits";
-import { pendingDamage } from "../hop/damage";
+import { asWaiting, type PollResult, type Wait, waitFor } from "../../verify/wait-for";
 import { overruleCommand, overruledIn, warnOverruled } from "../allow/overruling";
-import { isOverrulable } from "../../model/overrulable";
-import { isRecoveringFromReboot } from "../workloads/still-recovering";
 import { unlessComponentFailed } from "../control-plane/failed-components";
-import { timeOfDay } from "../../ports";
+import { failingGuards } from "../failure/error-kinds";
+import { toleratedChecks } from "../hop/begun-hop";
+import { pendingDamage } from "../hop/damage";
+import { jobCache, type KnownFacts, type RunState } from "../job/run-state";
+import { ignoringGracefulStops, stopError } from "../job/stopping";
+import { requireConditions } from "../workloads/require-conditions";
+import { isTalosLagging } from "../workloads/static-pods";
+import { isRecoveringFromReboot } from "../workloads/still-recovering";
+import { oneAtATime } from "./shared-observations";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -79,7 +79,10 @@ interface AwaitedChecks extends Polled, Pick<Wait<Checked>, WaitOptions> {
 }
 
 /** Whether etcd was recently seen healthy twice in a row, with this leader and term, and no poll has failed since. */
-export function isRecentlyConfirmed({ progress, ports }: RunState, leaderAndTerm: string): boolean {
+export function isRecentlyConfirmed(
+  { progress, ports }: KnownFacts,
+  leaderAndTerm: string,
+): boolean {
   const { confirmed } = progress;
   return (
     confirmed?.leaderAndTerm === leaderAndTerm &&
@@ -147,7 +150,10 @@ export async function findFailingChecks(
 }
 
 /** Empty unless one command gets past all of these checks. */
-export function offerToOverrule(run: RunState, failing: readonly string[]): Message {
+export function offerToOverrule(
+  run: Pick<RunState, "hopRecord" | "request">,
+  failing: readonly string[],
+): Message {
   return failing.length > 0 && failing.every(isOverrulable) ? overruleCommand(run, failing) : "";
 }
 
@@ -232,7 +238,7 @@ async function checkOnce(run: RunState, checks: readonly Check[], focus?: Focus)
  * The expected state of the cluster: the run's changes applied, and everything else as it was. A removed worker is
  * tolerated, a removed control-plane node is not. Nodes that joined are checked from the next plan on.
  */
-export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot): Expectation {
+export function expectationOf(run: KnownFacts, now: ClusterSnapshot = run.snapshot): Expectation {
   const upgraded = [...run.progress.upgraded];
   const earlier = nodesByName(run.before);
   const schematics = upgraded.flatMap(([node, { image }]) =>
@@ -257,14 +263,20 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
 }
 
 /** With no Kubernetes hop left, every component must run the requested version. */
-function requestedIfReached({ planned, request }: RunState): Version | undefined {
+function requestedIfReached({
+  planned,
+  request,
+}: Pick<RunState, "planned" | "request">): Version | undefined {
   const { hops, waiting = [], keptKubernetes } = planned.plan;
   const isMoving = [...hops, ...waiting].some(({ kind }) => kind === "kubernetes");
   return isMoving || keptKubernetes !== undefined ? undefined : request.kubernetesVersion;
 }
 
 /** A run that finishes a rollback has begun with the system that failed. */
-function withoutRolledBack({ before, progress }: RunState): ClusterSnapshot {
+function withoutRolledBack({
+  before,
+  progress,
+}: Pick<RunState, "before" | "progress">): ClusterSnapshot {
   const nodes = before.nodes.filter(({ name }) => !progress.upgraded.get(name)?.isRolledBack);
   return nodes.length === before.nodes.length ? before : { ...before, nodes };
 }
@@ -310,13 +322,15 @@ const confirmMs = 10_000;
 const rescheduleMs = 5 * 60_000;
 
 /** What is added to a check's timeout, because the run itself may have restarted the check's Prometheus. */
-function graceFor({ monitoring }: FailedCheck, { progress }: RunState): number {
+function graceFor({ monitoring }: FailedCheck, { progress }: Pick<RunState, "progress">): number {
   if (monitoring === "warming-up") return rescheduleMs + warmUpMs;
   return monitoring === "unavailable" && progress.begun.length > 0 ? rescheduleMs : 0;
 }
 
 /** Decides whether a check has failed for too long. A grace period, once granted, lasts for the rest of the wait. */
-function timeoutTracker(run: RunState): (failure: FailedCheck, failingMs: number) => boolean {
+function timeoutTracker(
+  run: Pick<RunState, "progress">,
+): (failure: FailedCheck, failingMs: number) => boolean {
   const granted = new Map<HealthCheck, number>();
   return (failure, failingMs) => {
     const { check, monitoring } = failure;

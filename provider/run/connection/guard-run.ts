@@ -100,7 +100,7 @@ function outageHandlers(run: RunState) {
   return { onOutage, onRecovery };
 }
 
-function lostError(run: RunState, outage: Outage): UpgradeError {
+function lostError(run: Pick<RunState, "inFlight">, outage: Outage): UpgradeError {
   const rebooting = run.inFlight.reboots;
   const values = {
     silence: silences[outage.silence],

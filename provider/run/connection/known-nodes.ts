@@ -1,8 +1,8 @@
 import { controlPlaneOf } from "../../model/snapshot";
-import type { RunState } from "../job/run-state";
+import type { KnownFacts } from "../job/run-state";
 import type { ControlPlaneNode } from "./control-request";
 
-export function describeControlPlane(run: RunState): readonly ControlPlaneNode[] {
+export function describeControlPlane(run: KnownFacts): readonly ControlPlaneNode[] {
   return controlPlaneOf(run.snapshot).map((node) => ({
     name: node.name,
     address: run.addresses.of(node),

@@ -6,7 +6,7 @@ import { type ServiceFacts, unlessPortError } from "../../ports";
 import { openRollbacks } from "../../state/rollbacks";
 import { asWaiting, type Failed, type Wait, type Waiting } from "../../verify/wait-for";
 import { nodesAwaitingRepair } from "../hop/damage";
-import type { RunState } from "../job/run-state";
+import type { KnownFacts, RunState } from "../job/run-state";
 import { isContainerOf, isCrashed } from "./component-containers";
 import { checkApiServer } from "./serving-api-servers";
 
@@ -66,7 +66,7 @@ export function hasFailedOn(
 }
 
 /** The nodes that were changed last. Their number is fixed, so that the load does not grow with the cluster. */
-function suspectNodes(run: RunState): readonly Node[] {
+function suspectNodes(run: KnownFacts): readonly Node[] {
   const unrepaired = nodesAwaitingRepair(run);
   const names = run.progress.begun
     .flatMap((change) => ("node" in change ? change.node : []))

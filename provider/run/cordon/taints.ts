@@ -7,7 +7,7 @@ import { PortError } from "../../ports";
 import { nodesThatRookWouldSkip } from "../../storage/rook-taints";
 import { waitFor } from "../../verify/wait-for";
 import { changeKey, pendingTurns } from "../job/progress";
-import { jobCache, type RunState } from "../job/run-state";
+import { jobCache, type KnownFacts, type RunState } from "../job/run-state";
 
 const removeDeadlineMs = 60_000;
 const intervalMs = 2_000;
@@ -26,11 +26,11 @@ export function withoutOwnTaints(
 }
 
 /** A client that writes a Node's taints from an old copy can restore one that this run has removed. */
-export function observedTaints(run: RunState): readonly string[] {
+export function observedTaints(run: Pick<RunState, "snapshot" | "taints">): readonly string[] {
   return run.taints.areOwned ? taintedNodes(run) : [];
 }
 
-function taintedNodes({ snapshot }: RunState): readonly string[] {
+function taintedNodes({ snapshot }: Pick<RunState, "snapshot">): readonly string[] {
   return snapshot.nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);
 }
 
@@ -66,7 +66,7 @@ export async function taintWaitingNodes(run: RunState): Promise<void> {
 }
 
 /** While workers run in parallel, the plan may predate the end of one. */
-function waitingNodes(run: RunState): readonly UpgradeNode[] {
+function waitingNodes(run: KnownFacts): readonly UpgradeNode[] {
   const { nodes, begun } = run.progress;
   const started = new Set(begun.map(changeKey));
   return [

@@ -152,7 +152,7 @@ function offeringRepair(run: RunState, blocking: BlockingPdb, error: UpgradeErro
 
 /** How long to wait for the PDB to allow a disruption; undefined if it does not delay the node in this phase. */
 function pdbLimit(
-  { request, progress }: RunState,
+  { request, progress }: Pick<RunState, "progress" | "request">,
   { pdb, outlook }: BlockingPdb,
   phase: Phase,
 ): { readonly limitMs: number; readonly setting?: string } | undefined {

@@ -31,7 +31,7 @@ export interface Surge {
 export type SurgeTask = EarlyEviction & Pick<DrainTask, "findFailure">;
 
 /** The pods that unfinished surges have waited for. One that has failed is deleted when its surge ends. */
-export function lastSeenReplacements(run: RunState): readonly PodFacts[] {
+export function lastSeenReplacements(run: Pick<RunState, "inFlight">): readonly PodFacts[] {
   return run.inFlight.replacements;
 }
 
@@ -110,7 +110,7 @@ export async function detachAndAwaitReplacements(
 
 /** A replacement may be as slow as the old pod was. An autoscaler gets `drain.timeoutSeconds` to add a node for it. */
 function deadlineMsOf(
-  { request: { drain } }: RunState,
+  { request: { drain } }: Pick<RunState, "request">,
   { pod, startMs = 0, lacksRoom, isDenied }: Delay,
 ): number {
   const tookMs = (pod.readyChangedAt ?? 0) - (pod.createdAt ?? Infinity);

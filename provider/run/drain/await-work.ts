@@ -6,7 +6,7 @@ import type { Condition, Verdict } from "../../verify/await-conditions";
 import { withRetry } from "../../verify/wait-for";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
-import type { RunState } from "../job/run-state";
+import type { KnownFacts, RunState } from "../job/run-state";
 
 const intervalMs = 10_000;
 
@@ -36,7 +36,7 @@ function workKey({ labels, uid }: PodFacts): string {
  * An owner gets `drain.waitSeconds` once per run. Work that has run for that long since the run first saw it gets no
  * more, so that all pods that never end share one wait.
  */
-function remainingMs(run: RunState, { pod, owner }: RunningWork): number {
+function remainingMs(run: KnownFacts, { pod, owner }: RunningWork): number {
   return run.request.drain.waitMs - run.waits.spentMs(workKey(pod), owner, run.ports.clock.now());
 }
 

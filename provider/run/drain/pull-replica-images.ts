@@ -1,14 +1,13 @@
+import { providedBy } from "../../disruption/shared-services";
+import { missingImageCause, type StartObstacle } from "../../disruption/startup/start-obstacles";
+import { findOwnObstacle, isServingReplica } from "../../disruption/surge/plan-surge";
+import { readDeployments } from "../../disruption/surge/read-deployments";
 import { isSelected } from "../../model/kubernetes-objects";
+import type { UpgradeNode } from "../../model/plan";
 import { listed } from "../../model/text";
 import { type CommandResult, PortError, unlessPortError } from "../../ports";
-import type { SchedulingFacts } from "../../ports/scheduling";
-import { pendingTurns } from "../job/progress";
-import { jobCache, type RunState } from "../job/run-state";
-import { describeOutcome } from "../connection/talosctl-command";
-import { liveScheduler, namespacesOf } from "./assess";
 import type { PlacedPodFacts } from "../../ports/inspection";
-import { missingImageCause, type StartObstacle } from "../../disruption/startup/start-obstacles";
-import { refuseObstacles } from "../workloads/pods-can-restart";
+import type { SchedulingFacts } from "../../ports/scheduling";
 import { isImageNotFound } from "../../workloads/failing-pods";
 import { isServing, type PodFacts } from "../../workloads/pod";
 import {
@@ -17,19 +16,20 @@ import {
   workloadOf,
   type WorkloadRef,
 } from "../../workloads/workload";
-import { findOwnObstacle, isServingReplica } from "../../disruption/surge/plan-surge";
-import { readDeployments } from "../../disruption/surge/read-deployments";
-import { providedBy } from "../../disruption/shared-services";
+import { describeOutcome } from "../connection/talosctl-command";
+import { NodePulls, type Pull, type PullFailure } from "../images/node-pulls";
+import { maxPullsPerNode, pullLimit } from "../images/pull-limit";
 import {
   isPermanentPullFailure,
   pause,
   pullRetryDelaysMs,
   unconditionalRetries,
 } from "../images/retry-pull";
-import { NodePulls, type Pull, type PullFailure } from "../images/node-pulls";
-import { maxPullsPerNode, pullLimit } from "../images/pull-limit";
+import { pendingTurns } from "../job/progress";
+import { jobCache, type KnownFacts, type RunState } from "../job/run-state";
+import { refuseObstacles } from "../workloads/pods-can-restart";
+import { liveScheduler, namespacesOf } from "./assess";
 import { findLastReplicas } from "./last-replicas";
-import type { UpgradeNode } from "../../model/plan";
 
 /** The scheduler prefers a node that has the image, but may still choose another. Each further node costs a download. */
 const maxNodesPerPod = 3;
@@ -225,7 +225,7 @@ async function pullsForNextNodes(run: RunState, rebooted: string): Promise<reado
 }
 
 /** The order of the control-plane nodes is not known yet. */
-function nextNodes(run: RunState, rebooted: string): readonly string[] {
+function nextNodes(run: KnownFacts, rebooted: string): readonly string[] {
   const waiting = (kind: UpgradeNode["kind"]): readonly string[] =>
     pendingTurns(run, kind).flatMap(({ node }) =>
       node === rebooted || run.progress.nodes.inFlight.has(node) ? [] : node,
@@ -234,7 +234,10 @@ function nextNodes(run: RunState, rebooted: string): readonly string[] {
   return controlPlane.length > 0 ? controlPlane : waiting("upgrade-worker").slice(0, 1);
 }
 
-function untriedPulls(run: RunState, needed: readonly NeededImage[]): readonly Pull[] {
+function untriedPulls(
+  run: Pick<RunState, "progress">,
+  needed: readonly NeededImage[],
+): readonly Pull[] {
   return needed.flatMap(({ pulls }) => pulls).filter((pull) => !nodePulls(run).wasTried(pull));
 }
 
@@ -279,7 +282,7 @@ interface LastReplicas {
 }
 
 function choosePulls(
-  run: RunState,
+  run: KnownFacts,
   { node, workloads, facts, rebooted }: LastReplicas,
 ): readonly NeededImage[] {
   const { schedulableNodes } = liveScheduler({ ...facts, addOns: run.request.addOns });
@@ -312,7 +315,10 @@ function choosePulls(
     });
 }
 
-function failureOf(run: RunState, pull: Omit<Pull, "address">): PullFailure | undefined {
+function failureOf(
+  run: Pick<RunState, "progress">,
+  pull: Omit<Pull, "address">,
+): PullFailure | undefined {
   return nodePulls(run).failureOf(pull);
 }
 

@@ -11,7 +11,7 @@ import { watched } from "../../ports/requests";
 import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
 import type { PodFacts } from "../../workloads/pod";
 import { withoutExclusion } from "../cordon/cordon";
-import { jobCache, type RunState } from "../job/run-state";
+import { jobCache, type KnownFacts, type RunState } from "../job/run-state";
 
 // Kubernetes does not report when a load balancer has applied a change, so these are fixed times.
 /** From the label until the eviction of a pod that gets traffic only through this node. */
@@ -144,7 +144,7 @@ async function reconcile(withdrawal: Withdrawal): Promise<void> {
 }
 
 /** The previous node may have returned to the load balancers a moment ago. */
-function isWarm(run: RunState, { name, bootId }: KubernetesNodeFacts): boolean {
+function isWarm(run: KnownFacts, { name, bootId }: KubernetesNodeFacts): boolean {
   const wasOut =
     run.progress.upgraded.has(name) ||
     run.before.nodes.some((node) => node.name === name && node.cordonState !== undefined);

@@ -174,7 +174,11 @@ async function checkOnce(
 }
 
 /** Why no control-plane node may go down now; empty if one may. `allow` can permit a loss of quorum. */
-function obstaclesTo(run: RunState, seen: ObservedEtcd, node: string): readonly Obstacle[] {
+function obstaclesTo(
+  run: Pick<RunState, "direction" | "planned" | "request">,
+  seen: ObservedEtcd,
+  node: string,
+): readonly Obstacle[] {
   const allowsDowntime = run.request.allow.includes("control-plane-downtime");
   const failed = failedMember(run, node);
   if (failed !== undefined) return obstaclesToRollback(seen, failed, { allowsDowntime });
@@ -183,7 +187,7 @@ function obstaclesTo(run: RunState, seen: ObservedEtcd, node: string): readonly 
 
 /** The member that need not be healthy while this node goes down: its own, if its change may have broken it. */
 function failedMember(
-  { direction, planned }: RunState,
+  { direction, planned }: Pick<RunState, "direction" | "planned">,
   node: string | undefined,
 ): string | undefined {
   if (direction.kind === "revert") return direction.node;

@@ -58,7 +58,7 @@ export function isTestable(
 
 /** What it shows that something works after a revert. Unless the system itself has failed, once may be a coincidence. */
 export function recoveryAfterRevert(
-  { hopRecord: { current: hop } }: RunState,
+  { hopRecord: { current: hop } }: Pick<RunState, "hopRecord">,
   regression: ObservedRegression,
 ): "works" | "recovers-late" {
   const isRepeated = hop?.kind === "kubernetes" ? hop.kubernetes?.wasRetried : hop?.wasCleared;

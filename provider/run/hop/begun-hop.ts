@@ -37,7 +37,7 @@ import { wayBackFields } from "../../state/way-back";
 import { recentMs } from "../../workloads/past-failures";
 import { clusterNow } from "../job/cluster-time";
 import { pendingHop } from "../job/progress";
-import type { RunState } from "../job/run-state";
+import type { KnownFacts, RunState } from "../job/run-state";
 import { isStop } from "../job/stopping";
 import { hopPolicy, pendingRepair, repairFacts } from "./hop-policy";
 
@@ -123,7 +123,7 @@ function isOfOneNode(change: UpgradeKubernetes | UpgradeNode): change is Upgrade
 }
 
 function kubernetesAfter(
-  run: RunState,
+  run: KnownFacts,
   change: UpgradeKubernetes | UpgradeNode,
   repair: Repair | undefined,
 ): KubernetesChange | undefined {
@@ -162,7 +162,7 @@ function followedKubernetes(
 }
 
 function soakAfter(
-  { request }: RunState,
+  { request }: Pick<RunState, "request">,
   change: UpgradeKubernetes | UpgradeNode,
   same: BegunHop | undefined,
 ): BegunHop["soak"] {
@@ -170,7 +170,10 @@ function soakAfter(
   return request.soakMs > 0 ? { node: change.node } : undefined;
 }
 
-function patchedNode({ snapshot, hopRecord }: RunState, change: NodePatch): ChangedNode {
+function patchedNode(
+  { snapshot, hopRecord }: Pick<RunState, "hopRecord" | "snapshot">,
+  change: NodePatch,
+): ChangedNode {
   const { node, kind, part } = change;
   const { systemUuid, nodeId } = snapshot.nodes.find(({ name }) => name === node) ?? {};
   // After an interrupted patch, or the first pass of a minor, only the record still has the previous tags.
@@ -191,7 +194,7 @@ function patchedNode({ snapshot, hopRecord }: RunState, change: NodePatch): Chan
   };
 }
 
-function changedNode(run: RunState, change: UpgradeNode): ChangedNode {
+function changedNode(run: KnownFacts, change: UpgradeNode): ChangedNode {
   if (isPatch(change)) return patchedNode(run, change);
   const { snapshot, request } = run;
   const { backup, nodeBaselines } = run.progress;
@@ -379,7 +382,10 @@ export async function recordFailure(
 }
 
 /** What has replaced an earlier staged configuration during the run may be the correction, so it is left out. */
-function newlyStagedDigests({ before, snapshot }: RunState): readonly string[] {
+function newlyStagedDigests({
+  before,
+  snapshot,
+}: Pick<RunState, "before" | "snapshot">): readonly string[] {
   const hadStaged = new Set(before.nodes.filter(({ staged }) => staged).map(({ name }) => name));
   return stagedDigests({ nodes: snapshot.nodes.filter(({ name }) => !hadStaged.has(name)) });
 }
@@ -394,7 +400,7 @@ async function failingChecks(
 }
 
 function checkIds(
-  { request: { healthChecks } }: RunState,
+  { request: { healthChecks } }: Pick<RunState, "request">,
   checks: readonly HealthCheck[],
 ): readonly string[] {
   return checks.map((check) => checkId(healthChecks.map(nameOfCheck), healthChecks.indexOf(check)));

@@ -9,10 +9,10 @@ import { type ChangedNode, ifSameHop, type Verified } from "../../model/unresolv
 import { isOlder } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { isRollback } from "../../state/repair";
+import { pendingHop, pendingNodeNames } from "../job/progress";
+import { isReverting, isRolledBack, type KnownFacts, type RunState } from "../job/run-state";
 import { continuedHop } from "./begun-hop";
 import { hopPolicy, isBrokenVersion } from "./hop-policy";
-import { pendingHop, pendingNodeNames } from "../job/progress";
-import { isReverting, isRolledBack, type RunState } from "../job/run-state";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
@@ -23,7 +23,7 @@ export interface ObservedNode extends ChangedNode {
 export type HopStage = "under-way" | "ending";
 
 /** The nodes that stay under observation until their hop ends, also in a repair: the next release may be bad too. */
-export function observedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
+export function observedNodes(run: KnownFacts, stage: HopStage): readonly ObservedNode[] {
   const { hopRecord, progress, snapshot } = run;
   // The plan has no hop left while the last of several parallel workers is verified.
   const current = continuedHop(run) ?? ifSameHop(hopRecord.current, run.plannedHop);
@@ -47,7 +47,7 @@ export function observedNodes(run: RunState, stage: HopStage): readonly Observed
  * The subjects of earlier regressions, while a repair has yet to reach a node on which one of them fails. They may depend
  * on each other, like the members of a quorum.
  */
-export function awaitingRepair(run: RunState): ReadonlySet<string> {
+export function awaitingRepair(run: KnownFacts): ReadonlySet<string> {
   const excused = hopPolicy(run).excused?.regressions ?? [];
   const regressions =
     run.unresolved.hopAtStart?.regressions?.filter(({ subject }) => excused.includes(subject)) ??
@@ -65,7 +65,7 @@ export function awaitingRepair(run: RunState): ReadonlySet<string> {
 }
 
 /** Whether the pods of all nodes are observed: once the control plane has changed, no node is unchanged. */
-export function isClusterObserved(run: RunState): boolean {
+export function isClusterObserved(run: KnownFacts): boolean {
   const hop = run.hopRecord.current;
   if (hop?.kind !== "kubernetes" || clusterWideChange(hop) === undefined) return false;
   if (hopPolicy(run).excused === undefined) return true;
@@ -74,7 +74,7 @@ export function isClusterObserved(run: RunState): boolean {
 }
 
 /** The parallel workers whose change has begun, and that are not under observation yet. */
-export function changingNodes(run: RunState): readonly string[] {
+export function changingNodes(run: Pick<RunState, "hopRecord" | "progress">): readonly string[] {
   const hop = run.hopRecord.current;
   const { nodes, upgraded } = run.progress;
   // A node is back in service a while before its observation starts.
@@ -94,7 +94,7 @@ export function isDowngraded(
 }
 
 /** Whether the node will be observed while another one is drained, so that a fault which shows later still stops the hop. */
-export function staysObserved(run: RunState, node: string): boolean {
+export function staysObserved(run: KnownFacts, node: string): boolean {
   const hop = run.hopRecord.current;
   if (hop === undefined || hop.isRepair || isReverting(run)) return false;
   const isChanged = hop.nodes.some((each) => each.node === node && each.before !== undefined);
@@ -124,13 +124,17 @@ export function runsChange(
   return isRunningOn(partsOf(run, changed), live);
 }
 
-export function nodesWithChange(run: RunState): ReadonlySet<string> {
+export function nodesWithChange(
+  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+): ReadonlySet<string> {
   const changed = run.hopRecord.current?.nodes.filter((each) => runsChange(run, each));
   return new Set(changed?.map(({ node }) => node));
 }
 
 /** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
-export function unobservedNodes(run: RunState): readonly string[] {
+export function unobservedNodes(
+  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+): readonly string[] {
   const hop = run.hopRecord.current;
   const { nodes, upgraded } = run.progress;
   return (hop?.nodes ?? [])
@@ -140,7 +144,7 @@ export function unobservedNodes(run: RunState): readonly string[] {
 }
 
 /** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */
-export function unchangedNodes(run: RunState): readonly string[] {
+export function unchangedNodes(run: KnownFacts): readonly string[] {
   const hop = run.hopRecord.current;
   const begun = new Set(hop?.nodes.map(({ node }) => node));
   const pending = pendingNames(run);
@@ -154,12 +158,12 @@ export function unchangedNodes(run: RunState): readonly string[] {
   return run.snapshot.nodes.filter(isUnchanged).map(({ name }) => name);
 }
 
-function pendingNames(run: RunState): ReadonlySet<string> {
+function pendingNames(run: KnownFacts): ReadonlySet<string> {
   return continuedHop(run) === undefined ? new Set() : pendingNodeNames(run);
 }
 
 /** Such as `Talos 1.13.4`. */
-export function describeChange(run: RunState, changed: ChangedNode): string {
+export function describeChange(run: Pick<RunState, "hopRecord">, changed: ChangedNode): string {
   return describeParts(partsOf(run, changed));
 }
 
@@ -169,7 +173,7 @@ function partsOf({ hopRecord }: Pick<RunState, "hopRecord">, changed: ChangedNod
 }
 
 /** The nodes that run what the current hop installs, whether or not a run has recorded that. None is a control. */
-export function nodesRunningChange(run: RunState): ReadonlySet<string> {
+export function nodesRunningChange(run: KnownFacts): ReadonlySet<string> {
   const recordedHop = run.hopRecord.current;
   const next = pendingHop(run.planned.plan);
   const hop = recordedHop ?? (next && describePending(next));

@@ -4,13 +4,13 @@ import type { Node } from "../../model/node";
 import type { Hop } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { findDamage } from "../../state/damage";
-import type { RunState } from "../job/run-state";
+import type { KnownFacts } from "../job/run-state";
 import { continuedHop } from "./begun-hop";
 import { hopPolicy, pendingRepair } from "./hop-policy";
 
 /** What the run has yet to repair. Undefined unless its next hop is a repair. */
 export function pendingDamage(
-  run: RunState,
+  run: KnownFacts,
   now: ClusterSnapshot = run.snapshot,
 ): Damage | undefined {
   const failed = hopPolicy(run).excused?.nodes ?? [];
@@ -22,7 +22,7 @@ export function pendingDamage(
  * The nodes that still run what a repair replaces. A failure on one of them is no new fault. Until the control plane and the
  * add-ons are replaced, that applies to every node.
  */
-export function nodesAwaitingRepair(run: RunState): ReadonlySet<string> {
+export function nodesAwaitingRepair(run: KnownFacts): ReadonlySet<string> {
   const { progress, snapshot } = run;
   // The snapshot predates the turn of a node in flight.
   const nodes = snapshot.nodes.map((node) => {
@@ -43,7 +43,7 @@ export function nodesAwaitingRepair(run: RunState): ReadonlySet<string> {
 }
 
 function damageOf(
-  run: RunState,
+  run: KnownFacts,
   facts: { readonly nodes: readonly Node[]; readonly before: readonly Node[] },
 ): Damage | undefined {
   const { planned, progress } = run;

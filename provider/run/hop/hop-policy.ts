@@ -2,7 +2,7 @@ import { isHealthyNode } from "../../model/damage";
 import { type EarlierFailures, ifSameHop } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { findRepair, type Repair, type RepairFacts } from "../../state/repair";
-import type { RunState } from "../job/run-state";
+import type { KnownFacts, RunState } from "../job/run-state";
 
 /** How a hop treats what is broken already. Whatever works when it begins is checked in any hop. */
 export interface HopPolicy {
@@ -33,7 +33,7 @@ function repairPolicy(excused: EarlierFailures): HopPolicy {
 }
 
 /** The policy of the next hop. Once a repair has made its last change, that is the ordinary one, which requires everything. */
-export function hopPolicy(run: RunState): HopPolicy {
+export function hopPolicy(run: KnownFacts): HopPolicy {
   const repair = pendingRepair(run);
   if (repair === undefined) return ordinaryPolicy;
   if (repair.continues === undefined) return repairPolicy(earlierFailures(run));
@@ -47,16 +47,22 @@ export function hopPolicy(run: RunState): HopPolicy {
 }
 
 /** Undefined unless the next hop is a repair. */
-export function pendingRepair(run: RunState): Repair | undefined {
+export function pendingRepair(
+  run: Pick<RunState, "hopRecord" | "planned" | "unresolved">,
+): Repair | undefined {
   return findRepair(repairFacts(run));
 }
 
-export function repairFacts({ planned, hopRecord, unresolved }: RunState): RepairFacts {
+export function repairFacts({
+  planned,
+  hopRecord,
+  unresolved,
+}: Pick<RunState, "hopRecord" | "planned" | "unresolved">): RepairFacts {
   return { hops: planned.plan.hops, last: hopRecord.current, unresolved };
 }
 
 /** The repair's first job decides. A later one would also excuse what the repair itself has broken. */
-function earlierFailures(run: RunState): EarlierFailures {
+function earlierFailures(run: KnownFacts): EarlierFailures {
   const { planned, hopRecord, progress, before, unresolved, plannedHop } = run;
   const [next] = planned.plan.hops;
   // A Kubernetes hop is verified when it has left the plan already.

@@ -1,13 +1,13 @@
 import { fieldsOf } from "../../model/fields";
 import { timeOfDay, unlessPortError } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
-import type { RunState } from "./run-state";
+import type { KnownFacts, RunState } from "./run-state";
 
 /** A kubelet renews its Lease every 10 s. The rest is for a slow write, and for clocks that are almost right. */
 const maxRenewalAgeMs = 15_000;
 const maxAheadMs = 2_000;
 
-type Timed = Pick<RunState, "ports" | "progress">;
+type Timed = Pick<KnownFacts, "ports" | "progress">;
 
 /** The time of day in the cluster. Compare its timestamps only with this, since this machine's clock may be wrong. */
 export function clusterNow(run: Timed): number {

@@ -1,4 +1,6 @@
 import { UpgradeError } from "../../errors/upgrade-error";
+import { kubeletPatches } from "../../model/changes/node-patches";
+import type { NodePatch } from "../../model/changes/parts";
 import type {
   Hop,
   PendingChange,
@@ -8,10 +10,8 @@ import type {
   UpgradeNode,
 } from "../../model/plan";
 import { refusalError } from "../../plan/refusal";
-import type { RunState } from "./run-state";
-import type { NodePatch } from "../../model/changes/parts";
-import { kubeletPatches } from "../../model/changes/node-patches";
 import { inGroups } from "../../plan/requested";
+import type { KnownFacts, RunState } from "./run-state";
 
 type RunOfHop = Pick<RunState, "planned" | "plannedHop">;
 
@@ -31,7 +31,7 @@ export function pendingNodes(run: RunOfHop, kind: UpgradeNode["kind"]): readonly
 }
 
 /** The kubelets that the current hop has yet to change, in the order of their groups. */
-export function pendingKubelets(run: RunState): readonly NodePatch[] {
+export function pendingKubelets(run: KnownFacts): readonly NodePatch[] {
   const change = pendingKubernetes(run);
   if (change === undefined) return [];
   const { snapshot, request } = run;
@@ -40,13 +40,15 @@ export function pendingKubelets(run: RunState): readonly NodePatch[] {
 }
 
 /** Like `pendingNodes`, and in a Kubernetes hop its pending kubelets. */
-export function pendingTurns(run: RunState, kind: UpgradeNode["kind"]): readonly UpgradeNode[] {
+export function pendingTurns(run: KnownFacts, kind: UpgradeNode["kind"]): readonly UpgradeNode[] {
   const kubelets = pendingKubelets(run).filter((change) => change.kind === kind);
   return [...pendingNodes(run, kind), ...kubelets];
 }
 
 /** The nodes that the next hop has yet to change. */
-export function pendingNodeNames(run: RunState): ReadonlySet<string> {
+export function pendingNodeNames(
+  run: Pick<RunState, "planned" | "request" | "snapshot">,
+): ReadonlySet<string> {
   const turns = (pendingHop(run.planned.plan)?.changes ?? []).flatMap(
     (change): readonly UpgradeNode[] =>
       change.kind === "upgrade-kubernetes" ? kubeletPatches(change.to, run) : [change],
@@ -105,7 +107,7 @@ export function changeKey(change: PendingChange): string {
 
 /** A contained node is empty already, and the other nodes' drains need its capacity. Nodes with a failed change follow. */
 export function containedFirst(
-  run: RunState,
+  run: Pick<RunState, "progress" | "unresolved">,
   changes: readonly UpgradeNode[],
 ): readonly UpgradeNode[] {
   const rank = (change: UpgradeNode): number => {

@@ -222,6 +222,27 @@ export interface RunState extends UpgradeRun, Owners {
   readonly watch?: KubernetesWatch | undefined;
 }
 
+/**
+ * What a job knows, and its clock, without the means to read or change the cluster. A function that decides takes this if it
+ * needs more than a few owners, so that a test can build its input from values.
+ */
+export interface KnownFacts
+  extends
+    Owners,
+    Pick<
+      RunState,
+      | "request"
+      | "unresolved"
+      | "before"
+      | "snapshot"
+      | "planned"
+      | "plannedHop"
+      | "progress"
+      | "direction"
+    > {
+  readonly ports: Pick<Ports, "clock">;
+}
+
 export function isReverting({ direction }: Pick<RunState, "direction">): boolean {
   return direction.kind === "revert";
 }
@@ -322,7 +343,7 @@ export function requireBackup({ progress }: RunState): void {
 }
 
 /** Returns a healthy control-plane node to send requests to. Throws UpgradeError NO_HEALTHY_CONTROL_PLANE. */
-export function requireControlPlaneNode(run: RunState): Node {
+export function requireControlPlaneNode(run: Pick<RunState, "snapshot">): Node {
   const node = run.snapshot.nodes.find(
     ({ role, stage, kubernetesReady }) =>
       role === "controlplane" && stage === "running" && kubernetesReady,

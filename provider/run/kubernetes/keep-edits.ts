@@ -107,7 +107,10 @@ export async function checkManifests(run: RunState): Promise<void> {
   await announceManifests(run, pairs);
 }
 
-function keepableEdits(run: RunState, pairs: readonly ManifestPair[]): readonly EditedObject[] {
+function keepableEdits(
+  run: Pick<RunState, "request" | "snapshot">,
+  pairs: readonly ManifestPair[],
+): readonly EditedObject[] {
   const isServerSide = appliesServerSide(run.snapshot.nodes);
   const edited = decideEdits(pairs, run.request, { isServerSide });
   for (const object of edited)
@@ -185,7 +188,11 @@ async function restoreObject(
   run.ports.reporter.info(`Restored the edits of ${name}: ${describeEdits(lost)}`);
 }
 
-function atRiskError({ request }: RunState, object: ObjectReference, reason: string): UpgradeError {
+function atRiskError(
+  { request }: Pick<RunState, "request">,
+  object: ObjectReference,
+  reason: string,
+): UpgradeError {
   const accept = commandToAllow(request, [resetEntry(object)]);
   return new UpgradeError("MANIFEST_EDITS_AT_RISK", { values: { reason, accept } });
 }

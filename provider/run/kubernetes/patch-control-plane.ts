@@ -86,7 +86,7 @@ function pullsOf({ node, change }: Turn): readonly ImagePull[] {
   }));
 }
 
-function firstSteadyMsOf({ snapshot }: RunState, version: Version): number {
+function firstSteadyMsOf({ snapshot }: Pick<RunState, "snapshot">, version: Version): number {
   const isNewMinor = apiServerVersionsOf(snapshot).every(
     (each) => minorDistance(each, version) > 0,
   );

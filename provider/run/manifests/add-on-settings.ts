@@ -72,7 +72,10 @@ export async function findChangedSettings(
   return changed;
 }
 
-function settingsInMemory(run: RunState, { before }: WorkloadRollout): readonly SavedObject[] {
+function settingsInMemory(
+  run: Pick<RunState, "progress">,
+  { before }: WorkloadRollout,
+): readonly SavedObject[] {
   if (before === undefined) return [];
   const { digest } = before;
   return (findSavedAddOn(run, digest)?.configMaps ?? []).map((configMap) => ({

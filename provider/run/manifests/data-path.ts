@@ -1,24 +1,24 @@
+import type { UpgradeError } from "../../errors/upgrade-error";
 import { isKubeProxy } from "../../model/changes/kubernetes-change";
 import { groupBy } from "../../model/text";
-import { type Probe, summarizeProbes, requireAnswer } from "../../verify/pod-network";
-import { withRetry, waitFor } from "../../verify/wait-for";
+import type { DataPathBaseline } from "../../model/unresolved";
+import { unlessPortError } from "../../ports";
+import { type Probe, requireAnswer, summarizeProbes } from "../../verify/pod-network";
+import { waitFor, withRetry } from "../../verify/wait-for";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
-import { hasChangedKubernetes } from "../hop/begun-hop";
-import { probeAcrossNodes } from "../observation/network-paths";
-import { describeProbe, isLossAllowed } from "../observation/node-losses";
-import type { RunState } from "../job/run-state";
-import { readUnsyncedFamilies } from "./proxy-sync";
-import { newestPods } from "./rollout-status";
-import type { DataPathBaseline } from "../../model/unresolved";
-import type { UpgradeError } from "../../errors/upgrade-error";
-import { unlessPortError } from "../../ports";
+import { overruleCommand } from "../allow/overruling";
 import { checksFailedError } from "../checks/checks";
 import { concludeRegression } from "../failure/regressions";
-import { overruleCommand } from "../allow/overruling";
-import { measureHealthPort, hasLostHealthPort } from "./proxy-health-port";
-import { hopPolicy } from "../hop/hop-policy";
+import { hasChangedKubernetes } from "../hop/begun-hop";
 import { nodesAwaitingRepair } from "../hop/damage";
+import { hopPolicy } from "../hop/hop-policy";
+import type { KnownFacts, RunState } from "../job/run-state";
+import { probeAcrossNodes } from "../observation/network-paths";
+import { describeProbe, isLossAllowed } from "../observation/node-losses";
+import { hasLostHealthPort, measureHealthPort } from "./proxy-health-port";
+import { readUnsyncedFamilies } from "./proxy-sync";
+import { newestPods } from "./rollout-status";
 
 /**
  * Measures how kube-proxy and the pod network work before a Kubernetes hop.
@@ -74,7 +74,7 @@ export async function findNetworkFailure(
 }
 
 /** What must work now. In a repair, that is what worked when it began, and only its end requires the rest. */
-function expectedPaths(run: RunState): Pick<DataPathBaseline, "workloads" | "isolatedNodes"> {
+function expectedPaths(run: KnownFacts): Pick<DataPathBaseline, "workloads" | "isolatedNodes"> {
   const { excused } = hopPolicy(run);
   const baseline = (excused ?? run.hopRecord.current?.kubernetes)?.dataPath;
   const { workloads = [], isolatedNodes = [], reachedNodes = [] } = baseline ?? {};

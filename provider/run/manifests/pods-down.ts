@@ -1,9 +1,9 @@
-import type { RunState } from "../job/run-state";
+import { lastRunMsOf, type PodFacts } from "../../workloads/pod";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
+import type { KnownFacts, RunState } from "../job/run-state";
 import { requirePodsHealthy } from "../observation/detect-regressions";
-import { type PodFacts, lastRunMsOf } from "../../workloads/pod";
 import { usualStartMs } from "../observation/pod-faults";
 import { workingMs } from "../observation/pod-history";
-import { minSteadyMs } from "../../workloads/pod-symptoms";
 
 /**
  * The check between two changes of the whole cluster. Operators exit whenever they lose their API server, so whether they
@@ -14,7 +14,7 @@ export function requireNoPodDown(run: RunState): Promise<void> {
 }
 
 /** A container that exits soon after each start is ready in between. */
-function isDownNow(run: RunState, pod: PodFacts): boolean {
+function isDownNow(run: KnownFacts, pod: PodFacts): boolean {
   const lastRunMs = lastRunMsOf(pod);
   return !pod.ready || (lastRunMs <= usualStartMs && workingMs(run, pod) < lastRunMs + minSteadyMs);
 }

@@ -1,50 +1,50 @@
 import { readLoadBalancers, targetRole } from "../../disruption/load-balancers";
 import { isLossAccepted } from "../../disruption/startup/exemptions";
+import { UpgradeError } from "../../errors/upgrade-error";
 import {
   isKubeProxy,
-  kubeProxyWorkload,
   isSameWorkload,
+  kubeProxyWorkload,
 } from "../../model/changes/kubernetes-change";
 import type { Fields } from "../../model/fields";
 import type { UpgradeKubernetes } from "../../model/plan";
 import { isOlder } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { watched } from "../../ports/requests";
+import { differences } from "../../preflight/manifest-differences";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { isActive, type PodFacts } from "../../workloads/pod";
-import { templateOf, revisionOf, hasImageVersion } from "../../workloads/templates";
+import { minSteadyMs } from "../../workloads/pod-symptoms";
+import { hasImageVersion, revisionOf, templateOf } from "../../workloads/templates";
 import { workloadOf } from "../../workloads/workload";
+import { requireChecksOfChange } from "../checks/checks";
+import { hopPolicy } from "../hop/hop-policy";
+import type { KnownFacts, RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
 import { whyPatchStays } from "../kubernetes/patch-images";
 import { workingMs } from "../observation/pod-history";
-import { minSteadyMs } from "../../workloads/pod-symptoms";
-import type { RunState } from "../job/run-state";
+import { pauseNote } from "./paused-rollout";
+import { requireNoPodDown } from "./pods-down";
+import { probeHealthPort } from "./proxy-health-port";
+import { expectsHealthPort } from "./proxy-sync";
 import { noteRollouts, readObject, recordedRollouts } from "./record-rollouts";
 import { resumeKubeProxy } from "./restore-add-ons";
+import { hasSettled, isUnobserved } from "./rollout-status";
+import {
+  findPausedProxy,
+  pauseWithNewTemplate,
+  type TrialTemplate,
+  undoUnfinishedTrial,
+} from "./trial-template";
 import {
   concludeRollout,
   describeFailure,
+  explainTimeout,
   lastingFailureFinder,
   observeRollouts,
-  type RolloutFailure,
   requireRollouts,
-  explainTimeout,
+  type RolloutFailure,
 } from "./verify-rollouts";
-import { abortError } from "../job/stopping";
-import { isUnobserved, hasSettled } from "./rollout-status";
-import { UpgradeError } from "../../errors/upgrade-error";
-import {
-  type TrialTemplate,
-  undoUnfinishedTrial,
-  findPausedProxy,
-  pauseWithNewTemplate,
-} from "./trial-template";
-import { differences } from "../../preflight/manifest-differences";
-import { probeHealthPort } from "./proxy-health-port";
-import { pauseNote } from "./paused-rollout";
-import { requireNoPodDown } from "./pods-down";
-import { requireChecksOfChange } from "../checks/checks";
-import { hopPolicy } from "../hop/hop-policy";
-import { expectsHealthPort } from "./proxy-sync";
 
 /** For a crash loop to show, and to last. */
 const minDeadlineMs = 180_000;
@@ -132,7 +132,7 @@ async function findFailure(run: RunState, node: string): Promise<RolloutFailure 
  * Without a rollback, a failure leaves the DaemonSet paused, and `kubectl rollout undo` replaces no pod. A repair has no way
  * back in any case, so the trial is all that protects a kube-proxy that works.
  */
-function needsTrial(run: RunState, { from, to }: UpgradeKubernetes): boolean {
+function needsTrial(run: KnownFacts, { from, to }: UpgradeKubernetes): boolean {
   if (!run.request.rollbackOnFailure || !isOlder(from, to)) return false;
   const rollout = recordedRollouts(run).find(isKubeProxy);
   if (!rollout?.isOfTalos) return false;
@@ -228,7 +228,10 @@ async function removePod(run: RunState, pod: PodFacts): Promise<ReplacedPod> {
 }
 
 /** A pod of someone else's template says nothing about the new version. */
-function findOverwrite({ hopRecord }: RunState, daemonSet: Fields): UpgradeError | undefined {
+function findOverwrite(
+  { hopRecord }: Pick<RunState, "hopRecord">,
+  daemonSet: Fields,
+): UpgradeError | undefined {
   const { from = "", to = "" } = hopRecord.current?.kubernetes ?? {};
   if (hasImageVersion(revisionOf(templateOf(daemonSet)), to)) return undefined;
   const outcome = "someone else has changed the DaemonSet kube-proxy during its trial";

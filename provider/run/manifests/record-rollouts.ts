@@ -10,11 +10,16 @@ import { mountedConfigMaps, revisionOf, templateOf } from "../../workloads/templ
 import type { WorkloadRef } from "../../workloads/workload";
 import type { RunState, SavedAddOn } from "../job/run-state";
 
-export function findSavedAddOn(run: RunState, digest: string): SavedAddOn | undefined {
+export function findSavedAddOn(
+  run: Pick<RunState, "progress">,
+  digest: string,
+): SavedAddOn | undefined {
   return run.progress.savedAddOns.get(digest);
 }
 
-export function recordedRollouts({ hopRecord }: RunState): readonly WorkloadRollout[] {
+export function recordedRollouts({
+  hopRecord,
+}: Pick<RunState, "hopRecord">): readonly WorkloadRollout[] {
   return hopRecord.current?.kubernetes?.rollouts ?? [];
 }
 

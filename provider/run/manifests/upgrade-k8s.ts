@@ -87,7 +87,7 @@ export function startUpgradeK8s(
 }
 
 function commandFor(
-  run: RunState,
+  run: Pick<RunState, "snapshot">,
   { from, to, prune }: UpgradeKubernetes,
 ): UpgradeKubernetesCommand {
   return {
@@ -101,14 +101,14 @@ function commandFor(
 }
 
 /** talosctl accepts one minor at most. A pod that is further behind only catches up with the API servers. */
-function startVersion(run: RunState, to: Version): Version | undefined {
+function startVersion(run: Pick<RunState, "snapshot">, to: Version): Version | undefined {
   const lowest = lowestOfPods(run);
   if (lowest === undefined || minorDistance(lowest, to) <= 1) return lowest;
   return highestVersion(apiServerVersionsOf(run.snapshot));
 }
 
 /** Ignores kubelets, as talosctl does: an upgrade interrupted at the kubelets resumes from the components' version. */
-function lowestOfPods({ snapshot }: RunState): Version | undefined {
+function lowestOfPods({ snapshot }: Pick<RunState, "snapshot">): Version | undefined {
   const components = snapshot.nodes.flatMap((node) => node.components);
   return lowestVersion([...components, ...snapshot.kubeProxy].map(({ version }) => version));
 }

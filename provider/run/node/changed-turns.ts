@@ -7,7 +7,10 @@ import type { RunState } from "../job/run-state";
 import type { NodeTurn } from "./node-turn";
 import { resumedTurn } from "./resumed-turn";
 
-export function outcomeOf(run: RunState, node: string): TurnOutcome | undefined {
+export function outcomeOf(
+  run: Pick<RunState, "hopRecord" | "turns">,
+  node: string,
+): TurnOutcome | undefined {
   return run.turns.find(node, run.hopRecord.current)?.outcome;
 }
 

@@ -72,7 +72,9 @@ export async function hasFailingPinnedPod(run: RunState, node: string): Promise<
 }
 
 /** For the error of a run: which failed nodes are out of service, and which are not. */
-export function containmentAdvice(run: RunState): Message | undefined {
+export function containmentAdvice(
+  run: Pick<RunState, "progress" | "snapshot" | "summary">,
+): Message | undefined {
   // Someone may have uncordoned a node in the meantime.
   const uncordoned = run.snapshot.nodes.filter(({ unschedulable }) => !unschedulable);
   const contained = [...run.progress.nodes.outOfService].filter(

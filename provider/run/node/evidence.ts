@@ -38,7 +38,7 @@ export async function saveEvidence(run: RunState, node: string): Promise<void> {
 }
 
 /** Appends the commands that show what this run has saved. */
-export function withEvidence(run: RunState, error: UpgradeError): UpgradeError {
+export function withEvidence(run: Pick<RunState, "summary">, error: UpgradeError): UpgradeError {
   const advice = run.summary.savedLogs;
   if (advice.length === 0) return error;
   const { moreAdvice } = error.values;
@@ -88,7 +88,7 @@ function isInBucket(location: string): boolean {
   return location.startsWith("s3://");
 }
 
-function readAdvice({ request }: RunState, location: string): Message {
+function readAdvice({ request }: Pick<RunState, "request">, location: string): Message {
   const key: (string | Placeholder)[] = [];
   if (request.backupStorage.encryption?.passphrasePath !== undefined)
     key.push("--passphrase-file", placeholder("file"));

@@ -63,7 +63,10 @@ function withoutDropped(
   return { ...system, extensions: extensionsWithout(system.extensions, droppedExtensions) };
 }
 
-function inheritInstallation(run: RunState, change: UpgradeNode): NodeTurn["installation"] {
+function inheritInstallation(
+  run: Pick<RunState, "planned">,
+  change: UpgradeNode,
+): NodeTurn["installation"] {
   const pending = run.planned.plan.installations?.find(({ node }) => node === change.node);
   if (pending === undefined || isPatch(change)) return undefined;
   // The planner has refused this already, unless a closed gate has reduced the upgrade to a reboot.

@@ -3,11 +3,11 @@ import { runsWrongSystem } from "../../model/containment";
 import type { Node } from "../../model/node";
 import { restoreCordon } from "../cordon/cordon";
 import { hasKind } from "../failure/error-kinds";
-import { runHooks } from "../notify/hooks";
 import { hopPolicy } from "../hop/hop-policy";
-import { requireNoLoss, requirePodsHealthy } from "../observation/detect-regressions";
-import type { RunState } from "../job/run-state";
+import type { KnownFacts, RunState } from "../job/run-state";
 import { isStop } from "../job/stopping";
+import { runHooks } from "../notify/hooks";
+import { requireNoLoss, requirePodsHealthy } from "../observation/detect-regressions";
 import { awaitOwnPods, hasPendingPods, requireOwnPods } from "../workloads/own-pods";
 import { confirmRecovery, probeRecovery, recordBaseline } from "../workloads/workload-baseline";
 import { saveEvidence } from "./evidence";
@@ -40,7 +40,7 @@ export async function releaseNodes(run: RunState, nodes: readonly Node[]): Promi
   if (failure !== undefined) throw failure;
 }
 
-function awaitsRepair(run: RunState, { name, fallback }: Node): boolean {
+function awaitsRepair(run: KnownFacts, { name, fallback }: Node): boolean {
   if (!hopPolicy(run).verifiesEarlierRunsFirst) return true;
   const isChanged = run.planned.plan.changes.some((each) => "image" in each && each.node === name);
   return isChanged && fallback !== undefined;

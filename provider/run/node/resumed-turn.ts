@@ -64,7 +64,11 @@ export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | und
   return turn;
 }
 
-function whyNotReversible(run: RunState, changed: ChangedNode, live: Node): string | undefined {
+function whyNotReversible(
+  run: Pick<RunState, "snapshot" | "turns">,
+  changed: ChangedNode,
+  live: Node,
+): string | undefined {
   const { staged, reversibleWith, verified } = changed;
   const isRestorable =
     run.turns.previousConfigurations.has(changed.node) && live.staged === undefined;

@@ -5,10 +5,10 @@ import { coredns } from "../../verify/checks";
 import { haveRunSteadily } from "../../workloads/pod-symptoms";
 import { waitForChecks } from "../checks/checks";
 import { restoreCordon } from "../cordon/cordon";
-import { factsOfNode, notifyWebhooks, runCommandHooks } from "../notify/hooks";
 import { staysObserved } from "../hop/changed-nodes";
 import { pendingTurns } from "../job/progress";
-import { isReverting, type RunState } from "../job/run-state";
+import { isReverting, type KnownFacts, type RunState } from "../job/run-state";
+import { factsOfNode, notifyWebhooks, runCommandHooks } from "../notify/hooks";
 import { awaitOwnPods, requireOwnPods } from "../workloads/own-pods";
 import { confirmRecovery, probeRecovery } from "../workloads/workload-baseline";
 import type { NodeTurn } from "./node-turn";
@@ -103,7 +103,7 @@ export async function uncordon(
 }
 
 /** A node stays protected from autoscalers only then, so that after a kill the next run has a reason to release it. */
-function hasPendingWorker(run: RunState): boolean {
+function hasPendingWorker(run: KnownFacts): boolean {
   const { nodes, upgraded, patched } = run.progress;
   if (isReverting(run)) return false;
   return pendingTurns(run, "upgrade-worker").some(

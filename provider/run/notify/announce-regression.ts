@@ -11,7 +11,7 @@ const announced = jobCache(() => new Map<string, Regression>());
 const maxPosted = 3;
 const posted = jobCache(() => new Set<string>());
 
-export function hasAnnouncedRegression(run: RunState): boolean {
+export function hasAnnouncedRegression(run: Pick<RunState, "progress">): boolean {
   return announced(run).size > 0;
 }
 

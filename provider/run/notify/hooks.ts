@@ -41,7 +41,10 @@ export function notifyWebhooks(run: RunState, facts: HookFacts): void {
 }
 
 /** The versions before the run, and the target versions. */
-export function factsOfRun({ before, request }: RunState): Pick<HookFacts, "from" | "to"> {
+export function factsOfRun({
+  before,
+  request,
+}: Pick<RunState, "before" | "request">): Pick<HookFacts, "from" | "to"> {
   const { talosVersion: talos, kubernetesVersion: kubernetes } = lowestVersions(before);
   const { talosVersion = talos, kubernetesVersion = kubernetes } = request;
   return {

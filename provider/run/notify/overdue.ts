@@ -30,7 +30,9 @@ export function withOverdueWatch(begun: RunState): RunState {
 }
 
 /** False while alerts may be real: after a node was overdue, during a regression, and in a retry that has not got past its failure. */
-export function areAlertsExpected(run: RunState): boolean {
+export function areAlertsExpected(
+  run: Pick<RunState, "absences" | "progress" | "unresolved">,
+): boolean {
   if (run.absences.hasOverdueNodes || hasAnnouncedRegression(run)) return false;
   const { nodes, begun } = run.progress;
   return run.unresolved.failure === undefined || nodes.inFlight.size > 0 || begun.length > 0;

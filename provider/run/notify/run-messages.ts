@@ -58,7 +58,7 @@ export async function notifyFailure(
   });
 }
 
-function describeRun({ progress, planned }: RunState): string {
+function describeRun({ progress, planned }: Pick<RunState, "planned" | "progress">): string {
   const changes = [...progress.begun, ...planned.plan.hops.flatMap((hop) => hop.changes)];
   return changes.length > 0 && changes.every(isRebootOnly) ? "rolling reboot" : "upgrade";
 }

@@ -4,12 +4,12 @@ import { controlPlaneOf } from "../../model/snapshot";
 import { type ChangedNode, changedNodes } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
-import { continuedHop } from "../hop/begun-hop";
-import { reportRegression, reportWorking } from "../failure/regressions";
 import { locateNode } from "../connection/follow-node";
-import type { RunState } from "../job/run-state";
-import { abortError } from "../job/stopping";
+import { reportRegression, reportWorking } from "../failure/regressions";
+import { continuedHop } from "../hop/begun-hop";
 import { type HopStage, isDowngraded, runsChange } from "../hop/changed-nodes";
+import type { KnownFacts, RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
 import { lossError } from "./loss-error";
 import { isLossAllowed } from "./node-losses";
 import type { Selection, Signal, SignalReport } from "./signal";
@@ -39,7 +39,7 @@ export async function recordApiServer(run: RunState, node: Node): Promise<void> 
 }
 
 /** The control-plane nodes that run the hop's change. */
-function changedServers(run: RunState, stage: HopStage): readonly ChangedNode[] {
+function changedServers(run: KnownFacts, stage: HopStage): readonly ChangedNode[] {
   const recordedHop = run.hopRecord.current;
   const hop = stage === "ending" ? recordedHop : continuedHop(run);
   if (hop === undefined) return [];
@@ -172,7 +172,7 @@ function toRegression({ node, patched }: ChangedNode): Regression {
 
 /** A firewall may have changed too, so only the rollback shows whether the change is the cause. */
 function toReport(
-  run: RunState,
+  run: KnownFacts,
   changed: ChangedNode,
   withoutChange: Evidence["withoutChange"],
 ): SignalReport {

@@ -4,13 +4,10 @@ import type { Evidence, Regression } from "../../model/regression";
 import { describeDuration } from "../../model/text";
 import type { KubernetesNodeFacts } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
-import { clusterNow } from "../job/cluster-time";
-import { findNode } from "../cordon/cordon";
-import { reportRegression, reportWorking } from "../failure/regressions";
 import { isOverruled, overruleCommand, warnOverruled } from "../allow/overruling";
 import { readNodesWithRetry } from "../connection/retried-reads";
-import type { RunState } from "../job/run-state";
-import { abortError } from "../job/stopping";
+import { findNode } from "../cordon/cordon";
+import { reportRegression, reportWorking } from "../failure/regressions";
 import {
   changingNodes,
   describeChange,
@@ -18,6 +15,9 @@ import {
   observedNodes,
   unchangedNodes,
 } from "../hop/changed-nodes";
+import { clusterNow } from "../job/cluster-time";
+import type { KnownFacts, RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
 import type { Selection, Signal, SignalReport } from "./signal";
 
 /** A changed node must not reboot by itself. */
@@ -84,7 +84,7 @@ function recordUnrequestedBoot(
 }
 
 /** The first boot has lasted at most since the node's change. A fault that repeats shows again within twice that time. */
-function requiredUptimeMs(run: RunState, { node, before }: ObservedNode): number {
+function requiredUptimeMs(run: KnownFacts, { node, before }: ObservedNode): number {
   const recorded = run.regressions.find({ signal, subject: node })?.steadyMs;
   if (recorded !== undefined) return recorded;
   if (before === undefined) return maxStableMs;
@@ -148,7 +148,7 @@ interface Wait {
 
 /** What the other nodes did during the wait. If unchanged ones reboot too, the upgrade must not go on either. */
 function compareNodes(
-  run: RunState,
+  run: KnownFacts,
   changed: readonly ObservedNode[],
   { node: failing, before, after }: Wait,
 ): Omit<Evidence, "withChange"> {

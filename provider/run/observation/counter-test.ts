@@ -16,12 +16,12 @@ import {
   restartCount,
 } from "../../workloads/pod";
 import { templateKey, workloadName } from "../../workloads/workload";
-import { clusterNow } from "../job/cluster-time";
 import { evictFailingPod } from "../drain/evict-failing";
-import type { RunState } from "../job/run-state";
+import { unchangedNodes } from "../hop/changed-nodes";
+import { clusterNow } from "../job/cluster-time";
+import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
 import { expectedStartMs } from "../workloads/start-times";
-import { unchangedNodes } from "../hop/changed-nodes";
 import { isPulling, maxBackoffMs } from "./lasting-faults";
 import { type Placement, setTaints, steerPodsAway, whyProtected } from "./move-pods";
 import { isOnItsWay, isTestedByRevert, type PodFault, usualStartMs } from "./pod-faults";
@@ -43,7 +43,7 @@ export interface CounterTest extends Placement {
 }
 
 /** For a pod that cannot be tried elsewhere. Unchanged nodes may run the same template. */
-export function compareSiblings(run: RunState, test: CounterTest): TestResult {
+export function compareSiblings(run: KnownFacts, test: CounterTest): TestResult {
   const { fault, siblings, steadyMs, targets } = test;
   const unchanged = unchangedNodes(run);
   const now = clusterNow(run);
@@ -225,7 +225,10 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
   return { outcome: "untested", detail: `the test timed out: ${result.lastReason}` };
 }
 
-function works({ snapshot, hopRecord, progress }: RunState, { name, node }: PodFacts): TestResult {
+function works(
+  { snapshot, hopRecord, progress }: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+  { name, node }: PodFacts,
+): TestResult {
   const observed = snapshot.nodes.find((each) => each.name === node)?.talosVersion;
   const version = progress.upgraded.get(node)?.to ?? observed ?? "";
   const isOfKubernetes =

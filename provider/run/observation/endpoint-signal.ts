@@ -3,9 +3,9 @@ import type { ChangedNode } from "../../model/unresolved";
 import type { KubernetesEndpoint } from "../../ports/endpoints";
 import { waitFor } from "../../verify/wait-for";
 import { reportRegression, reportWorking } from "../failure/regressions";
-import type { RunState } from "../job/run-state";
-import { abortError } from "../job/stopping";
 import { observedNodes } from "../hop/changed-nodes";
+import type { KnownFacts, RunState } from "../job/run-state";
+import { abortError } from "../job/stopping";
 import { lossError } from "./loss-error";
 import { isLossAllowed } from "./node-losses";
 import type { Selection, Signal, SignalReport } from "./signal";
@@ -80,7 +80,7 @@ async function awaitResponse(
 }
 
 function toReport(
-  run: RunState,
+  run: KnownFacts,
   changed: ChangedNode,
   regression: Regression,
   withoutChange: Evidence["withoutChange"],

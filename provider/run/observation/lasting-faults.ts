@@ -6,7 +6,9 @@ import { callFailedError, type PollResult, retryTimeoutMs, waitFor } from "../..
 import { isStalled } from "../../workloads/failing-pods";
 import { type PodFacts, restartCount } from "../../workloads/pod";
 import { templateKey, workloadName } from "../../workloads/workload";
-import type { RunState } from "../job/run-state";
+import { unlessComponentFailed } from "../control-plane/failed-components";
+import { isOnlyApiServer } from "../failure/only-api-server";
+import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
 import {
   deadlineMsOf,
@@ -19,8 +21,6 @@ import {
 import { historyOf, unchangedMs } from "./pod-history";
 import { pollPods } from "./pod-regressions";
 import type { Selection } from "./signal";
-import { isOnlyApiServer } from "../failure/only-api-server";
-import { unlessComponentFailed } from "../control-plane/failed-components";
 
 const intervalMs = 2_000;
 /** Just over the kubelet's longest backoff. A pod that was waiting for another has been started again by then. */
@@ -89,7 +89,7 @@ export async function awaitLastingFaults(run: RunState, wait: FaultWait): Promis
 type IsLasting = (fault: PodFault, starting: readonly PodFacts[]) => boolean;
 
 /** A pod that fails until its database is back gets one more chance after the pods of other workloads have started. */
-function createDeadlines(run: RunState, { notBefore }: FaultWait): IsLasting {
+function createDeadlines(run: KnownFacts, { notBefore }: FaultWait): IsLasting {
   const { clock } = run.ports;
   const lastChances = new Map<string, { readonly at: number; readonly restarts: number }>();
   return (fault, starting) => {
@@ -114,7 +114,7 @@ function createDeadlines(run: RunState, { notBefore }: FaultWait): IsLasting {
 }
 
 /** The pods that are on their way to Ready, and for which a failing pod may be waiting. */
-function startingPods(run: RunState, { pods, faults }: PodObservation): readonly PodFacts[] {
+function startingPods(run: KnownFacts, { pods, faults }: PodObservation): readonly PodFacts[] {
   const { unreadyPods } = run.progress.baseline ?? {};
   const { recoveryMs } = run.request.timeouts;
   const crashed = new Set(faults.filter(hasCrashed).map(({ pod }) => templateKey(pod)));

@@ -1,8 +1,8 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { AcceptableLoss, ChangedNode } from "../../model/unresolved";
-import type { RunState } from "../job/run-state";
-import { describeChange, runsChange } from "../hop/changed-nodes";
 import { overruleCommand } from "../allow/overruling";
+import { describeChange, runsChange } from "../hop/changed-nodes";
+import type { KnownFacts } from "../job/run-state";
 
 interface LastingLoss {
   readonly changed: ChangedNode;
@@ -15,7 +15,7 @@ interface LastingLoss {
 }
 
 export function lossError(
-  run: RunState,
+  run: KnownFacts,
   { changed, signal, symptom, detail, needsPod }: LastingLoss,
   state: "open" | "confirmed",
 ): UpgradeError {

@@ -4,12 +4,8 @@ import type { ChangedNode, NodeBaseline } from "../../model/unresolved";
 import { PortError, unlessPortError } from "../../ports";
 import { requestLimiter } from "../../ports/requests";
 import { type NoAnswer, type PollResult, waitFor, withRetry } from "../../verify/wait-for";
-import { clusterNow } from "../job/cluster-time";
 import { findNode } from "../cordon/cordon";
 import { reportRegression, reportWorking } from "../failure/regressions";
-import { isCleared, isConfirmed } from "../owners/judge";
-import { isReverting, isRolledBack, jobCache, type RunState } from "../job/run-state";
-import { abortError } from "../job/stopping";
 import {
   changingNodes,
   isDowngraded,
@@ -17,6 +13,16 @@ import {
   observedNodes,
   runsChange,
 } from "../hop/changed-nodes";
+import { clusterNow } from "../job/cluster-time";
+import {
+  isReverting,
+  isRolledBack,
+  jobCache,
+  type KnownFacts,
+  type RunState,
+} from "../job/run-state";
+import { abortError } from "../job/stopping";
+import { isCleared, isConfirmed } from "../owners/judge";
 import { readLossControl } from "./loss-controls";
 import { lossError } from "./loss-error";
 import { listKnownTargets } from "./network-paths";
@@ -108,7 +114,7 @@ async function canShowNetwork(run: RunState, subject: Subject): Promise<boolean>
   return pods !== undefined && pods.length > 0;
 }
 
-function subjectsOf(run: RunState, changed: readonly ChangedNode[]): readonly Subject[] {
+function subjectsOf(run: KnownFacts, changed: readonly ChangedNode[]): readonly Subject[] {
   const nodes = new Map(run.snapshot.nodes.map((node) => [node.name, node]));
   return changed.flatMap((each) => {
     const { before } = each;
@@ -169,7 +175,7 @@ async function examine(run: RunState, subject: Subject): Promise<readonly Case[]
 
 /** The loss that an earlier comparison has recorded, unless this one shows that it is over. */
 function unrefutedLoss(
-  run: RunState,
+  run: KnownFacts,
   subject: Subject,
   comparison: Comparison,
 ): NodeLoss | undefined {
@@ -248,7 +254,7 @@ async function isUndecided(run: RunState, { node }: Subject, loss: NodeLoss): Pr
 
 /** How long a loss that began at `since` may last. After a boot, the node is still cordoned, so waiting costs no requests. */
 function graceMs(
-  run: RunState,
+  run: Pick<RunState, "comparisons" | "progress" | "request">,
   { node, verified, before }: Subject,
   { signal }: NodeLoss,
   since: number,

@@ -5,13 +5,13 @@ import { type PollResult, waitFor } from "../../verify/wait-for";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { minSteadyMs } from "../../workloads/pod-symptoms";
 import { templateKey, workloadKey, workloadOf } from "../../workloads/workload";
-import type { TurnState } from "../owners/turns";
-import type { RunState } from "../job/run-state";
+import { observedNodes } from "../hop/changed-nodes";
+import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
+import type { TurnState } from "../owners/turns";
 import { excuseOf } from "../workloads/excuses";
 import { storeBaselines } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
-import { observedNodes } from "../hop/changed-nodes";
 import { requirePodsHealthy } from "./detect-regressions";
 import { maxBackoffMs } from "./lasting-faults";
 import { readPlacement } from "./move-pods";
@@ -38,7 +38,7 @@ const maxInterruptions = 2;
 /** Without a watch, each observation lists all pods, so it is repeated only this often. */
 const listIntervalMs = 10_000;
 
-function hasOtherChangedNode(run: RunState, drained: string): boolean {
+function hasOtherChangedNode(run: KnownFacts, drained: string): boolean {
   return observedNodes(run, "under-way").some(({ node }) => node !== drained);
 }
 
@@ -80,7 +80,7 @@ async function observeIfDue(turn: Drain): Promise<PodObservation | undefined> {
 
 /** The faults of the node's workloads that have used up their time. */
 function overdueFaults(
-  run: RunState,
+  run: KnownFacts,
   drained: string,
   { faults }: PodObservation,
 ): readonly PodFault[] {
@@ -137,7 +137,7 @@ function findLastWorking({ pods, faults }: PodObservation): ReadonlySet<string> 
 /** By default, a surge gives up on a Deployment at the pod's deadline, so the drain ends a little earlier. */
 const shareOfDeadline = 0.9;
 
-function isOverdue(run: RunState, fault: PodFault): boolean {
+function isOverdue(run: KnownFacts, fault: PodFault): boolean {
   if (fault.symptom === "crashing") return true;
   return unchangedMs(run, fault.pod) >= shareOfDeadline * deadlineMsOf(run, fault);
 }
@@ -189,7 +189,10 @@ export async function awaitMovedPods(turn: Drain): Promise<boolean> {
 }
 
 /** One pod that has stayed ready on a changed node is enough for the others of its template that are still starting. */
-function awaitedPods(run: RunState, { pods, faults, hosts }: PodObservation): readonly PodFault[] {
+function awaitedPods(
+  run: KnownFacts,
+  { pods, faults, hosts }: PodObservation,
+): readonly PodFault[] {
   const ready = pods.filter(
     (pod) => pod.ready && hosts.has(pod.node) && excuseOf(run, pod) === undefined,
   );

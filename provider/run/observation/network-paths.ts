@@ -7,9 +7,9 @@ import type { Direction, NetworkPath, Probe } from "../../verify/pod-network";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
 import { locateNode } from "../connection/follow-node";
-import { exemptionOf } from "../owners/excuse";
-import { jobCache, type RunState } from "../job/run-state";
 import { unchangedNodes } from "../hop/changed-nodes";
+import { jobCache, type KnownFacts, type RunState } from "../job/run-state";
+import { exemptionOf } from "../owners/excuse";
 
 // These bound the requests for one node, in a cluster of any size.
 const maxPods = 4;
@@ -22,7 +22,7 @@ const memory = jobCache(() => ({
   isForbidden: false,
 }));
 
-export function isProxyForbidden(run: RunState): boolean {
+export function isProxyForbidden(run: Pick<RunState, "progress">): boolean {
   return memory(run).isForbidden;
 }
 
@@ -117,7 +117,10 @@ async function probeOtherPods(
   return probes.filter(({ result }) => result === "reached");
 }
 
-function onePerNode(run: RunState, pods: readonly PodFacts[]): readonly PodFacts[] {
+function onePerNode(
+  run: Pick<RunState, "hopRecord" | "progress">,
+  pods: readonly PodFacts[],
+): readonly PodFacts[] {
   return choosePods(run, pods, ({ node }) => node);
 }
 
@@ -154,7 +157,7 @@ export async function probeControls(
 
 /** How these API servers reached the pods of the latest node just before its drain, which may have moved them all. */
 export function earlierControls(
-  run: RunState,
+  run: KnownFacts,
   node: string,
   failed: readonly Probe[],
 ): readonly Probe[] {
@@ -224,7 +227,7 @@ function isUsable(
   );
 }
 
-function otherServers(run: RunState, excluded: readonly string[]): readonly string[] {
+function otherServers(run: KnownFacts, excluded: readonly string[]): readonly string[] {
   const unchanged = unchangedNodes(run);
   const names = controlPlaneOf(run.snapshot)
     .map(({ name }) => name)
@@ -251,7 +254,10 @@ export async function listKnownTargets(
 }
 
 /** The templates whose pods have responded to another node. One that was measured on a drained node may now run on a changed one. */
-function knownTemplates({ hopRecord, progress }: RunState): ReadonlySet<string> {
+function knownTemplates({
+  hopRecord,
+  progress,
+}: Pick<RunState, "hopRecord" | "progress">): ReadonlySet<string> {
   const recorded = hopRecord.current?.nodes.flatMap(({ before }) => before ?? []) ?? [];
   const baselines = [...recorded, ...progress.nodeBaselines.values()];
   return new Set(baselines.flatMap(({ network }) => network?.templates ?? []));
@@ -259,7 +265,7 @@ function knownTemplates({ hopRecord, progress }: RunState): ReadonlySet<string> 
 
 /** At most one pod for each key. A DaemonSet's pod is the most useful, because a drained node still has it. */
 function choosePods(
-  run: RunState,
+  run: Pick<RunState, "hopRecord" | "progress">,
   pods: readonly PodFacts[],
   keyOf: (pod: PodFacts) => string,
 ): readonly PodFacts[] {

@@ -40,7 +40,7 @@ const reportedLines = jobCache(() => new Set<string>());
 
 /** What the node lacked of its baseline when it was last compared. */
 export function recordedLoss(
-  run: RunState,
+  run: Pick<RunState, "regressions">,
   node: string,
 ): (Regression & { readonly signal: LossSignal }) | undefined {
   for (const signal of lossSignals) {
@@ -193,7 +193,10 @@ export function reportUnchecked(run: RunState, changed: readonly ChangedNode[]):
   if (parts.length > 0) reportOnce(run, "info", `Not checked: ${parts.join("; ")}.`);
 }
 
-function whyNetworkIsUnchecked(run: RunState, changed: readonly ChangedNode[]): string {
+function whyNetworkIsUnchecked(
+  run: Pick<RunState, "progress">,
+  changed: readonly ChangedNode[],
+): string {
   if (isProxyForbidden(run)) return "no permission to get pods/proxy";
   return changed.some(({ before }) => before?.network?.usesEndpoint)
     ? "no access to port 6443 of the control-plane nodes, or no reachable HTTP readiness probe"

@@ -15,22 +15,22 @@ import {
   workloadKey,
   workloadOf,
 } from "../../workloads/workload";
-import { continuedHop } from "../hop/begun-hop";
-import { clusterNow } from "../job/cluster-time";
-import { pendingDamage } from "../hop/damage";
 import { isTestable } from "../failure/regressions";
-import { whyPatchStays } from "../kubernetes/patch-images";
-import { exemptionOf } from "../owners/excuse";
-import { pendingKubernetes } from "../job/progress";
-import type { RunState } from "../job/run-state";
-import { excuseOf, extraPatienceMs, isNewComponent, isTemplateExcused } from "../workloads/excuses";
-import { expectedStartMs, needsOperator } from "../workloads/start-times";
+import { continuedHop } from "../hop/begun-hop";
 import {
   awaitingRepair,
   isClusterObserved,
   type ObservedNode,
   unrecordedNodes,
 } from "../hop/changed-nodes";
+import { pendingDamage } from "../hop/damage";
+import { clusterNow } from "../job/cluster-time";
+import { pendingKubernetes } from "../job/progress";
+import type { KnownFacts, RunState } from "../job/run-state";
+import { whyPatchStays } from "../kubernetes/patch-images";
+import { exemptionOf } from "../owners/excuse";
+import { excuseOf, extraPatienceMs, isNewComponent, isTemplateExcused } from "../workloads/excuses";
+import { expectedStartMs, needsOperator } from "../workloads/start-times";
 import { historyOf, workingMs } from "./pod-history";
 import { lacksReadyPods, trackTemplates } from "./working-templates";
 
@@ -104,7 +104,9 @@ export async function observePods(
  * When a declared repair began to change the control plane, until that is verified. A pod that is older has worked with the
  * broken version, possibly for weeks, so its failure right now points at the change. A newer one proves nothing.
  */
-function controlPlaneTestStart(run: RunState): number | undefined {
+function controlPlaneTestStart(
+  run: Pick<RunState, "hopRecord" | "planned" | "request">,
+): number | undefined {
   const hop = continuedHop(run);
   if (hop?.kind !== "kubernetes" || hop.isControlPlaneVerified) return undefined;
   const isDeclared = run.request.repairFrom?.some((version) => version === hop.replaces);
@@ -112,7 +114,7 @@ function controlPlaneTestStart(run: RunState): number | undefined {
 }
 
 function findFaults(
-  run: RunState,
+  run: KnownFacts,
   siblings: readonly [PodFacts, ...PodFacts[]],
   hosts: ReadonlySet<string>,
 ): readonly PodFault[] {
@@ -144,7 +146,7 @@ function findFaults(
 const maxShortRunMs = 300_000;
 
 /** A first crash is a reason to wait until the container has outlived it. */
-function requiredWorkingMs(run: RunState, pod: PodFacts): number {
+function requiredWorkingMs(run: KnownFacts, pod: PodFacts): number {
   const known = run.regressions.ofPod(pod);
   const steadyMs = Math.max(known?.steadyMs ?? 0, mayFailToSync(run, pod) ? cacheSyncMs : 0);
   const { expectedRestarts, restarts, since, newKubelet } = historyOf(run, pod);
@@ -161,7 +163,7 @@ function requiredWorkingMs(run: RunState, pod: PodFacts): number {
 const cacheSyncMs = 135_000;
 
 /** Whether the pod has restarted under the new API servers. That is waited for last, when the time has usually passed. */
-function mayFailToSync(run: RunState, pod: PodFacts): boolean {
+function mayFailToSync(run: KnownFacts, pod: PodFacts): boolean {
   if (pod.isMirror || !run.pods.hasTemplateRestarted(pod) || !run.progress.hasUnverifiedKubernetes)
     return false;
   return isClusterObserved(run) && pendingKubernetes(run) === undefined;
@@ -169,7 +171,7 @@ function mayFailToSync(run: RunState, pod: PodFacts): boolean {
 
 /** The control plane's components also exit during a reboot of etcd's leader, and under a kubelet of another minor. */
 function explainedExits(
-  { hopRecord: { current: hop }, snapshot }: RunState,
+  { hopRecord: { current: hop }, snapshot }: Pick<RunState, "hopRecord" | "snapshot">,
   pod: PodFacts,
 ): number {
   if (!pod.isMirror) return 0;
@@ -185,7 +187,7 @@ const maxStalledMs = 60_000;
 const maxUnreadyMs = 120_000;
 
 /** How long a pod may have this symptom before it is tested. Crashes are counted instead. */
-export function deadlineMsOf(run: RunState, { pod, symptom }: PodFault): number {
+export function deadlineMsOf(run: KnownFacts, { pod, symptom }: PodFault): number {
   const { recoveryMs } = run.request.timeouts;
   switch (symptom) {
     case "not-started":
@@ -211,11 +213,11 @@ function maxFlapMs({ probeFailureMs = 0, isMirror }: PodFacts): number {
 }
 
 /** Reverting a kubelet takes seconds and restarts no pod, so it is the best test of a pod that has only lost its readiness. */
-export function isTestedByRevert(run: RunState, { pod, symptom }: PodFault): boolean {
+export function isTestedByRevert(run: KnownFacts, { pod, symptom }: PodFault): boolean {
   return symptom === "no-longer-ready" && hasRevertibleKubelet(run, pod);
 }
 
-export function hasRevertibleKubelet(run: RunState, pod: PodFacts): boolean {
+export function hasRevertibleKubelet(run: KnownFacts, pod: PodFacts): boolean {
   const key = { signal: "pods", subject: templateKey(pod) } as const;
   if (!run.request.rollbackOnFailure || !isTestable(run, key)) return false;
   if (extraPatienceMs(run, pod) > 0) return false;

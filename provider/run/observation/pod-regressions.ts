@@ -13,10 +13,10 @@ import {
   workloadOf,
 } from "../../workloads/workload";
 import { reportRegression, reportWorking } from "../failure/regressions";
-import { isConfirmed, type ObservedRegression } from "../owners/judge";
-import type { RunState } from "../job/run-state";
-import { expectedStartMs } from "../workloads/start-times";
 import { awaitingRepair, describeChange, type HopStage, observedNodes } from "../hop/changed-nodes";
+import type { KnownFacts, RunState } from "../job/run-state";
+import { isConfirmed, type ObservedRegression } from "../owners/judge";
+import { expectedStartMs } from "../workloads/start-times";
 import {
   describeFault,
   isOnItsWay,
@@ -29,7 +29,7 @@ import {
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
 import type { SignalReport } from "./signal";
 
-export function podRegressions(run: RunState): readonly Regression[] {
+export function podRegressions(run: Pick<RunState, "regressions">): readonly Regression[] {
   return run.regressions.recorded().filter(({ signal }) => signal === "pods");
 }
 
@@ -46,7 +46,7 @@ export async function pollPods(run: RunState, stage: HopStage): Promise<PodObser
   return observation;
 }
 
-export function isUsualStart(run: RunState, fault: PodFault): boolean {
+export function isUsualStart(run: KnownFacts, fault: PodFault): boolean {
   if (!isOnItsWay(fault)) return false;
   const expectedMs = fault.symptom === "starting" ? expectedStartMs(run, fault.pod) : 0;
   return unchangedMs(run, fault.pod) < Math.max(usualStartMs, expectedMs);
@@ -86,7 +86,7 @@ function reportRecoveries(run: RunState, { pods, faults, hosts, observed }: PodO
 const maxSteadyMs = 600_000;
 
 export function toRegression(
-  run: RunState,
+  run: KnownFacts,
   faults: TemplateFaults,
   evidence: Evidence,
 ): Regression {

@@ -19,14 +19,14 @@ import {
   workloadName,
   workloadOf,
 } from "../../workloads/workload";
-import { continuedHop } from "../hop/begun-hop";
+import { listPodsWithRetry } from "../connection/retried-reads";
 import { isTestable, recoveryAfterRevert, reportRegression } from "../failure/regressions";
+import { continuedHop } from "../hop/begun-hop";
+import { awaitingRepair, isClusterObserved, nodesWithChange } from "../hop/changed-nodes";
+import { isRolledBack, type KnownFacts, type RunState } from "../job/run-state";
 import { exemptionOf } from "../owners/excuse";
 import { isConfirmed, judge } from "../owners/judge";
-import { listPodsWithRetry } from "../connection/retried-reads";
-import { isRolledBack, type RunState } from "../job/run-state";
 import { extraPatienceMs } from "../workloads/excuses";
-import { awaitingRepair, isClusterObserved, nodesWithChange } from "../hop/changed-nodes";
 import {
   canMove,
   compareSiblings,
@@ -120,7 +120,7 @@ async function readSuspect(run: RunState, found: Examination): Promise<Suspect> 
   return { ...found, siblingFaults, regression, test };
 }
 
-function faultFacts(run: RunState, suspect: Suspect): FaultFacts {
+function faultFacts(run: KnownFacts, suspect: Suspect): FaultFacts {
   const { fault, siblingFaults, hosts, notBefore, regression, test } = suspect;
   const known = run.regressions.ofPod(fault.pod);
   const failsUnderOldKubelet = siblingFaults.some(
@@ -191,14 +191,17 @@ function mayNeedOnlyRestart(
   return fault.symptom === "no-longer-ready" && run.hopRecord.current?.kind !== "kubernetes";
 }
 
-function explainEvidence(run: RunState, { regression, pod, detail }: PodFinding): string {
+function explainEvidence(
+  run: Pick<RunState, "workloads">,
+  { regression, pod, detail }: PodFinding,
+): string {
   if (regression.evidence.worksElsewhere) return "the same template works on other changed nodes";
   if (!run.workloads.hasFailedLate(pod) || isConfirmed(regression)) return detail;
   return `${detail}, and no rollback tests a failure that began hours after the change`;
 }
 
 /** A lost readiness, or a container that cannot run at all, is evidence enough for a revert that takes seconds. */
-function isQuicklyReverted(run: RunState, { pod, symptom }: PodFault): boolean {
+function isQuicklyReverted(run: KnownFacts, { pod, symptom }: PodFault): boolean {
   if (isTestedByRevert(run, { pod, symptom })) return true;
   if (symptom !== "crashing" || !hasRevertibleKubelet(run, pod)) return false;
   return isNodeBound(workloadOf(pod)) || lastRunMsOf(pod) < minSteadyMs;
@@ -265,7 +268,11 @@ function isSurging({ fault: { pod }, pods }: Examination): boolean {
   return pods.some((each) => each.isDetached && templateKey(each) === templateKey(pod));
 }
 
-function clusterFinding(run: RunState, found: Examination, suspected: Regression): PodFinding {
+function clusterFinding(
+  run: Pick<RunState, "hopRecord">,
+  found: Examination,
+  suspected: Regression,
+): PodFinding {
   const { pod } = found.fault;
   const { kubernetes, afterKubernetes = "" } = run.hopRecord.current ?? {};
   const evidence: Evidence = isSurging(found)
@@ -291,7 +298,7 @@ function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding)
   run.ports.reporter.warn(`${workloadName(pod)}: ${detail}, so the change is not the cause`);
 }
 
-function worksOnOtherHosts(run: RunState, { test, regression: { nodes } }: Suspect): boolean {
+function worksOnOtherHosts(run: KnownFacts, { test, regression: { nodes } }: Suspect): boolean {
   const working = test.siblings
     .filter(({ node }) => test.exposed.includes(node) && !nodes.includes(node))
     .filter((pod) => isActive(pod) && workingMs(run, pod) >= test.steadyMs);

@@ -6,7 +6,7 @@ import type { RunState } from "../job/run-state";
 import { isStop } from "../job/stopping";
 
 /** For the error of a run: the nodes that `rollbackOnFailure` could not undo, and why. */
-export function refusedRollbacks(run: RunState): string | undefined {
+export function refusedRollbacks(run: Pick<RunState, "summary">): string | undefined {
   return run.summary.refusals.join("\n") || undefined;
 }
 

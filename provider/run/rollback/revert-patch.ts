@@ -19,7 +19,7 @@ export interface PatchedNode {
 }
 
 /** Such as `3 nodes were rolled back to kubelet 1.34.0`. */
-export function describeReverts(run: RunState): readonly string[] {
+export function describeReverts(run: Pick<RunState, "summary">): readonly string[] {
   return [...run.summary.reverts].map(([target, nodes]) => {
     const subject = nodes.size === 1 ? `${[...nodes].join()} was` : `${nodes.size} nodes were`;
     return `${subject} rolled back to ${target}`;

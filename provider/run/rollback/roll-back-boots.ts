@@ -254,7 +254,10 @@ export async function revertAndVerify(
   return problem ?? retestHealthChecks(run);
 }
 
-function testedOn(run: RunState, nodes: readonly string[]): readonly ObservedRegression[] {
+function testedOn(
+  run: Pick<RunState, "regressions">,
+  nodes: readonly string[],
+): readonly ObservedRegression[] {
   return testedRegressions(run).filter((each) =>
     judge(each).reverted.some((node) => nodes.includes(node)),
   );

@@ -150,7 +150,7 @@ function withdrawRejections(run: RunState, change: KubernetesChange): void {
 }
 
 function rejectionFor(
-  run: RunState,
+  run: Pick<RunState, "request" | "snapshot">,
   { change, regressions }: KubernetesRollback,
   round: Round,
 ): Rejection {
@@ -258,7 +258,9 @@ function closeRecord(run: RunState, done: readonly Round[]): void {
   if (reverted.length + restored.length > 0) recordUnverifiedControlPlane(run);
 }
 
-function describeRemaining({ hopRecord: { current: hop } }: RunState): readonly string[] {
+function describeRemaining({
+  hopRecord: { current: hop },
+}: Pick<RunState, "hopRecord">): readonly string[] {
   const { to = "", controlPlane = [] } = hop?.kubernetes ?? {};
   const kubelets = hop?.nodes.filter(({ patched }) => patched).map(({ node }) => node) ?? [];
   return [

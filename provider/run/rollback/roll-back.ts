@@ -151,7 +151,7 @@ interface Cause {
   readonly failure: Message;
 }
 
-function dueRegressions(run: RunState): readonly ObservedRegression[] {
+function dueRegressions(run: Pick<RunState, "regressions">): readonly ObservedRegression[] {
   return run.regressions.concluded().filter(isRollbackDue);
 }
 
@@ -193,7 +193,10 @@ function planKubernetesRollback(
 }
 
 /** A user's workload undoes neither the control plane nor a finished hop. A revert that has begun is completed. */
-function roundsForWorkloads(run: RunState, rounds: readonly Round[]): readonly Round[] {
+function roundsForWorkloads(
+  run: Pick<RunState, "hopRecord">,
+  rounds: readonly Round[],
+): readonly Round[] {
   const listed = run.hopRecord.current?.nodes.map(({ node }) => node) ?? [];
   const cheap = (run.hopRecord.current?.kind === "kubernetes" ? rounds : [])
     .map(({ addOns, kubelets }) => ({

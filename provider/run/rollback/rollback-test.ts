@@ -32,7 +32,7 @@ export interface Retest {
 
 /** The open regressions for which a rollback is the counter-test. */
 export function testedRegressions(
-  run: RunState,
+  run: Pick<RunState, "regressions">,
   signal?: SignalName,
 ): readonly ObservedRegression[] {
   return run.regressions

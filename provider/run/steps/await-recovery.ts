@@ -1,14 +1,14 @@
+import { isRebootOnly } from "../../model/plan";
+import { changedNodes } from "../../model/unresolved";
 import { isOlder } from "../../model/version";
+import { hasUnverifiedAttempt } from "../../state/fallbacks";
 import { begunRepair } from "../hop/begun-hop";
+import { hopPolicy } from "../hop/hop-policy";
+import { type KnownFacts, requireNothing, type RunState, type Step } from "../job/run-state";
+import { requirePodsHealthy } from "../observation/detect-regressions";
 import { clearBaselines, hasStoredBaseline } from "../workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
-import { requireNothing, type RunState, type Step } from "../job/run-state";
 import { backUpEtcd } from "./back-up";
-import { isRebootOnly } from "../../model/plan";
-import { hasUnverifiedAttempt } from "../../state/fallbacks";
-import { requirePodsHealthy } from "../observation/detect-regressions";
-import { changedNodes } from "../../model/unresolved";
-import { hopPolicy } from "../hop/hop-policy";
 
 /** What an unfinished run has broken must recover before another node goes down, and before a run succeeds. */
 export const awaitRecovery: Step = {
@@ -53,7 +53,7 @@ async function requireAll(run: RunState): Promise<void> {
  * Excludes nodes that fell back or are rolled back: their next image may restore what they are missing. A repair waits
  * only for the nodes that it has changed itself.
  */
-function unverifiedNodes(run: RunState): readonly string[] {
+function unverifiedNodes(run: KnownFacts): readonly string[] {
   const { snapshot, planned } = run;
   const rolledBack = new Set(
     planned.plan.changes.flatMap((change) =>

@@ -7,17 +7,17 @@ import { withRetry } from "../../verify/wait-for";
 import { isCrashLooping } from "../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { workloadKey, workloadOf } from "../../workloads/workload";
-import { clusterNow } from "../job/cluster-time";
 import { pressureHasEnded } from "../conditions/node-pressure";
-import { pendingDamage } from "../hop/damage";
 import { drainIsUnblocked } from "../drain/await-drainable";
 import { recordExcusedPdbs } from "../drain/excused-pdbs";
 import { leavingStrandedPods } from "../drain/stranded-pods";
+import { pendingDamage } from "../hop/damage";
 import { hopPolicy } from "../hop/hop-policy";
+import { clusterNow } from "../job/cluster-time";
+import { type KnownFacts, requireNothing, type RunState, type Step } from "../job/run-state";
 import { requireNoKnownFault } from "../observation/detect-regressions";
-import { requireConditions } from "../workloads/require-conditions";
-import { requireNothing, type RunState, type Step } from "../job/run-state";
 import { awaitRebuilds } from "../workloads/protect-storage";
+import { requireConditions } from "../workloads/require-conditions";
 import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
@@ -33,18 +33,20 @@ export const checkDrains: Step = {
   verify: () => Promise.resolve(),
 };
 
-function drainedNodes(run: RunState): readonly string[] {
+function drainedNodes(run: Pick<RunState, "planned" | "request" | "snapshot">): readonly string[] {
   return [...rebootedNames(run.planned.plan.changes), ...drainedOnlyForKubelets(run)];
 }
 
 /** The PDBs on other nodes may allow an eviction only once the damaged nodes are repaired. Each drain is still checked. */
-function firstDrainedNodes(run: RunState): readonly string[] {
+function firstDrainedNodes(run: KnownFacts): readonly string[] {
   const damage = pendingDamage(run);
   const damaged = drainedNodes(run).filter((node) => damage?.nodes.has(node));
   return damaged.length > 0 ? damaged : drainedNodes(run);
 }
 
-function drainedOnlyForKubelets(run: RunState): readonly string[] {
+function drainedOnlyForKubelets(
+  run: Pick<RunState, "planned" | "request" | "snapshot">,
+): readonly string[] {
   const { changes } = run.planned.plan;
   const rebooted = new Set(rebootedNames(changes));
   return kubeletDrainNames(changes, run).filter((node) => !rebooted.has(node));
@@ -70,7 +72,7 @@ async function checkAll(run: RunState): Promise<void> {
 }
 
 /** Failing pods block their PDBs until this run has rescued them, or repaired their node. Each drain is still checked. */
-function mayEndRegression(run: RunState): boolean {
+function mayEndRegression(run: KnownFacts): boolean {
   if (!run.regressions.recorded().some(isFailing)) return false;
   return hopPolicy(run).startsWithFailedParts || run.unresolved.failure === undefined;
 }

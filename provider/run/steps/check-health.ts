@@ -1,11 +1,15 @@
-import { UpgradeError, hasCode, withValues } from "../../errors/upgrade-error";
+import { hasCode, UpgradeError, withValues } from "../../errors/upgrade-error";
 import { disables, type Node, type Role } from "../../model/node";
+import { checkOverruling } from "../../model/overrulable";
+import { hasClusterChanges } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import { bootRemedy, describeStage } from "../../ports/pending-services";
+import { withRepairAdvice } from "../../plan/declared-repair";
 import { type CommandResult, type HealthOptions, unlessPortError } from "../../ports";
+import { bootRemedy, describeStage } from "../../ports/pending-services";
 import type { Check } from "../../verify/check";
 import {
   controlPlaneComponents,
+  coredns,
   diagnostics,
   etcdAlarms,
   etcdMembers,
@@ -13,22 +17,18 @@ import {
   machinesRunning,
   nodesReady,
   servicesHealthy,
-  coredns,
 } from "../../verify/checks";
-import { waitForChecks, findFailingChecks, offerToOverrule } from "../checks/checks";
-import { hasClusterChanges } from "../../model/plan";
+import { overruledIn } from "../allow/overruling";
+import { findFailingChecks, offerToOverrule, waitForChecks } from "../checks/checks";
+import { describeOutcome } from "../connection/talosctl-command";
+import { hopPolicy } from "../hop/hop-policy";
 import {
   requireControlPlaneNode,
   requireReadableCluster,
   type RunState,
   type Step,
 } from "../job/run-state";
-import { throwIfStopped, stopError } from "../job/stopping";
-import { describeOutcome } from "../connection/talosctl-command";
-import { withRepairAdvice } from "../../plan/declared-repair";
-import { overruledIn } from "../allow/overruling";
-import { checkOverruling } from "../../model/overrulable";
-import { hopPolicy } from "../hop/hop-policy";
+import { stopError, throwIfStopped } from "../job/stopping";
 
 // With a cordoned node, `talosctl health` always runs into its timeout. The earlier checks have finished by this time.
 const cordonedMs = 60_000;

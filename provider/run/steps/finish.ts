@@ -200,7 +200,7 @@ function profileAfterHop({
   plannedHop: hop,
   planned,
   snapshot,
-}: RunState): UpdateProfile | undefined {
+}: Pick<RunState, "planned" | "plannedHop" | "snapshot">): UpdateProfile | undefined {
   const change = pendingProfile(planned.plan);
   if (hop === undefined || change === undefined || pendingHop(planned.plan) === undefined)
     return undefined;

@@ -112,7 +112,7 @@ export const pullInstallerImages: Step = {
   verify: () => Promise.resolve(),
 };
 
-function pendingImages(run: RunState): readonly UpgradeNode[] {
+function pendingImages(run: Pick<RunState, "planned" | "plannedHop">): readonly UpgradeNode[] {
   return [
     ...pendingNodes(run, "upgrade-control-plane-node"),
     ...pendingNodes(run, "upgrade-worker"),

@@ -35,7 +35,7 @@ export const restoreCordons: Step = {
     }),
 };
 
-function leftoverCordons({ planned }: RunState): readonly RestoreCordon[] {
+function leftoverCordons({ planned }: Pick<RunState, "planned">): readonly RestoreCordon[] {
   return planned.plan.changes.filter((change) => change.kind === "restore-cordon");
 }
 
@@ -88,7 +88,7 @@ export const removeLeftoverTaints: Step = {
   verify: () => Promise.resolve(),
 };
 
-function leftoverTaints({ planned }: RunState): readonly string[] {
+function leftoverTaints({ planned }: Pick<RunState, "planned">): readonly string[] {
   return planned.plan.changes.flatMap((change) =>
     change.kind === "remove-taints" ? change.nodes : [],
   );
@@ -128,7 +128,7 @@ export const clearFallbacks: Step = {
   verify: () => Promise.resolve(),
 };
 
-function pendingClears({ planned }: RunState): readonly ClearFallback[] {
+function pendingClears({ planned }: Pick<RunState, "planned">): readonly ClearFallback[] {
   return planned.plan.changes.filter((change) => change.kind === "lift-fallback");
 }
 

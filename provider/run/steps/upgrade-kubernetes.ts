@@ -1,27 +1,16 @@
 import type { Node } from "../../model/node";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../model/snapshot";
 import { minorDistance, type Version } from "../../model/version";
-import { continuedHop, recordChange, recordCheckedControlPlane } from "../hop/begun-hop";
 import { awaitNodeConditions } from "../conditions/node-conditions";
 import { renewBackup } from "../etcd/backup";
 import { awaitEtcdHealth, guardEtcd } from "../etcd/quorum";
+import { continuedHop, recordChange, recordCheckedControlPlane } from "../hop/begun-hop";
+import { runsChange } from "../hop/changed-nodes";
 import { hopPolicy } from "../hop/hop-policy";
 import { pullAll } from "../images/pull-image";
-import { patchControlPlane } from "../kubernetes/patch-control-plane";
-import { applyManifests, prepareManifests, warnOfManifests } from "../manifests/apply-manifests";
-import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
-import { requireNoPodDown } from "../manifests/pods-down";
-import { recordedRollouts } from "../manifests/record-rollouts";
-import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
-import { recordApiServer } from "../observation/api-server-signal";
-import { runsChange } from "../hop/changed-nodes";
-import {
-  acceptStaticPods,
-  requireApiServer,
-  requireChangedNodesHealthy,
-} from "../observation/detect-regressions";
 import { pendingKubelets, pendingKubernetes } from "../job/progress";
 import {
+  type KnownFacts,
   requireBackup,
   requireControlPlaneNode,
   requireNothing,
@@ -29,6 +18,18 @@ import {
   type Step,
 } from "../job/run-state";
 import { throwIfStopped } from "../job/stopping";
+import { patchControlPlane } from "../kubernetes/patch-control-plane";
+import { applyManifests, prepareManifests, warnOfManifests } from "../manifests/apply-manifests";
+import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
+import { requireNoPodDown } from "../manifests/pods-down";
+import { recordedRollouts } from "../manifests/record-rollouts";
+import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
+import { recordApiServer } from "../observation/api-server-signal";
+import {
+  acceptStaticPods,
+  requireApiServer,
+  requireChangedNodesHealthy,
+} from "../observation/detect-regressions";
 import { merge, storeBaselines } from "../workloads/stored-baselines";
 import { listMissingKeys, recordBaseline } from "../workloads/workload-baseline";
 import { backUpEtcd } from "./back-up";
@@ -132,7 +133,7 @@ function forgetOverwrittenNodes(run: RunState): void {
 }
 
 /** No version shows whether the manifests were applied. The repair of an add-on needs them again. */
-function hasOnlyKubeletsLeft(run: RunState, version: Version): boolean {
+function hasOnlyKubeletsLeft(run: KnownFacts, version: Version): boolean {
   const hasSuspectAddOn = recordedRollouts(run).some(({ isSuspect }) => isSuspect);
   if (hasSuspectAddOn && hopPolicy(run).startsWithFailedParts) return false;
   return (
@@ -174,7 +175,11 @@ export const applyLeftManifests: Step = {
  * A run can end before the manifests although every version is reached: earlier releases changed the kubelets first, and
  * many clusters have no kube-proxy. A pending Kubernetes hop applies the manifests anyway.
  */
-function versionOfLeftManifests({ unresolved, planned, snapshot }: RunState): Version | undefined {
+function versionOfLeftManifests({
+  unresolved,
+  planned,
+  snapshot,
+}: Pick<RunState, "planned" | "snapshot" | "unresolved">): Version | undefined {
   if (unresolved.step !== upgradeKubernetes.name && unresolved.step !== applyLeftManifests.name)
     return undefined;
   if (planned.plan.hops.some(({ kind }) => kind === "kubernetes")) return undefined;

@@ -77,7 +77,9 @@ function hasUpgradedNodeTo({ progress }: Pick<RunState, "progress">, version: Ve
   return [...progress.upgraded.values()].some(({ to }) => to === version);
 }
 
-function pendingControlPlaneNodes(run: RunState): readonly UpgradeNode[] {
+function pendingControlPlaneNodes(
+  run: Pick<RunState, "planned" | "plannedHop">,
+): readonly UpgradeNode[] {
   return pendingNodes(run, "upgrade-control-plane-node");
 }
 

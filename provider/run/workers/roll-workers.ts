@@ -178,7 +178,10 @@ async function soakWhereDue(roll: Roll): Promise<void> {
   await soak(run, last);
 }
 
-function groupOfNode({ request, snapshot }: RunState): (name: string) => number {
+function groupOfNode({
+  request,
+  snapshot,
+}: Pick<RunState, "request" | "snapshot">): (name: string) => number {
   const groupOf = groupReader(request.workerGroups);
   return (name) => groupOf(snapshot.nodes.find((node) => node.name === name) ?? { labels: {} });
 }
@@ -305,7 +308,7 @@ function isImageSuspect({ run, booted, lost }: Roll, change: UpgradeNode): boole
   return isSecond;
 }
 
-function uuidOf({ snapshot }: RunState, name: string): string {
+function uuidOf({ snapshot }: Pick<RunState, "snapshot">, name: string): string {
   return snapshot.nodes.find((node) => node.name === name)?.systemUuid ?? "";
 }
 

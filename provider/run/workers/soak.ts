@@ -5,17 +5,17 @@ import { withRetry } from "../../verify/wait-for";
 import { isCrashLooping } from "../../workloads/failing-pods";
 import { needsEviction, type PodFacts, restartCount } from "../../workloads/pod";
 import { scopeFor } from "../../workloads/workload-cache";
-import { continuedHop, recordSoak } from "../hop/begun-hop";
 import { requireHealthChecks } from "../checks/checks";
-import { clusterNow } from "../job/cluster-time";
-import { removeTaints } from "../cordon/taints";
-import { hopPolicy } from "../hop/hop-policy";
-import { observedNodes } from "../hop/changed-nodes";
-import { requireChangedNodesHealthy } from "../observation/detect-regressions";
-import { pendingNodeNames } from "../job/progress";
 import { listPodsWithRetry } from "../connection/retried-reads";
-import type { RunState } from "../job/run-state";
+import { removeTaints } from "../cordon/taints";
+import { continuedHop, recordSoak } from "../hop/begun-hop";
+import { observedNodes } from "../hop/changed-nodes";
+import { hopPolicy } from "../hop/hop-policy";
+import { clusterNow } from "../job/cluster-time";
+import { pendingNodeNames } from "../job/progress";
+import type { KnownFacts, RunState } from "../job/run-state";
 import { throwIfStopped } from "../job/stopping";
+import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import { newCachedReads } from "../workloads/cached-reads";
 import { clearBaselines, storeBaselines } from "../workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
@@ -24,7 +24,7 @@ import { recordBaseline, requireRecovery } from "../workloads/workload-baseline"
  * The soak period that an earlier run of this hop did not complete. One that was interrupted continues, so that it may
  * be longer than a maintenance window. After a failure it starts again.
  */
-export function dueSoak(run: RunState): BegunHop["soak"] {
+export function dueSoak(run: KnownFacts): BegunHop["soak"] {
   const { soak: due } = continuedHop(run) ?? {};
   if (due === undefined || run.request.soakMs === 0) return undefined;
   return pendingNodeNames(run).has(due.node) ? undefined : due;
@@ -44,7 +44,7 @@ export function lacksSoakWithPods(run: Pick<RunState, "hopRecord" | "plannedHop"
   return ifSameHop(run.hopRecord.current, run.plannedHop)?.needsSoakWithPods === true;
 }
 
-function isAnyOnChangedNode(run: RunState, pods: readonly PodFacts[]): boolean {
+function isAnyOnChangedNode(run: KnownFacts, pods: readonly PodFacts[]): boolean {
   const changed = new Set(observedNodes(run, "ending").map(({ node }) => node));
   return pods.some(({ node }) => changed.has(node));
 }

@@ -1,9 +1,9 @@
 import type { PodFacts } from "../../workloads/pod";
 import { isStateful, workloadKey, workloadOf } from "../../workloads/workload";
-import { clusterNow } from "../job/cluster-time";
 import { nodesAwaitingRepair } from "../hop/damage";
 import { hopPolicy } from "../hop/hop-policy";
-import type { RunState } from "../job/run-state";
+import { clusterNow } from "../job/cluster-time";
+import type { KnownFacts } from "../job/run-state";
 import { mayBeSlow } from "./start-times";
 import type { Loss, Shortfall } from "./workload-recovery";
 
@@ -15,7 +15,7 @@ interface RepairExcuses {
 }
 
 /** What a wait for these nodes does not require during a repair. */
-export function repairExcuses(run: RunState, names: readonly string[]): RepairExcuses {
+export function repairExcuses(run: KnownFacts, names: readonly string[]): RepairExcuses {
   const nodes = nodesAwaitingRepair(run);
   const [node = "", other] = names;
   // One node is examined before its repair to find out whether it is broken, and must stay cordoned.
@@ -25,7 +25,7 @@ export function repairExcuses(run: RunState, names: readonly string[]): RepairEx
 }
 
 /** Leaves out what had failed before a repair, and the pods whose failure says nothing about the change. */
-export function withoutExcusedLosses(run: RunState, losses: readonly Loss[]): readonly Loss[] {
+export function withoutExcusedLosses(run: KnownFacts, losses: readonly Loss[]): readonly Loss[] {
   const names = losses.map(({ node }) => node);
   const { keys: excused, nodes: unrepaired } = repairExcuses(run, names);
   const isExcusedPod = (pod: PodFacts): boolean => {

@@ -8,7 +8,7 @@ import type { PodFacts } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
 import { pendingDamage } from "../hop/damage";
 import { clusterNow } from "../job/cluster-time";
-import { isReverting, type RunState } from "../job/run-state";
+import { isReverting, type KnownFacts, type RunState } from "../job/run-state";
 import {
   decideExcuse,
   type Excuse,
@@ -21,7 +21,7 @@ import { mayBeSlow } from "./start-times";
 type Subject = Pick<RunState, "request" | "hopRecord" | "regressions" | "workloads">;
 
 /** Why the pod's failure says nothing about the change. Undefined if it counts. */
-export function excuseOf(run: RunState, pod: PodFacts): Excuse | undefined {
+export function excuseOf(run: KnownFacts, pod: PodFacts): Excuse | undefined {
   const context = { ...contextOf(run, pod), exemption: exemptionOf(run.request, pod) };
   return decideExcuse(run.workloads.standingOf(pod, clusterNow(run)), context);
 }
@@ -52,7 +52,7 @@ export function isNewComponent(hop: BegunHop | undefined, pod: PodFacts): boolea
  * How long a pod may fail in a way that it has recovered from before; 0 for any other failure. Its status does not show how
  * long that took. By default it gets 30 minutes, and then does worse than before.
  */
-export function extraPatienceMs(run: RunState, pod: PodFacts): number {
+export function extraPatienceMs(run: KnownFacts, pod: PodFacts): number {
   const { timeouts, drain } = run.request;
   const before = run.workloads.storedFor(templateKey(pod));
   if (before === undefined || !isTestableTemplate(before)) return 0;
@@ -61,7 +61,7 @@ export function extraPatienceMs(run: RunState, pod: PodFacts): number {
 }
 
 /** Whether the pod is among those that its node's rollback or repair is meant to bring back. No PDB holds such a pod. */
-export function failsWithChange(run: RunState, pod: PodFacts): boolean {
+export function failsWithChange(run: KnownFacts, pod: PodFacts): boolean {
   if (pod.ready || pod.controller === undefined) return false;
   if (!isReverting(run) && !includesPod(pendingDamage(run), pod)) return false;
   // A database that is still recovering its data keeps the protection of its PDB.

@@ -4,10 +4,10 @@ import { isCrashLooping } from "../../workloads/failing-pods";
 import { hasFailedLongAfter } from "../../workloads/past-failures";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { templateKey, workloadKey, workloadName, workloadOf } from "../../workloads/workload";
-import { clusterNow, toClusterTime } from "../job/cluster-time";
-import { hopPolicy } from "../hop/hop-policy";
 import { nodesWithChange, unchangedNodes } from "../hop/changed-nodes";
-import type { RunState } from "../job/run-state";
+import { hopPolicy } from "../hop/hop-policy";
+import { clusterNow, toClusterTime } from "../job/cluster-time";
+import type { KnownFacts, RunState } from "../job/run-state";
 
 /**
  * Call with the pods of all nodes, before the run's first change. What fails only on changed nodes stays under observation
@@ -32,7 +32,7 @@ export function noteLateFailures(run: RunState, all: readonly PodFacts[]): void 
   }
 }
 
-function isLate(run: RunState, pod: PodFacts): boolean {
+function isLate(run: KnownFacts, pod: PodFacts): boolean {
   const { startedAt, failure } = run.unresolved;
   // The job that it has stopped is the last one by now. A repair must bring it back.
   if (run.workloads.hasFailedLate(pod)) return hopPolicy(run).excused === undefined;

@@ -1,14 +1,14 @@
 import { isLossAccepted, nodesToRepair, startAdvice } from "../../disruption/startup/exemptions";
 import { findStartObstacles, type StartObstacle } from "../../disruption/startup/start-obstacles";
 import { UpgradeError } from "../../errors/upgrade-error";
-import type { RunState } from "../job/run-state";
 import type { Condition } from "../../verify/await-conditions";
 import { isServing } from "../../workloads/pod";
-import { warnOncePerKind } from "../job/repeated-warnings";
 import { describeWorkload } from "../../workloads/workload";
-import { type CachedReads, isBroken } from "./cached-reads";
 import { pendingRepair } from "../hop/hop-policy";
 import { clusterNow } from "../job/cluster-time";
+import { warnOncePerKind } from "../job/repeated-warnings";
+import type { KnownFacts, RunState } from "../job/run-state";
+import { type CachedReads, isBroken } from "./cached-reads";
 
 /** Every ready pod of the node could start again. It is waited for, since a release may be under way. */
 export function podsCanRestart(run: RunState, node: string): Condition<CachedReads> | undefined {
@@ -53,12 +53,12 @@ export function refuseObstacles(
   });
 }
 
-function suspectsInRun(run: RunState): ReadonlySet<string> {
+function suspectsInRun(run: KnownFacts): ReadonlySet<string> {
   return nodesToRepair(run.snapshot.nodes, pendingRepair(run));
 }
 
 function restartError(
-  { request }: RunState,
+  { request }: Pick<RunState, "request">,
   node: string,
   obstacles: readonly StartObstacle[],
 ): UpgradeError {

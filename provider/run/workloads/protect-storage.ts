@@ -147,7 +147,7 @@ export async function parallelStorageRisks(
 }
 
 /** Turns a failed read into an `unclear` risk, except with `storage: wait`, where it is thrown. */
-function asRisk({ request }: RunState, error: unknown): readonly StorageRisk[] {
+function asRisk({ request }: Pick<RunState, "request">, error: unknown): readonly StorageRisk[] {
   const isCall =
     (error instanceof PortError && error.kind === "not-permitted") ||
     (error instanceof UpgradeError && error.code === "CLUSTER_CALL_FAILED");

@@ -46,7 +46,7 @@ export function reportUnrecovered(run: RunState, losses: readonly Loss[]): void 
 
 /** Undefined if nothing fails on a changed node, as when admission denies a pod or a registry lacks its image. */
 function toRegression(
-  run: RunState,
+  run: Pick<RunState, "hopRecord" | "progress">,
   loss: Loss,
   withChange: "fails" | "keeps-failing",
 ): Regression | undefined {

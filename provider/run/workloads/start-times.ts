@@ -4,7 +4,7 @@ import { isStarting } from "../../workloads/failing-pods";
 import { lastStartedAt, type PodFacts } from "../../workloads/pod";
 import { isStateful, workloadOf } from "../../workloads/workload";
 import { clusterNow } from "../job/cluster-time";
-import type { RunState } from "../job/run-state";
+import type { KnownFacts, RunState } from "../job/run-state";
 
 /**
  * How long a pod that has just started may run without being ready, as far as anything suggests that it will be. Its
@@ -46,7 +46,7 @@ export function isOnSchedule(
 const startSlack = 0.9;
 
 /** Whether an unready pod has not yet used up its time to start. */
-export function mayBeSlow(run: RunState, pod: PodFacts): boolean {
+export function mayBeSlow(run: KnownFacts, pod: PodFacts): boolean {
   if (!isFirstStart(pod)) return false;
   const limitMs = Math.max(run.request.timeouts.recoveryMs, expectedStartMs(run, pod));
   const unreadyMs = clusterNow(run) - (pod.readyChangedAt ?? Infinity);

@@ -26,7 +26,7 @@ export function hasStoredBaseline(
 }
 
 /** What unfinished earlier runs expect of stateful workloads and custom resources, on any node. */
-export function inheritedBaseline(run: RunState): WorkloadBaseline {
+export function inheritedBaseline(run: Pick<RunState, "baselineAnnotations">): WorkloadBaseline {
   return statefulPart(run.baselineAnnotations.inherited.reduce(merge, emptyBaseline));
 }
 

@@ -19,12 +19,12 @@ import {
   workloadOf,
 } from "../../workloads/workload";
 import { scopeFor } from "../../workloads/workload-cache";
-import { clusterNow } from "../job/cluster-time";
-import { hopPolicy } from "../hop/hop-policy";
 import { unlessComponentFailed } from "../control-plane/failed-components";
 import { nodesRunningChange } from "../hop/changed-nodes";
+import { hopPolicy } from "../hop/hop-policy";
+import { clusterNow } from "../job/cluster-time";
 import { pendingHop } from "../job/progress";
-import type { RunState } from "../job/run-state";
+import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
 import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
 import { repairExcuses, withoutExcusedLosses } from "./excused-losses";
@@ -185,7 +185,7 @@ async function countReady(
   return Object.fromEntries(await Promise.all(counts));
 }
 
-function isStillCrashing(run: RunState, pod: PodFacts): boolean {
+function isStillCrashing(run: KnownFacts, pod: PodFacts): boolean {
   return run.workloads.isStillCrashing(pod, clusterNow(run), {
     hasChanged: run.progress.begun.length > 0,
   });

@@ -21,7 +21,7 @@ import {
   type WorkloadRef,
 } from "../../workloads/workload";
 import { hopPolicy } from "../hop/hop-policy";
-import type { RunState } from "../job/run-state";
+import type { KnownFacts, RunState } from "../job/run-state";
 import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
 import { expectsHealthy, safeBaseline } from "./health-expectations";
 import { emptyBaseline, inheritedBaseline, storeAwaited } from "./stored-baselines";
@@ -181,12 +181,12 @@ export function resourcesAreHealthy(run: RunState, node: string): Condition<Cach
 }
 
 /** Any other run has waited for this before its first node. */
-function expectedByRepair(run: RunState): WorkloadBaseline {
+function expectedByRepair(run: KnownFacts): WorkloadBaseline {
   return hopPolicy(run).verifiesEarlierRunsFirst ? emptyBaseline : inheritedBaseline(run);
 }
 
 /** Whether the node's own failed upgrade may be why an application is degraded, so that waiting would not help. */
-function mayBeCause(run: RunState, node: string): boolean {
+function mayBeCause(run: KnownFacts, node: string): boolean {
   const { failure, hopAtStart: hop } = run.unresolved;
   const failedSoak = failure === "SOAK_FAILED" && hop?.soak?.node === node;
   const hasFallback = run.before.nodes.some(({ name, fallback }) => name === node && fallback);
@@ -196,13 +196,13 @@ function mayBeCause(run: RunState, node: string): boolean {
   );
 }
 
-function verdictFor({ request }: RunState, problems: readonly string[]): Verdict {
+function verdictFor({ request }: Pick<RunState, "request">, problems: readonly string[]): Verdict {
   if (problems.length === 0) return { kind: "passed" };
   return { kind: "waiting", reason: listed(problems), upToMs: request.drain.waitMs };
 }
 
 function notReadyError(
-  { request }: RunState,
+  { request }: Pick<RunState, "request">,
   reason: string,
   resource?: WorkloadRef,
 ): UpgradeError {
