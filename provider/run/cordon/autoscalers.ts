@@ -1,7 +1,7 @@
 import { cliCommand, withToolCommands } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
-import { UpgradeError } from "../../errors/upgrade-error";
+import type { UpgradeError } from "../../errors/upgrade-error";
 import { fieldsOf, parseJson } from "../../model/fields";
 import { autoscalerAnnotation, cordonAnnotation } from "../../model/node";
 import { listed } from "../../model/text";

@@ -1,24 +1,24 @@
+import { virtualClock } from "../../../simulator/cluster/clocks";
 import { createCluster } from "../../../simulator/cluster/create-cluster";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
-import { virtualClock } from "../../../simulator/cluster/clocks";
 import { happens, logarithmic } from "./choose";
 import { drawCluster, drawDefects, drawMove, drawRequest } from "./generate-cluster";
 import { drawDocumentsCluster } from "./generate-documents";
-import { drawActions, drawFaults, drawSlowDrains } from "./generate-faults";
-import { withRareCases } from "./rare-cases";
-import type { Kill, Scenario } from "./scenario";
+import { drawActions, drawFaults, drawFurtherFaults, drawSlowDrains } from "./generate-faults";
+import { withOverrides } from "./generate-overrides";
+import { withOwner } from "./generate-owner";
+import { withReboots } from "./generate-reboots";
 import {
   withDescribedOperator,
+  withEverythingOverruled,
   withInterruptedWork,
+  withKubeletDrains,
   withSoakAndLeftPods,
   withSurge,
-  withKubeletDrains,
-  withEverythingOverruled,
 } from "./generate-settings";
-import { withOwner } from "./generate-owner";
-import { withOverrides } from "./generate-overrides";
-import { withReboots } from "./generate-reboots";
+import { withRareCases } from "./rare-cases";
+import type { Kill, Scenario } from "./scenario";
 
 /** The same seed always gives the same scenario. */
 export function generateScenario(seed: number): Scenario {
@@ -43,7 +43,11 @@ export function generateScenario(seed: number): Scenario {
     sim: options,
     defects,
     request: withOverrides(request, sim, { seed, percent: 20 }),
-    faults: [...drawFaults(random, sim, move.to.talos), ...slowDrains.faults],
+    faults: [
+      ...drawFaults(random, sim, move.to.talos),
+      ...slowDrains.faults,
+      ...drawFurtherFaults(seed, sim, move.to.talos),
+    ],
     actions: drawActions(random, sim, options),
     kills: [1, 2, 3].flatMap((run) =>
       happens(random, run === 1 ? 38 : 8) ? [drawKill(random, run)] : [],
