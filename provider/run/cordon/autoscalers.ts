@@ -118,17 +118,20 @@ export async function abandonProtection(
 }
 
 /**
- * The pending workers that are younger than the upgrade. An autoscaler that creates them would also replace the last
- * upgraded worker between two jobs, so that short jobs never finish.
+ * The workers that are younger than the upgrade, and have needed its change. An autoscaler that creates them would also
+ * replace the last upgraded worker between two jobs, so that short jobs never finish.
  */
 async function findJoinedWorkers(run: RunState): Promise<readonly string[]> {
-  const beganAt = run.hopRecord.current?.upgradeBeganAt ?? Infinity;
-  const pending = new Set(pendingTurns(run, "upgrade-worker").map(({ node }) => node));
+  const { upgradeBeganAt = Infinity, nodes: changed = [] } = run.hopRecord.current ?? {};
+  const pending = pendingTurns(run, "upgrade-worker");
+  if (pending.length === 0) return [];
+  const outdated = new Set([...pending, ...changed].map(({ node }) => node));
   const nodes = await watched(run.ports.kubernetes)
     .nodes()
     .catch(() => []);
   return nodes
-    .filter(({ name, times }) => pending.has(name) && (times?.created ?? 0) > beganAt)
+    .filter(({ role, name }) => role === "worker" && outdated.has(name))
+    .filter(({ times }) => (times?.created ?? 0) > upgradeBeganAt)
     .map(({ name }) => name);
 }
 
