@@ -101,7 +101,8 @@ export function annotateCommand(node: string, annotations: Annotations): string 
 
 /**
  * Call at the end of a failed run, when no further drain will fill its workers. The workers of an earlier run are released
- * too once this one has begun a hop, and after a rollback, because the next run may be refused.
+ * too once this one has begun a hop, and after a rollback, because the next run may be refused. After a graceful stop they
+ * stay protected if workers have joined with the old version.
  */
 export async function abandonProtection(
   run: RunState,
@@ -113,7 +114,7 @@ export async function abandonProtection(
   const joined = isGracefulStop(run, error) ? await findJoinedWorkers(run) : [];
   if (joined.length === 0) return releaseWorkersOrWarn(run);
   run.ports.reporter.warn(
-    `Workers with the old version have joined during the upgrade: ${listed(joined)}. So that an autoscaler does not replace upgraded workers with more of them, those that are still empty stay protected until the next run. Make the autoscaler use the requested versions.`,
+    `Workers with the old version have joined during the upgrade: ${listed(joined)}. Upgraded workers that are still empty stay protected from scale-down until the next run has drained a node. Configure your autoscaler to create nodes with the requested versions.`,
   );
 }
 
@@ -140,7 +141,7 @@ export async function releaseRemainingWorkers(run: RunState): Promise<void> {
   if (run.snapshot.nodes.some((node) => node.isProtectedFromAutoscalers)) await releaseWorkers(run);
 }
 
-/** The snapshot to plan from. Leftovers are removed before the first node, so any later protection is this run's own. */
+/** The snapshot to plan from. From its first node on, a run is responsible for all protection, also an earlier run's. */
 export function withoutOwnProtection(
   snapshot: ClusterSnapshot,
   { begun }: RunState["progress"],
