@@ -10,6 +10,7 @@ import type { KubernetesNodeFacts } from "../../ports";
 import { watched } from "../../ports/requests";
 import { withRetry } from "../../verify/wait-for";
 import { pendingTurns } from "../job/progress";
+import { replan } from "../job/replan";
 import type { RunState } from "../job/run-state";
 import { isGracefulStop } from "../job/stopping";
 
@@ -114,7 +115,7 @@ export async function abandonProtection(
   const joined = isGracefulStop(run, error) ? await findJoinedWorkers(run) : [];
   if (joined.length === 0) return releaseWorkersOrWarn(run);
   run.ports.reporter.warn(
-    `Workers with the old version have joined during the upgrade: ${listed(joined)}. Upgraded workers that are still empty stay protected from scale-down until the next run has drained a node. Configure your autoscaler to create nodes with the requested versions.`,
+    msg`Workers with the old version have joined during the upgrade: ${listed(joined)}. Upgraded workers that are still empty stay protected from scale-down until the next run has drained a node. Configure your autoscaler to create nodes with the requested versions. For the commands that end the protection sooner, run: ${cliCommand("status")}`,
   );
 }
 
@@ -138,7 +139,10 @@ async function findJoinedWorkers(run: RunState): Promise<readonly string[]> {
 
 /** Call after the last hop. An earlier run may have protected its workers for a drain that is no longer needed. */
 export async function releaseRemainingWorkers(run: RunState): Promise<void> {
-  if (run.snapshot.nodes.some((node) => node.isProtectedFromAutoscalers)) await releaseWorkers(run);
+  if (!run.snapshot.nodes.some((node) => node.isProtectedFromAutoscalers)) return;
+  await releaseWorkers(run);
+  // The plan lists an earlier run's protection as a pending change.
+  await replan(run);
 }
 
 /** The snapshot to plan from. From its first node on, a run is responsible for all protection, also an earlier run's. */

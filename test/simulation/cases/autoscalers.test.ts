@@ -94,6 +94,24 @@ describe("an autoscaler", () => {
       assert.deepEqual(optOutsIn(stack.sim), []);
     });
 
+  it("gets its annotations back if it removes the last pending worker during the next job, before any drain", async () => {
+    const stack = await existingStack({ workers: 1 });
+    const request = { talosVersion: "1.13.4" };
+    stack.at("uncordon", 1, () => joinWorker(stack.sim, "demo-new", stack.node("demo-worker-1")));
+    stack.at("uncordon", 4, stack.endJob);
+    assert.equal((await stack.up(request)).code, "RUN_STOPPED");
+    assert.deepEqual(optOutsIn(stack.sim), optOuts);
+
+    const cordons = stack.logged("cordon").length;
+    // The new worker was upgraded first.
+    stack.at("etcd-snapshot", 2, () =>
+      armFault(stack.sim, { kind: "operator-removes-worker", node: "demo-worker-1" }),
+    );
+    assert.equal((await stack.up(request)).code, "done");
+    assert.equal(stack.logged("cordon").length, cordons);
+    assert.deepEqual(optOutsIn(stack.sim), []);
+  });
+
   for (const [action, node] of [
     ["down", "demo-worker-1"],
     ["uncordon", "demo-worker-1"],
