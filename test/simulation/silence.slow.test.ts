@@ -82,7 +82,7 @@ function variant(
 
 /** For the calls that the base scenario does not make. */
 const variants = [
-  variant(["talos.install", "talosctl.reboot"], {
+  variant(["talos.install", "talos.serviceLog", "talosctl.reboot"], {
     sim: { talosVersion: "1.13.0" },
     request: { talosVersion: "1.13.9" },
   }),
@@ -96,7 +96,9 @@ const variants = [
   variant(["external.run"], {
     request: { hooks: { beforeNode: [{ command: ["notify"] }] } },
   }),
-  variant(["talosctl.forfeitLeadership"], { sim: { controlPlanes: 3 } }),
+  variant(["talosctl.forfeitLeadership", "kubernetes.probeApiServer"], {
+    sim: { controlPlanes: 3 },
+  }),
 ];
 
 function chooseScenario(call: string): Scenario {
