@@ -110,12 +110,12 @@ function hasNewKubernetesMinor({ stack }: OpenRow): boolean {
   );
 }
 
-/** Whether the first job has left every component on the version that the next commit requests. */
+/** Whether the upgrade, which an obstacle can spread over jobs, has left every component on the version that the next commit requests. */
 function lacksKubernetesHop({ row, stack, jobs }: OpenRow): boolean {
   const { kubernetesVersion } = row.next === "reverted commit" ? versions : requestedVersions(row);
   const isComponent = ({ name }: Image): boolean =>
     [...controlPlaneComponents, "kube-proxy", "kubelet"].includes(name);
-  if (jobs.slice(1).some(({ installed }) => installed.some(isComponent))) return false;
+  if (jobs.at(-1)?.installed.some(isComponent)) return false;
   const components = [...readImages(stack.sim).values()].filter(isComponent);
   return components.every(({ version }) => version === kubernetesVersion);
 }
