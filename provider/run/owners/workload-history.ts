@@ -55,6 +55,8 @@ export class WorkloadHistory {
   readonly #unsteady: Map<string, UnsteadyTemplate>;
   readonly #seen = new Map<string, Seen>();
   readonly #expiredPods = new Set<string>();
+  /** The UIDs of the pods that this job has seen ready. */
+  readonly #readyPods = new Set<string>();
   readonly #lateWorkloads = new Set<string>();
   /** By workload, the shortest time that a pod took from its start until it was ready. */
   readonly #startTimes = new Map<string, number>();
@@ -85,6 +87,7 @@ export class WorkloadHistory {
    */
   start(pods: readonly PodFacts[], now: number): void {
     this.#hasStarted = true;
+    this.#noteReady(pods);
     if (this.#hop.current !== undefined) return;
     this.#beganAt = Math.round(now);
     for (const neighbours of groupBy(pods.filter(isActive), ({ node }) => node).values()) {
@@ -117,6 +120,7 @@ export class WorkloadHistory {
     now: number,
     { hasChangedKubernetes }: { readonly hasChangedKubernetes: boolean },
   ): boolean {
+    this.#noteReady(siblings);
     const seen = this.#of(templateKey(siblings[0]));
     if (!hasChangedKubernetes) seen.predatesKubernetes = true;
     if (seen.readyCount !== undefined || !siblings.some((pod) => worksSteadily(pod, now)))
@@ -195,6 +199,8 @@ export class WorkloadHistory {
 
   /** Whether the pod's own condition shows that it was failing before the upgrade. */
   predatesUpgrade(pod: PodFacts): boolean {
+    // The condition's time is from the node's clock, which may be behind.
+    if (this.#readyPods.has(pod.uid)) return false;
     const { upgradeBeganAt, kubernetes } = this.#hop.current ?? {};
     return isUnreadySince(pod, upgradeBeganAt ?? kubernetes?.at ?? -Infinity);
   }
@@ -253,6 +259,10 @@ export class WorkloadHistory {
   /** How long the pod's predecessors took to become ready; 0 if that is unknown. */
   knownStartMs(pod: PodFacts): number {
     return this.#startTimes.get(workloadName(pod)) ?? 0;
+  }
+
+  #noteReady(pods: readonly PodFacts[]): void {
+    for (const { uid, ready } of pods) if (ready) this.#readyPods.add(uid);
   }
 
   #of(template: string): Seen {

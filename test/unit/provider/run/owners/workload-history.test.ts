@@ -48,6 +48,18 @@ describe("WorkloadHistory", () => {
     assert.deepEqual([unreadySince(now - 1), unreadySince(now + 1)], [true, false]);
   });
 
+  for (const [when, see] of [
+    ["at its start", (history: WorkloadHistory) => history.start([steady], now)],
+    ["later", (history: WorkloadHistory) => history.observe([steady], now, unchanged)],
+  ] as const)
+    it(`trusts that a job has seen a pod ready ${when}, even if its node's clock is behind`, () => {
+      const history = historyAfter(buildHop({ upgradeBeganAt: now }));
+      see(history);
+      const failing = { ...steady, ready: false, readyChangedAt: now - 600_000 };
+      assert.equal(history.predatesUpgrade(failing), false);
+      assert.equal(history.predatesUpgrade({ ...failing, uid: "sibling" }), true);
+    });
+
   it("excuses nothing that a later job finds exiting, since the change may be the cause", () => {
     const history = historyAfter(buildHop());
     history.start([exiting], now);
