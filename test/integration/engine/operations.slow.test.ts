@@ -43,6 +43,7 @@ const ourProgram = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 /** Documented commands that are not run here: where they are tested, or what they mean. */
 const elsewhere: Readonly<Record<string, string>> = {
   "talosctl rollback -n <address>": "test/simulation/cases/overrides.test.ts",
+  "talosctl upgrade": "test/e2e/real/disturbances.test.ts",
   "talosctl upgrade-k8s": "test/integration/wire/suites/kubernetes-upgrades.ts",
   "kubectl describe node": "test/integration/contract/kubernetes-suite.ts",
   "npm run update-package -- <checkout, tarball or git+URL>":

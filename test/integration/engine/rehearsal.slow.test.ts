@@ -32,10 +32,12 @@ describe("engine: preflight checks in a preview", function () {
     const healthy = await runPreview();
     const codes = healthy.messages.match(/\((?:[a-z]+-)+[a-z]+\)$/gm);
     assert.deepEqual(codes?.toSorted(), [
+      "(backup-unencrypted)",
       "(kubelets-not-drained)",
       "(no-rollback)",
       "(parallel-statefulsets-stuck)",
       "(pod-network-unchecked)",
+      "(stored-configurations)",
       "(talos-patch-newer)",
     ]);
     const clear = injectDefect(fixture.simulator.sim, {
