@@ -161,8 +161,8 @@ export function adviceOf(code: ErrorCode, values: ErrorValues): Message {
 }
 
 /** What happened and why, for a warning or another error. It has no code, because a failure prints only one. */
-export function quoteError({ code, values, explanation }: UpgradeError): Message {
-  return shorten(msg`${explain(code, values).title} ${explanation}`);
+export function quoteError(error: UpgradeError): Message {
+  return shorten(msg`${explain(error.code, error.values).title} ${error.explanation}`);
 }
 
 /** `quoteError` with the remedy, where no other message gives it. */
