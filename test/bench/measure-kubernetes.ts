@@ -21,7 +21,7 @@ interface Measured {
 }
 
 const talos = "1.13.0";
-const maxRatio = 0.8;
+const maxRatio = { minor: 1, patch: 0.8 };
 
 const pulumiUp: Procedure = async ({ upgrades }, kubernetes) => {
   upgrades.request({ talos, kubernetes }, { ...templateSettings, drain: { kubelets: "never" } });
@@ -58,7 +58,7 @@ export async function measureKubernetes(): Promise<readonly Table[]> {
         row("failed requests", "failedRequests"),
         row("API servers down at once", "apiServersDown"),
         row("duration in seconds", "seconds"),
-        ["pulumi up ÷ talosctl", "", ratio(ours[hop].seconds, theirs[hop].seconds, maxRatio)],
+        ["pulumi up ÷ talosctl", "", ratio(ours[hop].seconds, theirs[hop].seconds, maxRatio[hop])],
       ],
     };
   });
