@@ -93,6 +93,7 @@ async function sampleUntil(end: Promise<unknown>, directory: string, kubectl: Ku
   let crashedAt: number | undefined;
   let outageMs = 0;
   const startedAt = Date.now();
+  let sampledAt = startedAt;
   while (await Promise.race([end.then(() => false), setTimeout(3_000, true)])) {
     const added = (await nodesOnBadVersion(directory)).filter((node) => !changed.includes(node));
     changed.push(...added);
@@ -101,7 +102,9 @@ async function sampleUntil(end: Promise<unknown>, directory: string, kubectl: Ku
       () => "",
     );
     if (/ 0\/1 +\S+ +[1-9]/.test(pods)) crashedAt ??= Date.now();
-    if (crashedAt !== undefined && pods.includes(" 0/1 ")) outageMs = Date.now() - crashedAt;
+    // A sum, because the test of the rollback starts another pod long after the application has recovered.
+    if (crashedAt !== undefined && pods.includes(" 0/1 ")) outageMs += Date.now() - sampledAt;
+    sampledAt = Date.now();
   }
   return { changed, bootedAfterFault, outageMs, runMs: Date.now() - startedAt };
 }
