@@ -2,12 +2,7 @@ import { cliCommand } from "../provider/errors/commands";
 import { type Message, msg } from "../provider/errors/message";
 import { renderScreen } from "../provider/errors/screen";
 import { redact } from "../provider/errors/redact";
-import {
-  stopRequestAnnotation,
-  stopRequestedOn,
-  withStopRequest,
-  withPause,
-} from "../provider/lease/lease";
+import { stopRequestAnnotation, stopRequestedOn, withPause } from "../provider/lease/lease";
 import { readPause } from "../provider/state/pause";
 import { describePause, type Pause } from "../provider/model/gate";
 import { timeOfDay } from "../provider/ports";
@@ -34,7 +29,7 @@ export function pauseUpgrades(
     const lease =
       (await leases.read(request)) ?? (await leases.create({ namespace, name, ...freeLease }));
     const pause = (requested.reason === "" ? readPause(lease) : undefined) ?? requested;
-    await leases.replace(withPauseAndStop(withoutPause(lease), pause));
+    await leases.replace(withPause(withoutPause(lease), pause));
     const running = isHeld(lease)
       ? [`Asked ${holderOf(lease)} to stop.`, describeNotice(lease, request)]
       : [];
@@ -61,14 +56,7 @@ export function resumeUpgrades({ leases, request, clock }: LeaseAccess): Promise
   });
 }
 
-/** A run of an earlier release ignores the pause, but not a stop request. */
-function withPauseAndStop(lease: LeaseFacts, pause: Pause): LeaseFacts {
-  const paused = withPause(lease, pause);
-  if (!isHeld(lease) || stopRequestedOn(lease) !== undefined) return paused;
-  return withStopRequest(paused, { by: pause.by, at: timeOf(pause) });
-}
-
-/** Also withdraws the stop request that came with the pause. One from the command `stop` stays. */
+/** Releases up to 0.10.0 stored a stop request with the pause, which is withdrawn too. One from the command `stop` stays. */
 function withoutPause(lease: LeaseFacts): LeaseFacts {
   const [pause, stop] = [readPause(lease), stopRequestedOn(lease)];
   const isOfPause = pause !== undefined && stop?.by === pause.by && stop.at === timeOf(pause);

@@ -63,31 +63,6 @@ export type {
   UpgradeBackup,
   UpgradeReport,
 } from "./model/state";
-export {
-  /** @deprecated Internal. */
-  defaultLease,
-} from "./inputs/defaults";
-export {
-  /** @deprecated Internal. */
-  invalidInputsError as mistakesError,
-} from "./inputs/validation-error";
 // For the components.
 /** @internal */
 export { programError } from "./errors/program-error";
-export {
-  /** @deprecated Internal. */
-  journalKey,
-} from "./ports/leases";
-export {
-  /** @deprecated Internal. */
-  countedResources,
-} from "./ports/object-counts";
-
-// Earlier releases exported these two. They load zod, so they are loaded only when a program uses them.
-for (const [name, path] of [
-  ["backupArguments", "./inputs/backup-arguments"],
-  ["propertyPath", "./inputs/schema-errors"],
-] as const) {
-  const get = (): unknown => (module.require(path) as Record<string, unknown>)[name];
-  Object.defineProperty(module.exports, name, { enumerable: true, get });
-}

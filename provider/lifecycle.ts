@@ -135,12 +135,6 @@ export const dependencies: Dependencies = {
   run: async (upgrade) => (await import("./run/run.js")).runUpgrade(upgrade),
 };
 
-/** `dependencies` under the names that 0.2.0 exported. */
-export const joints: Dependencies & { readonly outside: Dependencies["external"] } = {
-  ...dependencies,
-  outside: external,
-};
-
 /** What the serialized provider (shell.ts) in every state forwards to. The name `v1` and its methods must never change. */
 export const v1 = createLifecycle(dependencies);
 

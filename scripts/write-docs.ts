@@ -8,7 +8,6 @@ import {
   defaultExitCodes,
   flagUsage,
   invocation,
-  listedFlags,
   usage,
 } from "../cli/command-line/parse-command-line";
 import { argumentGroups } from "./argument-groups";
@@ -122,7 +121,7 @@ type NamedFlag = readonly [name: string, flag: Flag];
 
 /** For each name, the description that most commands share. */
 function findCommonFlags(): readonly NamedFlag[] {
-  const all = allCommands.flatMap(({ flags }) => listedFlags(flags));
+  const all = allCommands.flatMap(({ flags }) => Object.entries(flags));
   const shared = [...groupBy(all, ([name, { description }]) => `${name} ${description}`).values()]
     .filter(({ length }) => length > 1)
     .toSorted((left, right) => right.length - left.length)
@@ -132,7 +131,7 @@ function findCommonFlags(): readonly NamedFlag[] {
 
 function describeCommand(command: Command, isCommon: (flag: NamedFlag) => boolean): string {
   const { name, positional, examples, exitCodes = defaultExitCodes } = command;
-  const flags = listedFlags(command.flags);
+  const flags = Object.entries(command.flags);
   const common = flags.filter(isCommon).map(([flag]) => `\`--${flag}\``);
   const lines = examples.map(([line, description]) => `# ${description}\n${invocation} ${line}`);
   return [

@@ -20,8 +20,6 @@ export interface Flag {
   readonly description: string;
   /** What the help calls its value, such as `file`. Default: the flag's name. */
   readonly value?: string;
-  /** An old name that still works, but is not listed. */
-  readonly isHidden?: boolean;
   /** Values for shell completion. The command validates the flag itself. */
   readonly choices?: readonly string[];
 }

@@ -138,7 +138,7 @@ function flagErrors(
 }
 
 function unknownFlag(property: string, { name, flags }: Command): ValidationError {
-  const known = [...listedFlags(flags).map(([flag]) => flag), "help", "version"];
+  const known = [...Object.entries(flags).map(([flag]) => flag), "help", "version"];
   const suggestion = closestName(property.replace(/^-+/, ""), known);
   const hint =
     suggestion === undefined
@@ -182,7 +182,7 @@ function completeArguments(
   const flag = Object.entries(flags).find(([name]) => `--${name}` === before.at(-1))?.[1];
   if (flag !== undefined && flag.kind !== "switch") return flag.choices ?? [];
   if (positional !== undefined && !current.startsWith("-")) return positional.choices ?? [];
-  return listedFlags(flags)
+  return Object.entries(flags)
     .filter(([name, { kind }]) => kind === "list" || !before.includes(`--${name}`))
     .map(([name]) => `--${name}`)
     .concat("--help");
@@ -213,7 +213,7 @@ export const defaultExitCodes =
 
 function commandHelp(command: Command, columns: number): string {
   const { summary, positional, flags, examples } = command;
-  const listed = listedFlags(flags).map(
+  const listed = Object.entries(flags).map(
     ([name, flag]) => [flagUsage(name, flag), flag.description] as const,
   );
   return paragraphs(columns, [
@@ -244,10 +244,6 @@ export function usage({ name, positional }: Command): string {
 export function flagUsage(name: string, { kind, value = name }: Flag): string {
   const short = name === "stack" ? "-s, " : "";
   return kind === "switch" ? `--${name}` : `${short}--${name} <${value}>`;
-}
-
-export function listedFlags(flags: Command["flags"]): readonly (readonly [string, Flag])[] {
-  return Object.entries(flags).filter(([, { isHidden }]) => isHidden !== true);
 }
 
 /** Wraps strings to the width. Arrays are already formatted. */

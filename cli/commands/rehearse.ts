@@ -28,7 +28,6 @@ export const rehearseCommand: Command = {
       description:
         "number of simulation runs; default: one fault-free and one per failure scenario",
     },
-    stories: { kind: "text", isHidden: true, description: "alias of --runs" },
     save: {
       kind: "text",
       value: "file",
@@ -60,7 +59,7 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
   const { texts, switches } = given;
   const errors = validateRuns(texts);
   if (errors.length > 0) return { kind: "invalid", validationErrors: errors };
-  const runs = texts.get("runs") ?? texts.get("stories");
+  const runs = texts.get("runs");
   const options: RehearsalOptions = {
     runs: runs === undefined ? undefined : Number(runs),
     page: texts.get("page") ?? defaultPage,
@@ -80,11 +79,8 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
 }
 
 function validateRuns(texts: ParsedArguments["texts"]): readonly ValidationError[] {
-  const [name, alias] = ["runs", "stories"].filter((each) => texts.has(each));
-  if (name === undefined) return [];
-  if (alias !== undefined)
-    return [{ property: `--${alias}`, reason: "is an alias of --runs: pass only one of them" }];
-  const runs = Number(texts.get(name));
+  if (!texts.has("runs")) return [];
+  const runs = Number(texts.get("runs"));
   if (Number.isInteger(runs) && runs >= 1 && runs <= maxRuns) return [];
-  return [{ property: `--${name}`, reason: `must be a whole number from 1 to ${maxRuns}` }];
+  return [{ property: "--runs", reason: `must be a whole number from 1 to ${maxRuns}` }];
 }

@@ -264,7 +264,7 @@ async function readAgain(held: Held): Promise<void> {
   }
 }
 
-/** The command `pause` also sets a stop request, for earlier releases. Only a later one is more urgent than the pause. */
+/** Reports a pause once. Only a stop request that arrives after it is more urgent. */
 function reportStopRequest(held: Held): void {
   const stop = stopRequestedOn(held.live);
   const { reported } = held;

@@ -18,7 +18,6 @@ const keptEntries = 32;
 /** The fields that grow with the cluster. */
 const lists = [
   "nodes",
-  "patchedNodes",
   "onNodes",
   "regressions",
   "failingTemplates",
@@ -33,7 +32,6 @@ const lists = [
 
 interface StoredHop extends Partial<Omit<BegunHop, "failure">> {
   readonly failure?: NonNullable<BegunHop["failure"]> | null;
-  readonly patchedNodes?: readonly ChangedNode[];
   /** The fields in `lists`, compressed. */
   readonly packed?: string;
 }
@@ -65,13 +63,7 @@ function byUrgency(entries: readonly ChangedNode[]): readonly ChangedNode[] {
 
 /** Undefined if it is too long. */
 function toStored(hop: BegunHop): StoredHop | undefined {
-  // Earlier releases would take the versions of patched nodes for those of Talos.
-  const isPatched = hop.nodes.some(({ patched }) => patched !== undefined);
-  const plain = {
-    ...hop,
-    failure: hop.failure ?? null,
-    ...(isPatched && { nodes: [], patchedNodes: hop.nodes }),
-  };
+  const plain = { ...hop, failure: hop.failure ?? null };
   if (JSON.stringify(plain).length <= maxPlainLength) return plain;
 
   const entries = Object.entries(plain);

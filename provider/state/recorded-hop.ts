@@ -4,7 +4,7 @@ import { origins } from "../model/regression";
 import { type BegunHop, ipFamilies } from "../model/unresolved";
 import { unpackHop } from "./fit-hop";
 import { flag, names, orAbsent, template, validItems, version, word } from "./lenient-schemas";
-import { changedNodeSchema, patchedNodeSchema } from "./recorded-nodes";
+import { entrySchema, patchedNodeSchema } from "./recorded-nodes";
 import { convertVerdicts, regressionsSchema } from "./recorded-regressions";
 import { workloadRolloutsSchema } from "./recorded-rollouts";
 
@@ -80,7 +80,7 @@ const unpackedHop = z.object({
   tolerated: checks,
   earlierFailures: orAbsent(earlierFailures),
   failure: orAbsent(z.object({ checks: checks.optional() }).nullable()),
-  nodes: validItems(changedNodeSchema).transform((nodes) => nodes.slice(-maxNodes)),
+  nodes: validItems(entrySchema).transform((nodes) => nodes.slice(-maxNodes)),
   onNodes: orAbsent(z.array(z.string().max(64)).max(4 * maxNodes)),
   isIncomplete: orAbsent(z.literal(true)),
   respondingServers: orAbsent(z.array(word)),
@@ -103,6 +103,7 @@ const unpackedHop = z.object({
   needsSoakWithPods: orAbsent(z.literal(true)),
   wasCleared: orAbsent(z.literal(true)),
   isControlPlaneVerified: orAbsent(z.literal(true)),
+  /** Where releases up to 0.10.0 stored `nodes`, if they were patched. */
   patchedNodes: validItems(patchedNodeSchema).optional(),
   kubernetes: orAbsent(kubernetesChange),
   afterKubernetes: orAbsent(version),

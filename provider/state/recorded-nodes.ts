@@ -27,7 +27,7 @@ const baseline = z.object({
   endpoints: orAbsent(validItems(z.enum(endpointNames))),
 });
 
-export const changedNodeSchema = z.object({
+const changedNodeSchema = z.object({
   node: word,
   isControlPlane: flag,
   from: version,
@@ -75,7 +75,7 @@ export const patchedNodeSchema = changedNodeSchema.extend({
   }),
 });
 
-const entrySchema = z.union([patchedNodeSchema, changedNodeSchema]);
+export const entrySchema = z.union([patchedNodeSchema, changedNodeSchema]);
 
 /** Above this length, the entries would leave the hop's other lists too little room. */
 const maxRecordedLength = 12_000;

@@ -25,6 +25,7 @@ export const releaseCommits = [
   "8f34901569e6cce35513202a04212fca7bbf2233",
   "128d5eaeb41e668562bfc199ee2781718a80817a",
   "59c4bc26c1d98df2e115d3a820fd73d5daedf242",
+  "45a68bdde8ee86b7feb7e600c41307cd67b1e866",
 ] as const;
 
 /**

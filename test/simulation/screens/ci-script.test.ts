@@ -1,23 +1,19 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { execa, execaSync } from "execa";
+import { execa } from "execa";
 import { projectRoot } from "../../../scripts/project-root";
 import { simulationEpoch } from "../../../simulator/cluster/clocks";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
-import { skipBecause } from "../../support/skip-because";
 import { tempDirectory } from "../../support/temp-directory";
 import { talosconfigValidFor } from "../runner/fixture";
 import { adoptedStack } from "./adopted-stack";
 import { installGuardedApps } from "./home-lab";
 
-const scriptPath = "stacks/template/ci/up.mjs";
-
-/** Releases 0.8.0 and 0.9.0. */
-const earlierCommits = ["128d5eae", "59c4bc26"];
+const script = readFileSync(join(projectRoot(), "stacks/template/ci/up.mjs"), "utf8");
 
 /** Runs the script with a pulumi that prints these diagnostics, as the real one frames them. */
-async function runJob(script: string, screen: string) {
+async function runJob(screen: string) {
   const cwd = tempDirectory();
   const bin = join(cwd, "node_modules", ".bin");
   mkdirSync(bin, { recursive: true });
@@ -57,7 +53,6 @@ async function readScreens() {
 
 describe("the template's ci/up.mjs on the provider's output", () => {
   let screens: Awaited<ReturnType<typeof readScreens>>;
-  const current = readFileSync(join(projectRoot(), scriptPath), "utf8");
 
   before(async () => {
     screens = await readScreens();
@@ -71,29 +66,22 @@ describe("the template's ci/up.mjs on the provider's output", () => {
     ["blocked", 1, /^\*\*Failed(?=[^]*\(bare-pod\))(?=[^]*\(drain-blocked-by-budget\))/],
   ] as const;
   for (const [name, exitCode, summary] of cases)
-    it(`exits with ${exitCode} and writes the summary of earlier releases' scripts: ${name}`, async function () {
-      const job = await runJob(current, screens[name]);
+    it(`exits with ${exitCode} and writes the summary: ${name}`, async () => {
+      const job = await runJob(screens[name]);
       assert.equal(job.exitCode, exitCode);
       assert.match(job.summary, summary);
-      const options = { cwd: projectRoot(), reject: false };
-      for (const earlierCommit of earlierCommits) {
-        const earlier = execaSync("git", ["show", `${earlierCommit}:${scriptPath}`], options);
-        if (earlier.failed) skipBecause(this, `this clone lacks the commit ${earlierCommit}`);
-        const copy = await runJob(earlier.stdout, screens[name]);
-        assert.deepEqual([copy.exitCode, copy.summary], [job.exitCode, job.summary]);
-      }
     });
 
   it("puts the warning of an expiring talosconfig into the summary of a job that succeeds", async () => {
     const stack = await adoptedStack({});
     const talosconfig = await talosconfigValidFor(simulationEpoch, 10 * 86_400_000);
-    const job = await runJob(current, await stack.up({ talosconfig }));
+    const job = await runJob(await stack.up({ talosconfig }));
     assert.equal(job.exitCode, 0);
     assert.match(job.summary, /^\*\*Up to date[^]*config new[^]*\(certificate-expires\)\n$/);
   });
 
   it("does not repeat the error in the job's log", async () => {
-    const { stdout } = await runJob(current, screens.nextJob);
+    const { stdout } = await runJob(screens.nextJob);
     assert.equal(stdout.match(/NODE_FELL_BACK_BEFORE/g)?.length, 1);
   });
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { allCommands as commands } from "../../../cli/all-commands";
-import { listedFlags, parseCommandLine } from "../../../cli/command-line/parse-command-line";
+import { parseCommandLine } from "../../../cli/command-line/parse-command-line";
 import { maxManifestLength } from "../../../provider/backup/manifest";
 import { maxFileLength } from "../../../provider/model/parse-yaml";
 import { describeLimit, fileLimits } from "../../../provider/ports/file-limits";
@@ -48,7 +48,7 @@ describe("the command-line reference", () => {
   it("names every command and every flag", () => {
     for (const { name, flags } of commands) {
       assert.ok(page.includes(`## ${name}\n`), name);
-      for (const [flag] of listedFlags(flags)) assert.ok(page.includes(`--${flag}`), flag);
+      for (const [flag] of Object.entries(flags)) assert.ok(page.includes(`--${flag}`), flag);
     }
   });
 });

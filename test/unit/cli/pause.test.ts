@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { breakLease, type LeaseAccess, requestStop } from "../../../cli/lease";
 import { pauseUpgrades, resumeUpgrades } from "../../../cli/pause";
-import { stopRequestedOn } from "../../../provider/lease/lease";
+import { stopRequestedOn, withPause, withStopRequest } from "../../../provider/lease/lease";
 import { readPause } from "../../../provider/state/pause";
 import { heldLease, holder } from "./lease/held-lease";
 import { recordAnnotation } from "../../../provider/ports/leases";
@@ -16,15 +16,15 @@ async function stateOf({ leases, request }: LeaseAccess) {
 }
 
 describe("pause and resume", () => {
-  for (const [title, lease, held, stop] of [
-    ["without a Lease", undefined, "", undefined],
-    ["with a free Lease", { holder: "" }, "", undefined],
-    ["during a run, which is also asked to stop", {}, holder, bob.by],
+  for (const [title, lease, held] of [
+    ["without a Lease", undefined, ""],
+    ["with a free Lease", { holder: "" }, ""],
+    ["during a run", {}, holder],
   ] as const)
     it(`set and remove the pause ${title}`, async () => {
       const access = await heldLease(lease);
       assert.equal((await pauseUpgrades(access, bob)).exitCode, 0);
-      assert.deepEqual(await stateOf(access), [held, "bob@desk: incident", stop]);
+      assert.deepEqual(await stateOf(access), [held, "bob@desk: incident", undefined]);
       assert.equal((await resumeUpgrades(access)).exitCode, 0);
       assert.deepEqual(await stateOf(access), [held, undefined, undefined]);
     });
@@ -38,13 +38,22 @@ describe("pause and resume", () => {
     assert.deepEqual((await access.leases.read(access.request))?.annotations, before);
   });
 
+  it("withdraw the stop request that 0.10.0 stored with a pause", async () => {
+    const access = await heldLease({});
+    const lease = (await access.leases.read(access.request)) ?? assert.fail();
+    const paused = withPause(lease, { ...bob, time: new Date(590_000).toISOString() });
+    await access.leases.replace(withStopRequest(paused, { by: bob.by, at: 590_000 }));
+    await resumeUpgrades(access);
+    assert.deepEqual(await stateOf(access), [holder, undefined, undefined]);
+  });
+
   it("replace a pause only for a new reason", async () => {
     const access = await heldLease({});
     await pauseUpgrades(access, bob);
     await pauseUpgrades(access, { by: "eve@home", reason: "" });
-    assert.deepEqual(await stateOf(access), [holder, "bob@desk: incident", bob.by]);
+    assert.deepEqual(await stateOf(access), [holder, "bob@desk: incident", undefined]);
     await pauseUpgrades(access, { by: "eve@home", reason: "change\nfreeze" });
-    assert.deepEqual(await stateOf(access), [holder, "eve@home: change freeze", "eve@home"]);
+    assert.deepEqual(await stateOf(access), [holder, "eve@home: change freeze", undefined]);
   });
 
   for (const [renewedAt, isNamed] of [
@@ -72,7 +81,7 @@ describe("pause and resume", () => {
     const read: typeof leases.read = (key) =>
       (reads += 1) === 1 ? Promise.resolve(undefined) : leases.read(key);
     await pauseUpgrades({ ...access, leases: { ...leases, read } }, bob);
-    assert.deepEqual(await stateOf(access), [holder, "bob@desk: incident", bob.by]);
+    assert.deepEqual(await stateOf(access), [holder, "bob@desk: incident", undefined]);
   });
 
   it("leave the pause in place after unlock", async () => {

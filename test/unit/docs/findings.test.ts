@@ -3,13 +3,14 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { projectRoot } from "../../../scripts/project-root";
 import { findingOverruling } from "../../../provider/model/overrulable";
+import { productText } from "./product-text";
 
 const read = (path: string) => readFileSync(join(projectRoot(), path), "utf8");
 
 describe("docs/findings.md", () => {
-  it("documents every public finding code", () => {
-    const surface = read("test/integration/compatibility/public-surface.txt");
-    const codes = [...surface.matchAll(/^finding (\S+)$/gm)].map(([, code = ""]) => code);
+  it("documents every finding code", () => {
+    const found = productText().matchAll(/\bcode: "([a-z][a-z\d]*(?:-[a-z\d]+)+)"/g);
+    const codes = [...found].map(([, code = ""]) => code);
     const page = read("docs/findings.md");
     assert.ok(codes.includes("bare-pod"));
     assert.deepEqual(

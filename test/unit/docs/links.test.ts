@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, matchesGlob } from "node:path";
 import { projectRoot } from "../../../scripts/project-root";
+import { productText } from "./product-text";
 
 const read = (path: string): string => readFileSync(join(projectRoot(), path), "utf8");
 
@@ -9,23 +10,6 @@ const pagesIn = (directory: string): readonly string[] =>
   readdirSync(join(projectRoot(), directory)).flatMap((file) =>
     file.endsWith(".md") ? join(directory, file) : [],
   );
-
-/** What a release has printed in a message, or put into a user's project. These must keep working. */
-const released = [
-  "add-ons.md#describe-your-own",
-  "backups.md#on-a-schedule",
-  "ci.md",
-  "command-line.md#file-size-limits",
-  "configuration.md",
-  "health-checks.md",
-  "machine-configuration.md",
-  "many-clusters.md",
-  "operations.md",
-  "overrides.md",
-  "planning.md#the-cluster-profile",
-  "reference.md#hazards",
-  "releases.md",
-];
 
 /** As GitHub derives them from the headings. */
 function readAnchors(page: string): readonly string[] {
@@ -58,9 +42,11 @@ describe("the links in the documentation", () => {
       );
     });
 
-  it("include every link that a release has printed", () => {
+  it("lead from messages and the template to a page and a heading", () => {
+    const ours = /(?<=(?:see |in |as |[(;.] ?|talos-upgrade\/)docs\/)[\w-]+\.md(?:#[\w-]+)?/gi;
+    const links = productText().match(ours) ?? assert.fail("there are none");
     assert.deepEqual(
-      released.filter((link) => isBroken(link, "docs/operations.md")),
+      links.filter((link) => isBroken(link, "docs/operations.md")),
       [],
     );
   });

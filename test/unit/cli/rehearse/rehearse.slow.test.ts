@@ -132,14 +132,9 @@ describe("the command rehearse", () => {
       }
     });
 
-    it("takes --runs or --stories, but not both", async () => {
-      const from = saved({ workloads: [] });
-      for (const flag of ["--runs", "--stories"]) {
-        const { exitCode, verdict, runs } = await asJson(...from, flag, "2");
-        assert.deepEqual([exitCode, verdict, runs], [0, "ready", 2]);
-      }
-      const { exitCode, codes } = await asJson(...from, "--runs", "2", "--stories", "2");
-      assert.deepEqual([exitCode, codes], [1, ["COMMAND_LINE_WRONG"]]);
+    it("takes the number of runs from --runs", async () => {
+      const { exitCode, verdict, runs } = await asJson(...saved({ workloads: [] }), "--runs", "2");
+      assert.deepEqual([exitCode, verdict, runs], [0, "ready", 2]);
     });
 
     it("prints the verdict even if the page cannot be written", async () => {

@@ -71,9 +71,8 @@ describe("a kubelet that a hop has changed from 1.34.1 to 1.34.2", () => {
       assert.equal(found?.kind ?? "", hold);
     });
 
-  it("is stored under a key that earlier releases ignore", () => {
+  it("is stored with its previous tags", () => {
     const stored = fitHop(hopWith({ patched }));
-    assert.deepEqual(stored.nodes, []);
     const read = readHop(hopSchema.parse(JSON.parse(JSON.stringify(stored))), false);
     assert.deepEqual(read.nodes[0]?.patched?.previousTags, patched.previousTags);
   });
