@@ -26,7 +26,7 @@ import {
   viewAsJson,
 } from "../plan/view";
 import type { StackSource } from "../plan/find-stack";
-import { allowEntries } from "../../provider/model/allow";
+import { allowEntries, allowedSubjects } from "../../provider/model/allow";
 import { openScreen } from "../../provider/errors/screen";
 
 /** Plans an upgrade of a live cluster, like `pulumi preview`. Read-only. */
@@ -106,8 +106,8 @@ async function runPlan(
   const { stdout, stderr } = terminal;
   const screen = openScreen(target);
   const hints = {
-    allowed: allowEntries({ ...request, retryFallback: [] }),
-    retried: request.retryFallback,
+    allowed: allowEntries(request).filter((entry) => !entry.startsWith("retry-fallback:")),
+    retried: allowedSubjects(request, "retry-fallback"),
     flagsFor,
     screen,
   };

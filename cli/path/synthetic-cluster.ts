@@ -6,6 +6,7 @@ import { buildRequest } from "../../provider/inputs/build-request";
 import { defaultBackupStorage } from "../../provider/inputs/defaults";
 import { vanillaSchematic } from "../../provider/model/images";
 import type { ClusterSize } from "./path-summary";
+import { entryInForce } from "../../provider/model/allow";
 
 /**
  * A healthy cluster for offline planning: metal machines on the same versions, with the Image Factory's image without
@@ -36,7 +37,7 @@ export function syntheticRequest(request: VersionPair, allow: readonly Hazard[])
     backupDirectory: "",
     backupStorage: defaultBackupStorage,
     backupVerification: "checksum",
-    allow,
+    allow: allow.map(entryInForce),
   };
 }
 

@@ -161,7 +161,7 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
     advisories,
     unreviewed: findUnreviewed(hops, subject.matrix),
     needsAllow: sortHazards(obstacles.flatMap(({ hazard }) => hazard ?? [])),
-    installs: withAllowScope(request, subject.snapshot).allowScope?.versions ?? [],
+    installs: withAllowScope(request, subject.snapshot).allowScope ?? [],
     isBlocked: obstacles.some(({ hazard }) => hazard === undefined),
   };
 }

@@ -130,11 +130,10 @@ function describeObstacle(name: string, pair: VersionPair, cluster: Cluster): Me
 
 /** Why no path leads to the pair. A hazard that `allow` can name is no obstacle, except a downgrade. */
 function obstacle(pair: VersionPair, { snapshot, request, matrix }: Cluster): Message | undefined {
-  const allow = request.allow.filter((hazard) => hazard !== "downgrade");
-  const path = findPath(
-    pathRequest(snapshot, { ...requestFor(request, pair), allow, downgradeFrom: [] }),
-    matrix,
+  const allow = request.allow.filter(
+    ({ name }) => name !== "downgrade" && name !== "downgrade-from",
   );
+  const path = findPath(pathRequest(snapshot, { ...requestFor(request, pair), allow }), matrix);
   const refusals = path.kind === "refused" ? path.refusals : [];
   if (refusals.some(({ hazard }) => hazard === "downgrade"))
     return "The only path starts with a downgrade. Run plan or path with your target versions to see it.";

@@ -16,10 +16,10 @@ import {
   leaseSeconds,
   maintenanceWindow,
   maintenanceWindows,
-  readAllowance,
 } from "./run-arguments";
 import { parseSchematic } from "./schematic/canonical-schematic";
 import type { Known } from "./unknown-values";
+import { readAllowEntry } from "./allow";
 
 const parallel = z.unknown().transform((value, context) => {
   const parsed = readParallelism(value);
@@ -29,9 +29,9 @@ const parallel = z.unknown().transform((value, context) => {
 });
 
 const allowed = z.string({ error: "must be the name of a hazard" }).transform((value, context) => {
-  const allowance = readAllowance(value);
-  if (typeof allowance !== "string") return allowance;
-  context.addIssue(allowance);
+  const entry = readAllowEntry(value);
+  if (typeof entry !== "string") return entry;
+  context.addIssue(entry);
   return z.NEVER;
 });
 

@@ -10,8 +10,6 @@ import {
   defaultUpgradeType,
 } from "./defaults";
 import { isNeeded } from "./requested-versions";
-import type { Allowance } from "./run-arguments";
-import type { AllowFields } from "../model/allow";
 
 /** The fields that depend on where the program runs. */
 type Located = "programDirectory" | "backupDirectory" | "backupStorage";
@@ -91,7 +89,7 @@ export function buildRequest(data: Arguments): Omit<Request, Located> {
     // Only warns by default, so that existing programs do not start to fail or wait.
     storage: data.storage ?? "warn",
     soakMs: data.workers?.soakSeconds ?? 0,
-    ...allowances(data.allow ?? []),
+    allow: [...new Map(data.allow?.map((entry) => [entry.text, entry])).values()],
     onUnreachable: data.onUnreachable ?? "warn",
     urn: undefined,
   };
@@ -122,35 +120,6 @@ function buildOverride(data: NonNullable<Arguments["overrides"]>[number]): NodeO
     ...imageChoice(data),
     rebootMode,
   };
-}
-
-function allowances(allowed: readonly Allowance[]): AllowFields & Pick<Request, "retryFallback"> {
-  const named = allowed.flatMap((one) => (one.kind === "hazard" ? [one.hazard] : []));
-  const nodes = allowed.flatMap((one) => (one.kind === "retry-fallback" ? [one.node] : []));
-  const versions = allowed.flatMap((one) => (one.kind === "downgrade-from" ? [one.version] : []));
-  const ids = allowed.flatMap((one) => (one.kind === "retry-configuration" ? [one.id] : []));
-  let entries: ReturnType<typeof allowances> = {
-    allow: [...new Set(named)],
-    retryFallback: [...new Set(nodes)],
-  };
-  const lost = allowed.flatMap((one) => (one.kind === "lose-workload" ? [one.workload] : []));
-  if (lost.length > 0) entries = { ...entries, loseWorkloads: [...new Set(lost)] };
-  const accepted = allowed.flatMap((one) => (one.kind === "accept-loss" ? [one.entry] : []));
-  if (accepted.length > 0) entries = { ...entries, acceptedLosses: [...new Set(accepted)] };
-  const reset = allowed.flatMap((one) => (one.kind === "reset-manifest" ? [one.entry] : []));
-  if (reset.length > 0) entries = { ...entries, resetManifests: [...new Set(reset)] };
-  const overrules = allowed.flatMap((one) => (one.kind === "overrule" ? [one.overrule] : []));
-  if (overrules.length > 0) entries = { ...entries, overrules };
-  const broken = allowed.flatMap((one) => (one.kind === "repair-from" ? [one.version] : []));
-  if (broken.length > 0) entries = { ...entries, repairFrom: [...new Set(broken)] };
-  const pdbs = allowed.flatMap((one) => (one.kind === "force-drain" ? [one.pdb] : []));
-  if (pdbs.length > 0) entries = { ...entries, forcedPdbs: [...new Set(pdbs)] };
-  const dropped = allowed.flatMap((one) => (one.kind === "generic-image" ? [one.extension] : []));
-  if (dropped.length > 0) entries = { ...entries, droppedExtensions: [...new Set(dropped)] };
-  const versioned = allowed.flatMap((one) => (one.kind === "versioned" ? [one.entry] : []));
-  if (versioned.length > 0) entries = { ...entries, versionedEntries: [...new Set(versioned)] };
-  if (ids.length > 0) entries = { ...entries, retryConfiguration: [...new Set(ids)] };
-  return versions.length === 0 ? entries : { ...entries, downgradeFrom: [...new Set(versions)] };
 }
 
 function version(value: unknown): Version | undefined {

@@ -1,191 +1,129 @@
 import type { Rejection } from "./fallback";
 import { extensionsWithout, installerContents } from "./images";
-import type { Request, Overrule } from "./request";
+import { type AllowEntry, type Hazard, hazards, type Request } from "./request";
 import { minorDistance, type Version } from "./version";
 import type { AcceptableLoss } from "./unresolved";
-import { splitEntry, withVersion } from "../errors/allow-entries";
+import { type EntryName, splitEntry, withVersion } from "../errors/allow-entries";
 import { allowCommand, explainAllow, withAllowCommand } from "../errors/commands";
 import type { Message } from "../errors/message";
 import type { Hop } from "./plan";
 import { nameOf } from "./text";
 
-export const downgradePrefix = "downgrade-from:";
-
 /** The entry of `allow` that lets nodes go back from this Talos version, and from no other. */
 export function downgradeEntry(version: Version): string {
-  return `${downgradePrefix}${version}`;
+  return `downgrade-from:${version}`;
 }
-
-export const configurationPrefix = "retry-configuration:";
 
 /** The entry of `allow` that lets this configuration rollout continue after a failure. */
 export function configurationEntry(id: string): string {
-  return `${configurationPrefix}${id}`;
+  return `retry-configuration:${id}`;
 }
-
-export const lossPrefix = "lose-workload:";
 
 /** The entry of `allow` that lets the workload `namespace/name` stay down. */
 export function lossEntry(workload: string): string {
-  return `${lossPrefix}${workload}`;
+  return `lose-workload:${workload}`;
 }
-
-export const acceptLossPrefix = "accept-loss:";
 
 /** The entry of `allow` that lets nodes lack this on one Talos version. */
 export function acceptLossEntry(signal: AcceptableLoss, version: Version): string {
-  return `${acceptLossPrefix}${signal}@${version}`;
+  return `accept-loss:${signal}@${version}`;
 }
 
 export const overrulePrefix = "overrule:";
 
-export function overruleEntry({ name, version }: Overrule): string {
-  return `${overrulePrefix}${name}@${version}`;
-}
-
-export const repairPrefix = "repair-from:";
-
 /** The entry of `allow` that makes the upgrade from this version of Talos or Kubernetes a repair. */
 export function repairEntry(version: Version): string {
-  return `${repairPrefix}${version}`;
+  return `repair-from:${version}`;
 }
 
 /** The entries that a hold can store. They are printed as advice, so the Lease must not be able to suggest a hazard. */
 export const acceptingEntryPattern = /^(?:overrule|lose-workload):[\w./@-]{1,320}$/;
 
-export const resetPrefix = "reset-manifest:";
+type ManifestObject = Readonly<Record<"kind" | "namespace" | "name", string>>;
 
-/** The entry of `allow` that gives up the edits of a bootstrap manifest's object. */
-export function resetEntry({
-  kind,
-  namespace,
-  name,
-}: Readonly<Record<"kind" | "namespace" | "name", string>>): string {
-  const parts = [kind, namespace, name].filter((part) => part !== "");
-  return `${resetPrefix}${parts.join("/")}`;
+function objectPath({ kind, namespace, name }: ManifestObject): string {
+  return [kind, namespace, name].filter((part) => part !== "").join("/");
 }
 
-export const forcePrefix = "force-drain:";
+/** The entry of `allow` that gives up the edits of a bootstrap manifest's object. */
+export function resetEntry(object: ManifestObject): string {
+  return `reset-manifest:${objectPath(object)}`;
+}
+
+export function mayReset(request: AllowFields, object: ManifestObject): boolean {
+  return allows(request, "reset-manifest", objectPath(object));
+}
 
 /** The entry of `allow` that lets a drain delete the pods of the PDB `namespace/name`. */
 export function forceEntry(pdb: string): string {
-  return `${forcePrefix}${pdb}`;
+  return `force-drain:${pdb}`;
 }
-
-export const extensionPrefix = "generic-image:";
 
 /** The name of an extension, with or without its publisher. */
 export const extensionPattern = /^(?:[\w.-]+\/)?[\w.-]+$/;
 
 /** The entry of `allow` that lets nodes lose this extension. A name that no entry can hold needs the general one. */
 export function extensionEntry(extension: string): string {
-  return extensionPattern.test(extension) ? `${extensionPrefix}${extension}` : "generic-image";
+  return extensionPattern.test(extension) ? `generic-image:${extension}` : "generic-image";
+}
+
+/** The parts of a request that come from the argument `allow`. */
+export type AllowFields = Pick<Request, "allow" | "allowScope">;
+
+/** What the entries of this kind that are in force name. */
+export function allowedSubjects({ allow }: AllowFields, name: EntryName): readonly string[] {
+  const entries = allow.filter((entry) => entry.isInForce && entry.name === name);
+  return [...new Set(entries.map(({ subject }) => subject))];
+}
+
+/** Whether the entry `name` or `name:subject` is in force. */
+export function allows(request: AllowFields, name: EntryName, subject = ""): boolean {
+  return allowedSubjects(request, name).includes(subject);
+}
+
+export function allowedHazards(request: AllowFields): readonly Hazard[] {
+  return hazards.filter((hazard) => allows(request, hazard));
+}
+
+/** An entry that is in force whatever the upgrade, for plans of clusters that do not exist. */
+export function entryInForce(text: string): AllowEntry {
+  const { name, subject, version } = splitEntry(text);
+  return { text, name: name as EntryName, subject, version, isInForce: true };
+}
+
+/** The argument `allow`, as a user writes it. */
+export function allowEntries({ allow }: AllowFields): readonly string[] {
+  return allow.map(({ text }) => text);
 }
 
 /** Those of the extensions that `allow` does not let nodes lose. */
 export function protectedExtensions(
-  { allow, droppedExtensions }: Pick<AllowFields, "allow" | "droppedExtensions">,
+  request: AllowFields,
   extensions: readonly string[],
 ): readonly string[] {
-  if (allow.includes("generic-image")) return [];
-  return droppedExtensions === undefined
-    ? extensions
-    : extensionsWithout(extensions, droppedExtensions);
-}
-
-/** The parts of a request that come from the argument `allow`. */
-export type AllowFields = Pick<Request, "allow"> &
-  Partial<
-    Pick<
-      Request,
-      | "downgradeFrom"
-      | "retryFallback"
-      | "retryConfiguration"
-      | "loseWorkloads"
-      | "acceptedLosses"
-      | "resetManifests"
-      | "overrules"
-      | "repairFrom"
-      | "forcedPdbs"
-      | "droppedExtensions"
-      | "versionedEntries"
-      | "allowScope"
-    >
-  >;
-
-/** The argument `allow`, as a user writes it. */
-export function allowEntries(request: AllowFields): readonly string[] {
-  if (request.allowScope !== undefined) return request.allowScope.written;
-  const { allow, downgradeFrom = [], retryFallback = [], retryConfiguration = [] } = request;
-  const retries = retryFallback.map((node) => `retry-fallback:${node}`);
-  return [
-    ...allow,
-    ...downgradeFrom.map(downgradeEntry),
-    ...retries,
-    ...retryConfiguration.map(configurationEntry),
-    ...(request.loseWorkloads ?? []).map(lossEntry),
-    ...(request.acceptedLosses ?? []),
-    ...(request.resetManifests ?? []),
-    ...(request.overrules ?? []).map(overruleEntry),
-    ...(request.repairFrom ?? []).map(repairEntry),
-    ...(request.forcedPdbs ?? []).map(forceEntry),
-    ...(request.droppedExtensions ?? []).map(extensionEntry),
-    ...(request.versionedEntries ?? []),
-  ];
-}
-
-const fieldsOfSubjects = {
-  "force-drain": "forcedPdbs",
-  "generic-image": "droppedExtensions",
-  "lose-workload": "loseWorkloads",
-  "retry-fallback": "retryFallback",
-  "retry-configuration": "retryConfiguration",
-} as const;
-
-/** Adds valid entries that have no version to the fields that the rules read. */
-export function withEntries<Fields extends AllowFields>(
-  request: Fields,
-  entries: readonly string[],
-): Fields {
-  let fields = request;
-  const add = (field: Exclude<keyof AllowFields, "allowScope">, value: string): void => {
-    fields = { ...fields, [field]: [...new Set([...(fields[field] ?? []), value])] };
-  };
-  for (const entry of entries) {
-    const { name, subject } = splitEntry(entry);
-    if (subject === "") add("allow", name);
-    else if (name === "reset-manifest") add("resetManifests", entry);
-    else add(fieldsOfSubjects[name as keyof typeof fieldsOfSubjects], subject);
-  }
-  return fields;
-}
-
-/** The findings, checks and signals that `allow` overrules in this upgrade. */
-export function overruledNames({ overrules = [], allowScope }: AllowFields): readonly string[] {
-  const active = overrules.filter(({ version }) => allowScope?.versions.includes(version));
-  return [...new Set(active.map(({ name }) => name))];
+  if (allows(request, "generic-image")) return [];
+  return extensionsWithout(extensions, allowedSubjects(request, "generic-image"));
 }
 
 /** Whether a drain may delete the pods of this PDB. */
 export function isForced(
-  { allow, forcedPdbs = [] }: AllowFields,
+  request: AllowFields,
   pdb: Readonly<Record<"namespace" | "name", string>>,
 ): boolean {
-  return allow.includes("force-drain") || forcedPdbs.includes(nameOf(pdb));
+  return allows(request, "force-drain") || allows(request, "force-drain", nameOf(pdb));
 }
 
 /** Whether a drain may delete the pods of any PDB. */
-export function mayForce({ allow, forcedPdbs = [] }: AllowFields): boolean {
-  return allow.includes("force-drain") || forcedPdbs.length > 0;
+export function mayForce(request: AllowFields): boolean {
+  return allowedSubjects(request, "force-drain").length > 0;
 }
 
 /** Limits entries to this upgrade. They name the requested version of the component that has failed, if any. */
 export function forThisUpgrade(
-  { allowScope }: AllowFields,
+  { allowScope: versions = [] }: AllowFields,
   entries: readonly string[],
   failed?: Hop["kind"],
 ): readonly string[] {
-  const versions = allowScope?.versions ?? [];
   return entries.map((each) =>
     withVersion(each, failed === "kubernetes" ? versions.slice(-1) : versions),
   );
@@ -207,7 +145,7 @@ export function offerToAllow(request: AllowFields, entries: readonly string[]): 
 
 /** Completes advice that has an `addToAllow`. */
 export function withOffer(advice: Message, request: AllowFields): Message {
-  return withAllowCommand(advice, allowEntries(request), request.allowScope?.versions);
+  return withAllowCommand(advice, allowEntries(request), request.allowScope);
 }
 
 /** The names that accept a rejection in `retry-fallback:<name>`. Advice offers the first. */
@@ -234,14 +172,14 @@ export function releasingEntries(rejection: Rejection, request: AllowFields): re
   // The hold may date from an upgrade to another version, whose entries would not apply.
   return entries.flatMap((entry) => {
     const { bare, version = "" } = splitEntry(entry);
-    if (request.allowScope?.versions.includes(version) !== false) return entry;
+    if (request.allowScope?.includes(version) !== false) return entry;
     return forThisUpgrade(request, [bare], rejection.part && "kubernetes");
   });
 }
 
 /** Whether `allow` accepts the change itself, or the failure for which it is held back. */
 export function isReleased(rejection: Rejection, request: AllowFields): boolean {
-  if (isAccepted(rejection, request.retryFallback ?? [])) return true;
+  if (isAccepted(rejection, allowedSubjects(request, "retry-fallback"))) return true;
   const { version } = installerContents(rejection.image);
   return rejection.acceptedBy?.every((entry) => covers(request, entry, version)) === true;
 }
@@ -249,10 +187,9 @@ export function isReleased(rejection: Rejection, request: AllowFields): boolean 
 /** Whether `allow` permits what an entry of `acceptingEntryPattern` would, in this upgrade's hop to `version`. */
 export function covers(request: AllowFields, entry: string, version: Version | undefined): boolean {
   const { name, subject } = splitEntry(entry);
-  if (name === "lose-workload") return request.loseWorkloads?.includes(subject) === true;
-  const loss = `${acceptLossPrefix}${subject}@${version}`;
+  if (name === "lose-workload") return allows(request, name, subject);
   return (
-    overruledNames(request).includes(subject) || request.acceptedLosses?.includes(loss) === true
+    allows(request, "overrule", subject) || allows(request, "accept-loss", `${subject}@${version}`)
   );
 }
 

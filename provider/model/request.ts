@@ -4,6 +4,7 @@ import type { BackupStorage, VerificationLevel } from "./backup-settings";
 import type { LabelSelector } from "./kubernetes-objects";
 import type { Version } from "./version";
 import type { RebootRequest } from "./node";
+import type { EntryName } from "../errors/allow-entries";
 
 /** What to upgrade: Kubernetes, Talos or both. */
 export type UpgradeType = "k8s" | "os" | "both";
@@ -180,31 +181,10 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly storage: "warn" | "wait" | "off";
   /** The soak period after the first worker of a group; 0 for none. */
   readonly soakMs: number;
-  readonly allow: readonly Hazard[];
-  /** The Talos versions that nodes may go back from: `downgrade-from:<version>` in `allow`. Absent if there are none. */
-  readonly downgradeFrom?: readonly Version[];
-  /** Names of nodes that fell back and may be tried again with the same image: `retry-fallback:<node>` in `allow`. */
-  readonly retryFallback: readonly string[];
-  /** IDs of the configuration rollouts that may continue after a failure: `retry-configuration:<id>` in `allow`. */
-  readonly retryConfiguration?: readonly string[];
-  /** The workloads that need not come back: `lose-workload:<namespace>/<name>` in `allow`. */
-  readonly loseWorkloads?: readonly string[];
-  /** The entries `accept-loss:<signal>@<version>` of `allow`. */
-  readonly acceptedLosses?: readonly string[];
-  /** The entries `overrule:<name>@<version>` of `allow`. */
-  readonly overrules?: readonly Overrule[];
-  /** The running versions that are declared broken: `repair-from:<version>` in `allow`. */
-  readonly repairFrom?: readonly Version[];
-  /** The `reset-manifest` entries of `allow`, with their prefix. */
-  readonly resetManifests?: readonly string[];
-  /** The PDBs whose pods may be deleted: `force-drain:<namespace>/<pdb>` in `allow`. */
-  readonly forcedPdbs?: readonly string[];
-  /** The system extensions that nodes may lose: `generic-image:<extension>` in `allow`. */
-  readonly droppedExtensions?: readonly string[];
-  /** The entries of `allow` whose `@<version>` is optional. They have no effect until `withAllowScope` applies them. */
-  readonly versionedEntries?: readonly string[];
-  /** Present once the cluster is known. */
-  readonly allowScope?: AllowScope | undefined;
+  /** Query it with `allows` and `allowedSubjects`. */
+  readonly allow: readonly AllowEntry[];
+  /** The requested versions that this upgrade installs, those of Talos first. Present once the cluster is known. */
+  readonly allowScope?: readonly Version[] | undefined;
   readonly onUnreachable: "warn" | "fail";
   /** Keys of the stack's safety settings that the program does not read. */
   readonly unreadSettings?: readonly string[];
@@ -214,14 +194,17 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly urn: string | undefined;
 }
 
-/** What advice must know to add an entry to `allow`. */
-export interface AllowScope {
-  /** The argument as the user wrote it. */
-  readonly written: readonly string[];
-  /** The entries whose version is that of another upgrade. */
-  readonly expired: readonly string[];
-  /** The requested versions that this upgrade installs, those of Talos first. */
-  readonly versions: readonly Version[];
+/** A parsed entry of `allow`: `name:subject@version`. */
+export interface AllowEntry {
+  /** The whole entry, as advice prints it. */
+  readonly text: string;
+  readonly name: EntryName;
+  /** The object or version that it names. Empty if there is none. */
+  readonly subject: string;
+  /** The requested version of the upgrade to which it is limited. */
+  readonly version: Version | undefined;
+  /** An entry that is limited to an upgrade has no effect until `withAllowScope` puts it in force. */
+  readonly isInForce: boolean;
 }
 
 /** Named risks. A step that has one runs only if `allow` lists it. */
@@ -354,10 +337,4 @@ export interface MaintenanceWindow {
   readonly end: number;
   /** An IANA time zone, such as `Europe/Berlin`. */
   readonly timeZone: string;
-}
-
-/** Turns a finding, a check or a signal into a warning, in the upgrade to one requested version. */
-export interface Overrule {
-  readonly name: string;
-  readonly version: Version;
 }

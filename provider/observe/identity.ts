@@ -1,7 +1,7 @@
 import { type KubernetesApi, type TalosApi, unlessPortError } from "../ports";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { ClusterSnapshot } from "../model/snapshot";
-import { allowEntries, type AllowFields } from "../model/allow";
+import { allowEntries, type AllowFields, allows } from "../model/allow";
 
 interface ClusterSources {
   /** Read through the talosconfig and the kubeconfig that is in use. */
@@ -43,7 +43,7 @@ export interface ClusterIdentity {
 /** False if the Pulumi state is for another cluster, unless `cluster-changed` is allowed. */
 export function isKnownCluster({ storedUid, liveUid, request }: ClusterIdentity): boolean {
   if (storedUid === undefined || storedUid === "" || storedUid === liveUid) return true;
-  return request.allow.includes("cluster-changed");
+  return allows(request, "cluster-changed");
 }
 
 /** Throws CLUSTER_CHANGED. */
@@ -52,7 +52,7 @@ export function assertKnownCluster(identity: ClusterIdentity): void {
   const { storedUid = "", liveUid, request } = identity;
   throw new UpgradeError("CLUSTER_CHANGED", {
     values: { stored: storedUid, live: liveUid },
-  }).withAllowed(allowEntries(request), request.allowScope?.versions);
+  }).withAllowed(allowEntries(request), request.allowScope);
 }
 
 async function assertSameMachines({ snapshot, talos, inUse }: ClusterSources): Promise<void> {

@@ -1,6 +1,5 @@
-import { splitEntry } from "../errors/allow-entries";
-import { allowEntries, withEntries, overruleEntry } from "../model/allow";
-import type { Request } from "../model/request";
+import { entryKinds } from "../errors/allow-entries";
+import type { AllowEntry, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
@@ -13,7 +12,7 @@ interface Move {
 }
 
 /**
- * The request with the versioned entries of `allow` that apply to this upgrade, in the fields that the rules read.
+ * Puts the entries of `allow` in force whose version is that of this upgrade.
  * An entry applies until the end of a run, so a request that has a scope keeps it. `last` is the hop of an unfinished run.
  */
 export function withAllowScope(
@@ -25,19 +24,13 @@ export function withAllowScope(
   const moves = pendingMoves(request, snapshot);
   const versions = installedVersions(request, moves, last);
   const undone = undoneVersions(moves, last);
-  const applies = (entry: string): boolean => {
-    const { kind, version = "" } = splitEntry(entry);
-    return (
-      versions.includes(version) || (kind?.lifetime === "way-back" && undone.includes(version))
-    );
+  const applies = ({ name, version, isInForce }: AllowEntry): boolean => {
+    if (version === undefined) return isInForce;
+    const coversWayBack = entryKinds[name].lifetime === "way-back";
+    return versions.includes(version) || (coversWayBack && undone.includes(version));
   };
-  const { versionedEntries = [], overrules = [] } = request;
-  const expired = [...versionedEntries, ...overrules.map(overruleEntry)].filter(
-    (entry) => !applies(entry),
-  );
-  const entries = versionedEntries.filter(applies).map((entry) => splitEntry(entry).bare);
-  const allowScope = { written: allowEntries(request), expired, versions };
-  return { ...withEntries(request, entries), allowScope };
+  const allow = request.allow.map((entry) => ({ ...entry, isInForce: applies(entry) }));
+  return { ...request, allow, allowScope: versions };
 }
 
 function pendingMoves(request: Request, snapshot: ClusterSnapshot): readonly Move[] {

@@ -1,6 +1,6 @@
 import { allowCommand, chain, pulumiUp } from "../errors/commands";
 import { joinMessages, type Message, msg } from "../errors/message";
-import { allowEntries, repairEntry } from "../model/allow";
+import { allowEntries, repairEntry, allows, allowedSubjects } from "../model/allow";
 import { componentNames, components } from "../model/gate";
 import type { Hop, Finding } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
@@ -31,8 +31,8 @@ function versionsLeftBy(hop: Hop, snapshot: ClusterSnapshot): readonly Version[]
 
 /** Marks the hops that replace a version which `repair-from` declares broken. */
 export function markRepairs(hops: readonly Hop[], { snapshot, request }: Cluster): readonly Hop[] {
-  const { repairFrom } = request;
-  if (repairFrom === undefined) return hops;
+  const repairFrom = allowedSubjects(request, "repair-from");
+  if (repairFrom.length === 0) return hops;
   return hops.map((hop) => {
     const repairs = versionsLeftBy(hop, snapshot).filter((version) => repairFrom.includes(version));
     return repairs.length === 0 ? hop : { ...hop, repairs };
@@ -43,7 +43,10 @@ export function markRepairs(hops: readonly Hop[], { snapshot, request }: Cluster
 export function withTalosRepairFirst(
   path: Path,
   request: PathRequest,
-  { repairFrom = [], matrix }: Pick<Request, "repairFrom"> & { readonly matrix: SupportMatrix },
+  {
+    repairFrom,
+    matrix,
+  }: { readonly repairFrom: readonly Version[]; readonly matrix: SupportMatrix },
 ): Path {
   const isBroken = request.nodes.some((node) => repairFrom.includes(node.talos));
   if (!isBroken || path.kind === "refused" || path.hops[0]?.kind !== "kubernetes") return path;
@@ -74,7 +77,7 @@ export function withRepairAdvice(
   for (const component of components) {
     const hop = plan.hops.find(({ kind }) => kind === component);
     const versions = hop === undefined ? [] : versionsLeftBy(hop, snapshot);
-    if (versions.every((version) => request.repairFrom?.includes(version))) continue;
+    if (versions.every((version) => allows(request, "repair-from", version))) continue;
     const command = allowCommand(allowEntries(request), ...versions.map(repairEntry));
     const running = `${componentNames[component]} ${versions.join(" or ")}`;
     lines.push(

@@ -28,6 +28,8 @@ import {
   commandToAllow,
   isReleased,
   releasingEntries,
+  allows,
+  allowedSubjects,
 } from "../model/allow";
 import { describeEntries } from "../errors/allow-entries";
 
@@ -68,13 +70,13 @@ export function blockingFallbacks(
 export function findAcceptance(
   change: UpgradeNode,
   held: readonly Rejection[],
-  { retryFallback }: Pick<Request, "retryFallback">,
+  request: AllowFields,
 ): string | undefined {
   const names = held
     .filter((each) => each.node === change.node && repeats(change, each))
     .flatMap(acceptingNames);
   if (!isRebootOnly(change)) names.push(change.to);
-  return names.find((name) => retryFallback.includes(name));
+  return names.find((name) => allows(request, "retry-fallback", name));
 }
 
 function repeats(change: Hop["changes"][number], held: Rejection): boolean {
@@ -165,12 +167,12 @@ const clauses: Readonly<Record<Rejection["kind"], string>> = {
 export function planFallbackClearing(
   { nodes }: Pick<ClusterSnapshot, "nodes">,
   hops: readonly Hop[],
-  { retryFallback }: Pick<Request, "retryFallback">,
+  request: AllowFields,
 ): readonly ClearFallback[] {
   const changed = new Set(hops.flatMap(({ changes }) => rebootedNames(changes)));
   return nodes
     .filter(({ name }) => !changed.has(name))
-    .filter((node) => hasStaleAnnotation(node, retryFallback))
+    .filter((node) => hasStaleAnnotation(node, allowedSubjects(request, "retry-fallback")))
     .toSorted(byName)
     .map(({ name }) => ({ kind: "lift-fallback", node: name }));
 }
@@ -188,7 +190,7 @@ function hasStaleAnnotation(node: Node, retried: readonly string[]): boolean {
 export function unusedRetryWarnings(
   snapshot: NodesOf,
   active: readonly Rejection[],
-  { retryFallback }: Pick<Request, "retryFallback">,
+  request: AllowFields,
 ): readonly string[] {
   const { nodes } = snapshot;
   const known = new Set([...nodes, ...unreadNodes(snapshot)].map(({ name }) => name));
@@ -197,7 +199,7 @@ export function unusedRetryWarnings(
     ...active.flatMap(acceptingNames),
     ...annotated.map(({ name }) => name),
   ]);
-  return retryFallback
+  return allowedSubjects(request, "retry-fallback")
     .filter((name) => !cleared.has(name))
     .map((name) => {
       if (parseVersion(name) !== undefined)

@@ -15,6 +15,7 @@ import { isOlder, minorOf, type Version } from "../model/version";
 import { acceptsKubernetes, talosMinorOf } from "../releases/matrix";
 import { findAcceptance } from "./fallbacks";
 import { isEtcdReversible } from "../releases/etcd-versions";
+import { allows, type AllowFields } from "../model/allow";
 
 interface Cluster {
   readonly snapshot: ClusterSnapshot;
@@ -128,10 +129,10 @@ function withoutReturnTo(broken: readonly Version[], change: UpgradeNode): Upgra
 /** Why `rollbackOnFailure` does not revert a kubelet or a control plane. Undefined if it does. */
 export function whyPatchIsIrreversible(
   { from, to }: Pick<Hop, "from" | "to">,
-  { retryFallback }: Pick<Request, "retryFallback">,
+  request: AllowFields,
 ): string | undefined {
   if (isOlder(to, from)) return "it is itself a downgrade";
-  return retryFallback.includes(to) ? `allow has "retry-fallback:${to}"` : undefined;
+  return allows(request, "retry-fallback", to) ? `allow has "retry-fallback:${to}"` : undefined;
 }
 
 function describeKubernetes(

@@ -61,6 +61,7 @@ import { allowLine, hazardRefusals, missingHazards, refuse, sortHazards } from "
 import { withBrokenNodesFirst } from "./repair-order";
 import { pathRequest } from "./requested";
 import { findKeptKubernetes, findPathOrWayBack, takesOnlyWayBack } from "./way-back";
+import { allows, allowedSubjects, allowedHazards } from "../model/allow";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
@@ -116,7 +117,7 @@ function withRepairBeforeStaged(
   { isKubernetesBroken = false }: PlanContext,
 ): PathRequest {
   const isDeclared = kubernetesVersionsOf(snapshot).some((each) =>
-    request.repairFrom?.includes(each),
+    allows(request, "repair-from", each),
   );
   return (isKubernetesBroken || isDeclared) && !request.rebootIfStaged
     ? { ...path, staged: [] }
@@ -133,7 +134,7 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
   const requested = withRepairBeforeStaged(pathRequest(snapshot, request), planInput, context);
   const shortest = findPathOrWayBack(requested, pathFacts);
   const path = withTalosRepairFirst(shortest, requested, {
-    repairFrom: request.repairFrom,
+    repairFrom: allowedSubjects(request, "repair-from"),
     matrix,
   });
   const { hops: unmarked, refusals: imageRefusals } = planHops(path.hops, {
@@ -224,12 +225,12 @@ function allowRefusals(
   hops: readonly Hop[],
   { snapshot, request, held, wayBack }: AllowParts,
 ): readonly Refusal[] {
-  const allow = [...request.allow];
+  const allow = [...allowedHazards(request)];
   const isWayBack =
     wayBack !== undefined && takesOnlyWayBack(hops, pathRequest(snapshot, request), wayBack);
   if (isWayBack || areDowngradesNamed(hops, snapshot, request)) allow.push("downgrade");
   // The image of a node that would lose any other extension has its own refusal.
-  if (request.droppedExtensions !== undefined) allow.push("generic-image");
+  if (allowedSubjects(request, "generic-image").length > 0) allow.push("generic-image");
   const blocking = blockingFallbacks(hops, held, request);
   const missing = missingHazards(hops, allow);
   const nodes = [...snapshot.nodes, ...snapshot.unreadable];
@@ -249,9 +250,10 @@ function areDowngradesNamed(
   snapshot: ClusterSnapshot,
   request: Request,
 ): boolean {
-  if (request.downgradeFrom === undefined) return false;
+  const versions = allowedSubjects(request, "downgrade-from");
+  if (versions.length === 0) return false;
   const path = pathRequest(snapshot, request);
-  return downgradesOnlyFrom(request.downgradeFrom, path) && takesOnlyRequestedBack(hops, path);
+  return downgradesOnlyFrom(versions, path) && takesOnlyRequestedBack(hops, path);
 }
 
 function changesOf(hops: readonly Hop[], parts: PlanParts): readonly PendingChange[] {

@@ -1,6 +1,6 @@
 import { explainAllow } from "../errors/commands";
 import { type Message, msg } from "../errors/message";
-import { type AllowFields, commandToAllow, overruledNames, overrulePrefix } from "../model/allow";
+import { type AllowFields, commandToAllow, overrulePrefix, allowedSubjects } from "../model/allow";
 import { isOverrulable } from "../model/overrulable";
 import type { Finding, Hop, Plan } from "../model/plan";
 import type { Request } from "../model/request";
@@ -29,7 +29,7 @@ export function applyOverrules(
   findings: readonly Finding[],
   { request }: CurrentUpgrade,
 ): readonly Finding[] {
-  const overruled = overruledNames(request);
+  const overruled = allowedSubjects(request, "overrule");
   const blockers = findings.filter(
     ({ code, severity }) => severity === "blocker" && isOverrulable(code),
   );
@@ -51,7 +51,7 @@ export function describeOverruled(names: readonly string[]): string {
 }
 
 export function overruledFindings(upgrade: CurrentUpgrade): readonly Finding[] {
-  const names = overruledNames(upgrade.request);
+  const names = allowedSubjects(upgrade.request, "overrule");
   if (names.length === 0 || upgrade.plan.hops.length === 0) return [];
   return [
     {

@@ -31,6 +31,7 @@ import { withReboots } from "./reboots";
 import { finishes, versionOnTheWay } from "./pending-installations";
 import type { PendingInstallation } from "../model/fallback";
 import { groupBy } from "../model/text";
+import { allows } from "../model/allow";
 
 interface PlannedHops {
   readonly hops: readonly Hop[];
@@ -178,8 +179,8 @@ function withReplacedExtensions(
   return changes.map((change) => ({ ...change, replacedExtensions }));
 }
 
-function planKubernetes({ from, to }: PathHop, { allow }: Request): UpgradeKubernetes {
-  return { kind: "upgrade-kubernetes", from, to, prune: allow.includes("prune-manifests") };
+function planKubernetes({ from, to }: PathHop, request: Request): UpgradeKubernetes {
+  return { kind: "upgrade-kubernetes", from, to, prune: allows(request, "prune-manifests") };
 }
 
 /** An invalid argument is reported once, however many nodes it affects. */

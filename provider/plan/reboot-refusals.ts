@@ -24,7 +24,7 @@ import {
   shortDigest,
   stagedDigests,
 } from "../model/configuration-rollout";
-import { configurationEntry, commandToAllow } from "../model/allow";
+import { configurationEntry, commandToAllow, allows } from "../model/allow";
 
 /** What first happens to a configuration that is staged on the node. `upgrade-k8s` applies the active one again. */
 export function fateOfStaged(
@@ -67,7 +67,7 @@ export function revertedRefusals(
   const refusals: Refusal[] = [];
   for (const rollout of rollouts.length > 0 ? rollouts : inferRollouts(snapshot, changed)) {
     const abandoned = findAbandoned(rollout, snapshot);
-    if (abandoned === undefined || request.retryConfiguration?.includes(rollout.id)) continue;
+    if (abandoned === undefined || allows(request, "retry-configuration", rollout.id)) continue;
     const others = snapshot.nodes
       .filter((node) => isPartOf(rollout, node) && fateOfStaged(node.name, changes) === "activated")
       .map(({ name }) => name);

@@ -6,7 +6,13 @@ import { UpgradeError } from "../errors/upgrade-error";
 import { type Hazard, hazards } from "../model/request";
 import type { Hop, Refusal, VersionPair } from "../model/plan";
 import { describeMove } from "../model/plan";
-import { allowEntries, type AllowFields, commandToAllow, forThisUpgrade } from "../model/allow";
+import {
+  allowEntries,
+  type AllowFields,
+  commandToAllow,
+  forThisUpgrade,
+  allowedHazards,
+} from "../model/allow";
 import { entryKinds } from "../errors/allow-entries";
 
 export type RefusalParts = CodeWithValues & {
@@ -78,7 +84,7 @@ export function missingHazards(
 export function hazardRefusals(
   hops: readonly Pick<Hop, "kind" | "from" | "to" | "hazards">[],
   request: AllowFields,
-  missing: readonly Hazard[] = missingHazards(hops, request.allow),
+  missing: readonly Hazard[] = missingHazards(hops, allowedHazards(request)),
 ): readonly Refusal[] {
   const line = allowLine(request, missing);
   return missing.map((hazard) => {

@@ -23,6 +23,7 @@ import { etcdSettings } from "../releases/etcd-versions";
 import type { PathNode, PathRequest, Realignment } from "./path/search-space";
 import { byName } from "../model/text";
 import { downgradesOnlyFrom } from "./path/downgrades";
+import { allowedSubjects, allowedHazards } from "../model/allow";
 
 export function pathRequest(snapshot: ClusterSnapshot, request: Request): PathRequest {
   const proxies = proxyVersions(snapshot);
@@ -34,12 +35,13 @@ export function pathRequest(snapshot: ClusterSnapshot, request: Request): PathRe
     })),
     talos: request.talosVersion,
     kubernetes: request.kubernetesVersion,
-    allow: request.allow,
-    ...(request.allowScope && { allowScope: request.allowScope }),
+    allow: allowedHazards(request),
+    written: { allow: request.allow, allowScope: request.allowScope },
     ...(realignment && { realignment }),
   };
   if (request.overrides !== undefined) path = { ...path, overrideCount: request.overrides.length };
-  if (request.downgradeFrom !== undefined && downgradesOnlyFrom(request.downgradeFrom, path))
+  const downgradeFrom = allowedSubjects(request, "downgrade-from");
+  if (downgradeFrom.length > 0 && downgradesOnlyFrom(downgradeFrom, path))
     path = { ...path, allow: [...path.allow, "downgrade"] };
   const staged = snapshot.nodes
     .filter((node) => node.staged !== undefined && isRequestedNode(node, request))

@@ -1,18 +1,8 @@
 import { configMergeCommand } from "../errors/commands";
 import { msg } from "../errors/message";
-import {
-  allowEntries,
-  coversDowngrade,
-  downgradeEntry,
-  extensionEntry,
-  lossEntry,
-  overruleEntry,
-  repairEntry,
-  forceEntry,
-  forThisUpgrade,
-} from "../model/allow";
+import { allowEntries, coversDowngrade, forThisUpgrade } from "../model/allow";
 import type { Finding, Planned } from "../model/plan";
-import type { Hazard, Request } from "../model/request";
+import type { AllowEntry, Hazard, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop, Unresolved } from "../model/unresolved";
 import { isOlder } from "../model/version";
@@ -49,7 +39,7 @@ export function allowFindings(input: PlannedRequest): readonly Finding[] {
   if (planned.kind === "refused" || snapshot.unreadable.length > 0) return [];
   if (isUpgradeInProgress(input.findings)) return [];
   const scoped = withAllowScope(request, snapshot, state?.unresolved.hopAtStart);
-  const unused = unusedEntries(input, scoped);
+  const unused = scoped.allow.filter((entry) => isUnused(entry, input)).map(({ text }) => text);
   const inForce = allowEntries(request).filter((entry) => !unused.includes(entry));
   return [
     ...(unused.length === 0 ? [] : [unusedFinding(unused, request)]),
@@ -57,34 +47,22 @@ export function allowFindings(input: PlannedRequest): readonly Finding[] {
   ];
 }
 
-function unusedEntries(input: PlannedRequest, { allowScope }: Request): readonly string[] {
+function isUnused(entry: AllowEntry, input: PlannedRequest): boolean {
+  const { name, subject, version } = entry;
   const { request, snapshot, planned, state } = input;
   const { hops, changes } = planned.plan;
-  const downgrades = talosDowngrades(pathRequest(snapshot, request));
-  const { downgradeFrom = [], repairFrom = [], versionedEntries = [], overrules = [] } = request;
-  const isIdle = changes.length === 0 && state?.unresolved.isUnverified !== true;
-  const ofChanges = [
-    ...(request.loseWorkloads ?? []).map(lossEntry),
-    ...(request.forcedPdbs ?? []).map(forceEntry),
-    ...(request.droppedExtensions ?? []).map(extensionEntry),
-    ...(request.acceptedLosses ?? []),
-    ...(request.resetManifests ?? []),
-  ];
-  const isOtherCluster = mayBeNeeded("cluster-changed", input);
-  const ofUpgrade = [...versionedEntries, ...overrules.map(overruleEntry)].filter(
-    (entry) => !isOtherCluster || splitEntry(entry).name !== "cluster-changed",
-  );
-  return [
-    ...request.allow.filter((each) => oneTimeHazards.includes(each) && !mayBeNeeded(each, input)),
-    ...downgradeFrom
-      .filter((version) => !downgrades.some((each) => coversDowngrade(version, each)))
-      .map(downgradeEntry),
-    ...repairFrom
-      .filter((version) => !hops.some(({ repairs }) => repairs?.includes(version)))
-      .map(repairEntry),
-    ...(isIdle ? ofUpgrade : (allowScope?.expired ?? [])),
-    ...(changes.length === 0 ? ofChanges : []),
-  ];
+  if (version !== undefined) {
+    if (changes.length > 0 || state?.unresolved.isUnverified === true) return !entry.isInForce;
+    return name !== "cluster-changed" || !mayBeNeeded(name, input);
+  }
+  if (name === "downgrade-from") {
+    const downgrades = talosDowngrades(pathRequest(snapshot, request));
+    return !downgrades.some((each) => coversDowngrade(subject, each));
+  }
+  if (name === "repair-from") return !hops.some(({ repairs }) => repairs?.includes(subject));
+  if (name === "retry-fallback" || name === "retry-configuration") return false;
+  if (subject !== "") return changes.length === 0;
+  return oneTimeHazards.some((hazard) => hazard === name && !mayBeNeeded(hazard, input));
 }
 
 function unusedFinding(unused: readonly string[], request: Request): Finding {
@@ -148,10 +126,12 @@ export function withCurrentDowngrades(
   const isDowngrading =
     lastHop?.kind === "kubernetes" ||
     lastHop?.nodes.some(({ from }) => isOlder(lastHop.to, from)) === true;
-  if (request.downgradeFrom === undefined || isDowngrading) return request;
+  if (isDowngrading) return request;
   const running = new Set(nodes.map(({ talosVersion }) => talosVersion));
-  return {
-    ...request,
-    downgradeFrom: request.downgradeFrom.filter((version) => running.has(version)),
-  };
+  const isLeftOver = ({ name, subject }: AllowEntry): boolean =>
+    name === "downgrade-from" && !running.has(subject);
+  const allow = request.allow.map((each) =>
+    isLeftOver(each) ? { ...each, isInForce: false } : each,
+  );
+  return { ...request, allow };
 }

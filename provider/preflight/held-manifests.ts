@@ -1,4 +1,4 @@
-import { acceptingNames, isReleased } from "../model/allow";
+import { acceptingNames, isReleased, allows } from "../model/allow";
 import { isKubeProxy, isSameWorkload } from "../model/changes/kubernetes-change";
 import type { WorkloadRollout } from "../model/unresolved";
 import { areShipped, shippedWorkloads } from "../workloads/shipped-workloads";
@@ -18,7 +18,7 @@ export function findHeldManifests(
   if (
     failed !== undefined &&
     areShipped(suspects, workloads) &&
-    !request.retryFallback.includes(failed.to)
+    !allows(request, "retry-fallback", failed.to)
   ) {
     const restored = suspects.filter(
       ({ isOfTalos, before, after }) => damage && isOfTalos && before && after,

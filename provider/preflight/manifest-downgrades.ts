@@ -9,7 +9,7 @@ import { hasVersions, type VersionChange } from "./version-changes";
 import { prunes } from "./manifest-sync";
 import { machineConfigCommand } from "../model/lossy-talosctl";
 import { isKubeProxy } from "../model/changes/kubernetes-change";
-import { offerToAllow, allowEntries } from "../model/allow";
+import { offerToAllow, allowEntries, allows } from "../model/allow";
 import { splitEntry } from "../errors/allow-entries";
 
 /** A version that `upgrade-k8s` would change in one of the bootstrap manifests' objects. */
@@ -90,11 +90,10 @@ export function manifestDowngrades(
 }
 
 function downgradeFinding(facts: Facts, changes: readonly ManifestChange[]): Finding {
-  const { allow } = facts.request;
   // The failed update may have applied the newer manifest. An older CRD can still drop stored fields.
   const isReverted = ({ object, isFromTalos }: ManifestChange): boolean =>
     facts.damage !== undefined && isFromTalos && object.kind !== "CustomResourceDefinition";
-  const isAllowed = allow.includes(hazard) || changes.every(isReverted);
+  const isAllowed = allows(facts.request, hazard) || changes.every(isReverted);
   const override = isAllowed ? [] : [offerToAllow(facts.request, [hazard])];
   return {
     code: "manifest-downgrade",
@@ -202,7 +201,7 @@ function unverified({ manifests = [], unread, request }: Facts): readonly Findin
     .filter((name) => name !== kubeProxy);
   const failed = unread.filter(({ what }) => what === allManifests || versioned.includes(what));
   const [first] = failed;
-  if (first === undefined || request.allow.includes(hazard)) return [];
+  if (first === undefined || allows(request, hazard)) return [];
   const retry =
     first.kind === "not-permitted"
       ? "Use a talosconfig and kubeconfig with permission to read them."

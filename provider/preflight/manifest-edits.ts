@@ -1,8 +1,7 @@
-import { resetEntry } from "../model/allow";
+import { allows, type AllowFields, mayReset } from "../model/allow";
 import { textIn } from "../model/fields";
 import { parseImageReference } from "../model/images";
 import { valueAt } from "../model/managed-fields";
-import type { Request } from "../model/request";
 import { listed } from "../model/text";
 import type { ManifestFacts } from "../ports/inspection";
 import type { ManifestPair } from "./facts";
@@ -34,7 +33,7 @@ const maxSavedBytes = 32 * 1_024;
  */
 export function decideEdits(
   pairs: readonly ManifestPair[],
-  request: Pick<Request, "allow" | "resetManifests">,
+  request: AllowFields,
   { isServerSide }: { readonly isServerSide: boolean },
 ): readonly EditedObject[] {
   const releases = pairs
@@ -43,10 +42,10 @@ export function decideEdits(
   const rules = {
     releases,
     isServerSide,
-    mayDowngrade: request.allow.includes("downgrade-manifests"),
+    mayDowngrade: allows(request, "downgrade-manifests"),
   };
   const candidates = pairs
-    .filter(({ manifest }) => !request.resetManifests?.includes(resetEntry(manifest)))
+    .filter(({ manifest }) => !mayReset(request, manifest))
     .map((pair) => toCandidate(pair, rules));
   const objects = fitIntoLease(candidates);
   const isFull = objects.some((object) => object.kind === "unsafe" && object.reason === "size");

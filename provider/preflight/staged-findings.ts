@@ -14,6 +14,7 @@ import { etcdSettings } from "../releases/etcd-versions";
 import { minorNumber } from "../releases/matrix";
 import { reachesKubernetesMinor } from "./facts";
 import { refusedOf, settingsOf } from "./rules/refused-settings";
+import { allowedHazards } from "../model/allow";
 
 interface Input {
   readonly talos: TalosApi;
@@ -53,7 +54,7 @@ async function advisoryFindings(node: Node, input: Input): Promise<readonly Find
   };
   const staged = { ...active, documents: documentReaderOf(talos)(text) };
   const findings: Finding[] = [];
-  for (const advisory of withAllowedHazards(matrix.advisories, request.allow)) {
+  for (const advisory of withAllowedHazards(matrix.advisories, allowedHazards(request))) {
     const { code, when = {}, source } = advisory;
     const result = conditionEvaluator([staged])(when, staged);
     if (typeof result === "string" || conditionEvaluator([active])(when, active) !== "no") continue;

@@ -295,7 +295,7 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   const isOwnCause = diagnosis.code === cause.code;
   const described = cause
     .withHeadline(isOwnCause ? diagnosis.headline : undefined)
-    .withAllowed(allowEntries(run.request), run.request.allowScope?.versions)
+    .withAllowed(allowEntries(run.request), run.request.allowScope)
     .withCondition(isObserved ? describeCondition(run.snapshot) : "unknown, it cannot be read")
     .withWayBack(isOwnCause ? next : next && earlierFailureAdvice(diagnosis, next))
     .withAdvice(joinMessages(notes, "\n"))

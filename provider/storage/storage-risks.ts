@@ -85,14 +85,7 @@ interface PreviewInput {
   readonly drained?: readonly string[];
   readonly request: Pick<
     Request,
-    | "storage"
-    | "allow"
-    | "forcedPdbs"
-    | "unevictedPods"
-    | "hooks"
-    | "nodePauseMs"
-    | "healthChecks"
-    | "addOns"
+    "storage" | "allow" | "unevictedPods" | "hooks" | "nodePauseMs" | "healthChecks" | "addOns"
   >;
   /** Reads the pods that the drains for kubelets leave. Called at most once. Default: none. */
   readonly readStaying?: () => Promise<readonly PodFacts[]>;

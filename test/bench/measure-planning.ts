@@ -1,7 +1,7 @@
 import type { Request } from "../../provider/model/request";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
 import { makePlan } from "../../provider/plan/make-plan";
-import { buildRequest } from "../support/request-builder";
+import { buildRequest, allowing } from "../support/request-builder";
 import { buildSnapshot } from "../support/snapshot-builder";
 import { milliseconds, type Table } from "./table";
 
@@ -11,7 +11,7 @@ interface PlanningCase {
   readonly request: Request;
 }
 
-const allowed: Request["allow"] = ["etcd-minor-crossing", "skip-talos-minor"];
+const allowed = allowing("etcd-minor-crossing", "skip-talos-minor");
 const far = buildRequest({ talosVersion: "1.13.0", kubernetesVersion: "1.36.1", allow: allowed });
 const old = { talosVersion: "1.8.4", kubernetesVersion: "1.28.15" };
 

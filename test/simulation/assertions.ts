@@ -5,6 +5,7 @@ import type { Invariant, InvariantOptions } from "../../simulator/invariants/inv
 import type { SimulatedCluster } from "../../simulator/cluster/types";
 import type { Request } from "../../provider/model/request";
 import type { Simulation } from "./simulate";
+import { allows, allowedSubjects } from "../../provider/model/allow";
 
 /** An earlier run may leave a cordon, so cordons are checked only across an entire scenario. */
 const withoutCordons: readonly Invariant[] = invariants.filter(
@@ -81,10 +82,10 @@ export async function resume(
 
 /** What the request allows. */
 export function invariantOptionsOf(request: Request): InvariantOptions {
-  const { workersParallel, allow, retryFallback } = request;
+  const { workersParallel } = request;
   return {
     workersDown: workersParallel.kind === "count" ? workersParallel.count : workersParallel,
-    controlPlaneMayStop: allow.includes("control-plane-downtime"),
-    retryFallback,
+    controlPlaneMayStop: allows(request, "control-plane-downtime"),
+    retryFallback: allowedSubjects(request, "retry-fallback"),
   };
 }

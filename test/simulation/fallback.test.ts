@@ -10,6 +10,7 @@ import {
 } from "./assertions";
 import { nodeAnnotations } from "./node-objects";
 import { simulate, type Simulation } from "./simulate";
+import { allowing } from "../support/request-builder";
 
 const node = "demo-control-plane-2";
 const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
@@ -41,7 +42,7 @@ async function assertRunsAreRefused(simulation: Simulation, code: string): Promi
 
 async function assertConverges(simulation: Simulation): Promise<void> {
   const watch = watchOneRun(simulation.sim, {});
-  assertDone(await simulation.start({}, { retryFallback: [node] }).run());
+  assertDone(await simulation.start({}, { allow: allowing(`retry-fallback:${node}`) }).run());
   watch.finish();
   assert.equal(nodeAnnotations(simulation.sim, node)[fallbackAnnotation], undefined);
   assert.equal(nodeAnnotations(simulation.sim, node)[attemptAnnotation], undefined);

@@ -11,6 +11,7 @@ import {
 } from "./assertions";
 import { cordonedNodes } from "./node-objects";
 import { simulate, type Simulation } from "./simulate";
+import { allowing } from "../support/request-builder";
 
 interface Move {
   readonly api: "legacy" | "lifecycle";
@@ -110,7 +111,11 @@ async function assertFailsThenResumes(
   clock.advance(600_000);
   const retryFallback = "node" in fault ? [fault.node] : [];
   const second = watchOneRun(sim, { retryFallback });
-  assertDone(await simulation.start({}, { retryFallback }).run());
+  assertDone(
+    await simulation
+      .start({}, { allow: allowing(...retryFallback.map((name) => `retry-fallback:${name}`)) })
+      .run(),
+  );
   second.finish();
   assertNoViolation(sim);
   await assertSettled(simulation);

@@ -6,6 +6,7 @@ import type { TalosctlCommand } from "../../simulator/cluster/fault";
 import { sample } from "../support/sample";
 import { assertDone, assertNoViolation, assertRuns, assertSettled } from "./assertions";
 import { simulate } from "./simulate";
+import { allowing } from "../support/request-builder";
 
 describe("upgrades that need a hazard", () => {
   const schematicId = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
@@ -29,7 +30,7 @@ describe("upgrades that need a hazard", () => {
       kubernetesVersion: "1.35.1",
       schematic: { id: "a".repeat(64), factory: "factory.talos.dev", extensions: [] },
     };
-    const done = await run({ sim, request: { schematicId, allow: none } });
+    const done = await run({ sim, request: { schematicId, allow: allowing(...none) } });
     for (const node of done.sim.nodes.values()) {
       assert.equal(node.running.schematicId, schematicId);
       assert.equal(node.running.talosVersion, "1.13.0");
@@ -50,7 +51,7 @@ describe("upgrades that need a hazard", () => {
           request: {
             talosVersion: to,
             kubernetesVersion: "1.34.1",
-            allow: ["downgrade"],
+            allow: allowing("downgrade"),
           },
         },
         { talosMayGoBack: true },
@@ -66,7 +67,7 @@ describe("upgrades that need a hazard", () => {
         request: {
           talosVersion: "1.13.0",
           kubernetesVersion: "1.34.1",
-          allow: ["skip-talos-minor"],
+          allow: allowing("skip-talos-minor"),
         },
       },
       { talosMinorsPerUpgrade: 2 },
@@ -78,7 +79,7 @@ describe("upgrades that need a hazard", () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 2 };
     const options = {
       sim: { kubernetesVersion: "1.35.1", workloads: [web] },
-      request: { allow: ["force-drain"] as const },
+      request: { allow: allowing("force-drain") },
     };
     const { result, engine } = await run(options, { budgetsMayBreak: true });
     const noted = result.changed.filter((line) => /^pods deleted from .* default\/web-/.test(line));
@@ -90,7 +91,7 @@ describe("upgrades that need a hazard", () => {
   });
 
   it("a damaged backup is reported and the run continues, if allowed", async () => {
-    const simulation = simulate({ request: { allow: ["unproven-backup"] } });
+    const simulation = simulate({ request: { allow: allowing("unproven-backup") } });
     const checker = watchInvariants(simulation.sim, { backupMayBeDamaged: true });
     const engine = simulation.start({
       talosctlFault: (name) => (name === "etcd-snapshot" ? "damages-file" : undefined),

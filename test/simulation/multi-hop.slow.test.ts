@@ -16,6 +16,7 @@ import {
 } from "./assertions";
 import { cordonedNodes } from "./node-objects";
 import { simulate, type Simulation } from "./simulate";
+import { allowing } from "../support/request-builder";
 
 interface Shape {
   readonly controlPlanes: number;
@@ -101,7 +102,8 @@ describe("multi-hop upgrades that are interrupted", () => {
         assert.equal(result?.kind, "failed", `not noticed at hop ${hop}`);
         clear();
         simulation.clock.advance(600_000);
-        await resume(simulation, { retryFallback: [node] });
+        const allow = [...simulation.request.allow, ...allowing(`retry-fallback:${node}`)];
+        await resume(simulation, { allow });
         await assertUpgraded(simulation);
       });
     }
@@ -113,7 +115,7 @@ function simulateMultiHop(seed: number, shape: Shape): Simulation {
   const random = seededRandom(seed);
   // A single voter loses quorum with each reboot, and etcd cannot go back across a minor.
   const allow: Request["allow"] =
-    shape.controlPlanes < 3 ? ["control-plane-downtime", "etcd-minor-crossing"] : [];
+    shape.controlPlanes < 3 ? allowing("control-plane-downtime", "etcd-minor-crossing") : [];
   const workloads = [drawWorkload(random, shape)];
   const durations = {
     boot: 5_000 + random.integer(120_000),

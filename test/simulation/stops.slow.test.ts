@@ -14,6 +14,7 @@ import {
 } from "./assertions";
 import { cordonedNodes } from "./node-objects";
 import { simulate, type Simulation, type SimulationOptions } from "./simulate";
+import { allowing } from "../support/request-builder";
 
 /** Three workers are upgraded at once. In `interrupts` it is one at a time. */
 const atOnce = 3;
@@ -21,7 +22,7 @@ const scenario: SimulationOptions = {
   sim: { seed: 7, controlPlanes: 1, workers: 4, kubernetesVersion: "1.35.1" },
   request: {
     workersParallel: { kind: "count", count: atOnce },
-    allow: ["control-plane-downtime"],
+    allow: allowing("control-plane-downtime"),
   },
 };
 

@@ -13,6 +13,7 @@ import { assertDone, assertSettled } from "./assertions";
 import { caseCluster } from "./cases/case-cluster";
 import { evictionsPerPod, setUps } from "./evictions";
 import { simulate } from "./simulate";
+import { allowing } from "../support/request-builder";
 
 function talosOnly(sim: CreateClusterOptions = {}, request: Partial<Request> = {}) {
   return simulate({
@@ -49,7 +50,7 @@ describe("the taint of waiting nodes", () => {
     [
       "is not set on a single node",
       { controlPlanes: 1, workers: 0, workloads: [] },
-      { allow: ["control-plane-downtime"] },
+      { allow: allowing("control-plane-downtime") },
       [0],
     ],
     [

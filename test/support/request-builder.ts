@@ -1,6 +1,9 @@
+import assert from "node:assert/strict";
 import { buildRequest as withDefaults } from "../../provider/inputs/build-request";
 import { defaultBackupStorage } from "../../provider/inputs/defaults";
-import type { NodeOverride, Request } from "../../provider/model/request";
+import { type NodeOverride, type Request, type AllowEntry } from "../../provider/model/request";
+import { entryInForce } from "../../provider/model/allow";
+import { readAllowEntry } from "../../provider/inputs/allow";
 
 /** A complete request with all defaults. It upgrades Talos and Kubernetes of `buildSnapshot` by one minor each. */
 export function buildRequest(request: Partial<Request> = {}): Request {
@@ -28,4 +31,12 @@ export function buildOverride(override: Partial<NodeOverride>): NodeOverride {
     rebootMode: undefined,
     ...override,
   };
+}
+
+/** A value of `Request.allow` with these entries. Those without a version are in force. */
+export function allowing(...entries: readonly string[]): readonly AllowEntry[] {
+  return entries.map((text) => {
+    const entry = text.includes("@") ? readAllowEntry(text) : entryInForce(text);
+    return typeof entry === "string" ? assert.fail(entry) : entry;
+  });
 }

@@ -1,5 +1,5 @@
 import { fieldsOf, isFields } from "../../../provider/model/fields";
-import type { Request } from "../../../provider/model/request";
+import type { AllowEntry, Request } from "../../../provider/model/request";
 import { nameOf } from "../../../provider/model/text";
 import { parseBuildVersion } from "../../../provider/model/version";
 import { groupReader } from "../../../provider/plan/requested";
@@ -13,13 +13,6 @@ import { withoutNames } from "./not-simulated";
 import type { ClusterCopy, CopiedNode, CopiedWorkload } from "./schema";
 import { selectionArguments } from "./copy-selection";
 import { formatSavedChange, parseSavedChange } from "../saved-plan";
-import {
-  downgradeEntry,
-  overruleEntry,
-  repairEntry,
-  forceEntry,
-} from "../../../provider/model/allow";
-import { splitEntry } from "../../../provider/errors/allow-entries";
 
 type Rename = (name: string) => string;
 
@@ -176,31 +169,8 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
       runSeconds: seconds(timeouts.runMs),
     } satisfies OneForEach<Request["timeouts"]>,
   }),
-  allow: ({ allow }) => ({ allow }),
-  downgradeFrom: ({ downgradeFrom = [] }) => ({
-    allow: downgradeFrom.map((version) => downgradeEntry(release(version))),
-  }),
-  retryFallback: ({ retryFallback }, names) => ({
-    allow: retryFallback.map((node) => `retry-fallback:${names.node(node)}`),
-  }),
-  overrules: ({ overrules = [] }) => ({
-    allow: overrules.map(({ name, version }) => overruleEntry({ name, version: release(version) })),
-  }),
-  repairFrom: ({ repairFrom = [] }) => ({
-    allow: repairFrom.map((version) => repairEntry(release(version))),
-  }),
-  retryConfiguration: () => ({}),
-  loseWorkloads: () => ({}),
-  acceptedLosses: () => ({}),
-  resetManifests: () => ({}),
-  forcedPdbs: ({ forcedPdbs = [] }, names) => ({
-    allow: forcedPdbs.flatMap((pdb) => anonymousEntry(forceEntry(pdb), names) ?? []),
-  }),
-  droppedExtensions: ({ droppedExtensions }) => ({
-    allow: droppedExtensions ? ["generic-image"] : [],
-  }),
-  versionedEntries: ({ versionedEntries = [] }, names) => ({
-    allow: versionedEntries.flatMap((entry) => anonymousEntry(entry, names) ?? []),
+  allow: ({ allow }, names) => ({
+    allow: allow.flatMap((entry) => anonymousEntry(entry, names) ?? []),
   }),
   allowScope: "dropped",
   nodes: "selection",
@@ -256,20 +226,20 @@ function anonymousArguments(request: Request, names: Names): Arguments {
 }
 
 /** Undefined if the entry names something that a rehearsal does not have. */
-function anonymousEntry(entry: string, names: Names): string | undefined {
-  const { name, subject, version } = splitEntry(entry);
+function anonymousEntry({ name, subject, version }: AllowEntry, names: Names): string | undefined {
   const suffix = version === undefined ? "" : `@${release(version)}`;
   // The name of an extension may be private.
   if (subject === "" || name === "generic-image") return `${name}${suffix}`;
+  if (name === "overrule") return `${name}:${subject}${suffix}`;
+  if (name === "downgrade-from" || name === "repair-from") return `${name}:${release(subject)}`;
   if (name === "retry-fallback") return `${name}:${names.node(subject)}${suffix}`;
   if (name !== "force-drain") return undefined;
   const [namespace = "", pdb = ""] = subject.split("/");
   return `${name}:${names.namespace(namespace)}/${names.pdb(pdb)}${suffix}`;
 }
 
-/** Several fields contribute to `allow`, `workers` and `drain`. */
+/** Several fields contribute to `workers` and `drain`. */
 function merge(earlier: unknown, value: unknown): unknown {
-  if (Array.isArray(earlier)) return earlier.concat(value);
   return isFields(earlier) ? { ...earlier, ...fieldsOf(value) } : value;
 }
 

@@ -1,5 +1,5 @@
 import { type Message, msg } from "../../errors/message";
-import { lossEntry, offerToAllow } from "../../model/allow";
+import { lossEntry, offerToAllow, allows, type AllowFields } from "../../model/allow";
 import type { Node } from "../../model/node";
 import type { Request } from "../../model/request";
 import { nameOf } from "../../model/text";
@@ -25,11 +25,8 @@ export function nodesToRepair(
   return new Set(suspects.map(({ name }) => name));
 }
 
-export function isLossAccepted(
-  { loseWorkloads = [] }: Pick<Request, "loseWorkloads">,
-  workload: WorkloadRef,
-): boolean {
-  return loseWorkloads.includes(nameOf(workload));
+export function isLossAccepted(request: AllowFields, workload: WorkloadRef): boolean {
+  return allows(request, "lose-workload", nameOf(workload));
 }
 
 /** The remedies of the obstacles, and the command that accepts them all. */

@@ -14,6 +14,7 @@ import { isStalled } from "../../workloads/failing-pods";
 import { isActive, isServing, type PodFacts } from "../../workloads/pod";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
 import { isLossAccepted } from "../startup/exemptions";
+import { allows } from "../../model/allow";
 
 type Settings = ClusterView<PodFacts>["request"];
 
@@ -35,14 +36,11 @@ export function isServingReplica(pod: PodFacts): boolean {
 }
 
 /** Whether the drain evicts a workload's ready pods on one node in turn, and their replacements can start elsewhere. */
-export function leaveInTurn(
-  pods: readonly PodFacts[],
-  { unevictedPods, allow }: Settings,
-): boolean {
+export function leaveInTurn(pods: readonly PodFacts[], request: Settings): boolean {
   // The pods that a PDB blocks are then deleted together.
-  if (allow.includes("force-drain")) return false;
+  if (allows(request, "force-drain")) return false;
   const moves = (pod: PodFacts): boolean =>
-    isServingReplica(pod) && !pod.toleratesCordon && !isSelected(unevictedPods, pod.labels);
+    isServingReplica(pod) && !pod.toleratesCordon && !isSelected(request.unevictedPods, pod.labels);
   return pods.length > 1 && pods.every(moves);
 }
 

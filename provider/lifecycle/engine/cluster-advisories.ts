@@ -13,6 +13,7 @@ import {
 } from "../../releases/advisories";
 import { talosMinorOf } from "../../releases/matrix";
 import type { PreflightRequest } from "../connect/dependencies";
+import { allowedHazards } from "../../model/allow";
 
 type Input = Pick<PreflightRequest, "cluster" | "snapshot" | "plan" | "matrix"> &
   Partial<Pick<PreflightRequest, "request" | "unresolved">>;
@@ -38,7 +39,7 @@ export async function clusterAdvisories({
     const extensions = planned?.map(withoutPublisher) ?? node.extensions.map((each) => each.name);
     return { name, role, address, talosVersion, extensions, documents };
   });
-  const advisories = withAllowedHazards(matrix.advisories, request?.allow ?? []);
+  const advisories = withAllowedHazards(matrix.advisories, request ? allowedHazards(request) : []);
   const begun = begunKubernetes({ snapshot, unresolved });
   const matches = matchAdvisories(advisories, plan.hops, await Promise.all(nodes), begun);
   return matches.map((match) => withFixedTalos(match, { snapshot, matrix, request }));

@@ -28,6 +28,7 @@ import { parseUrn } from "../../model/urn";
 import { type Clocks, leaseWait, type WaitingRun } from "./plan-when-idle";
 import { openRollbacks } from "../../state/rollbacks";
 import { findRejections } from "../../state/rejections";
+import { allowedSubjects } from "../../model/allow";
 
 /** A run that needs exclusive access to its cluster. */
 interface ExclusiveRun extends WaitingRun {
@@ -137,7 +138,11 @@ async function withRecord<Result extends RunResult>(
     publishProgress: (progress) => heldLease.publishProgress(progress),
   });
   if (result.kind === "done") {
-    note({ kind: "succeeded", snapshot: result.snapshot, accepted: run.request.retryFallback });
+    note({
+      kind: "succeeded",
+      snapshot: result.snapshot,
+      accepted: allowedSubjects(run.request, "retry-fallback"),
+    });
     // Only after the Lease is written: they may be the only record of a fallback.
     if (state.removals.length > 0 && (await succeeds(heldLease.verify(0))))
       await Promise.all(state.removals.map((remove) => removeLegacyRecord(remove, clock)));

@@ -1,4 +1,4 @@
-import { protectedExtensions } from "../../model/allow";
+import { protectedExtensions, type AllowFields } from "../../model/allow";
 import { chain, configRemoveCommand, configSetCommand } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
@@ -32,8 +32,7 @@ const publicInstaller: ImageReference = {
 };
 
 /** What decides the image of one node. */
-type ImageRequest = DesiredSystem &
-  Pick<Request, "factory" | "allow" | "allowScope" | "droppedExtensions">;
+type ImageRequest = DesiredSystem & AllowFields & Pick<Request, "factory">;
 
 /**
  * The installer image that upgrades a node to a Talos version. Unless the request overrides them, the node keeps its

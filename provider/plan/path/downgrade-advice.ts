@@ -7,7 +7,7 @@ import { compareVersions, isOlder, minorOf, type Version } from "../../model/ver
 import { allowLine } from "../refusal";
 import { downgradesOnlyFrom, kubernetesDowngrades, talosDowngrades } from "./downgrades";
 import { hasPath } from "./search";
-import type { PathNode, PathRequest } from "./search-space";
+import { type PathNode, type PathRequest, writtenAllow } from "./search-space";
 import { machineConfigCommand } from "../../model/lossy-talosctl";
 
 /** Their names, or only their number if they are the whole cluster. */
@@ -40,7 +40,7 @@ function talosVersions(nodes: readonly PathNode[]): readonly Version[] {
 export function allowDowngradeLine(request: PathRequest): Message {
   const versions = talosVersions(talosDowngrades(request).map(({ node }) => node));
   const ofKubernetes = downgradesOnlyFrom(versions, request) ? [] : ["downgrade"];
-  return allowLine(request, [...versions.map(downgradeEntry), ...ofKubernetes]);
+  return allowLine(writtenAllow(request), [...versions.map(downgradeEntry), ...ofKubernetes]);
 }
 
 /** How to go back with both components, or with Talos alone if Kubernetes has reached another minor. */
@@ -50,7 +50,7 @@ export function downgradeBothAdvice(request: PathRequest, kubernetes: Version): 
   const versions = talosVersions(talosDowngrades(request).map(({ node }) => node));
   const commands = chain([
     configSetCommand("kubernetesVersion", kubernetes),
-    commandToAllow(request, versions.map(downgradeEntry)),
+    commandToAllow(writtenAllow(request), versions.map(downgradeEntry)),
   ]);
   return msg`Kubernetes cannot return to an earlier minor. To downgrade only Talos, run: ${commands}`;
 }

@@ -8,13 +8,14 @@ import {
   type PathRequest,
   stateOf,
   versionOverrides,
+  writtenAllow,
 } from "./search-space";
 import { hopsOf } from "./hop-reason";
 import { adviceFor } from "./nearest-pair";
 import { noPathRefusals } from "./no-path-refusals";
 import { requestRefusals } from "./request-refusals";
 import { overrideRefusals } from "./override-refusals";
-import { forOverride, hazardRefusals, refuse } from "../refusal";
+import { forOverride, hazardRefusals, refuse, missingHazards } from "../refusal";
 import { search } from "./search";
 
 /**
@@ -35,7 +36,7 @@ export function findPath(request: PathRequest, matrix: SupportMatrix): Path {
   const stages = search(start, space);
   if (stages === undefined) return noPathRefusals(context);
   const hops = hopsOf(stages, space);
-  const missing = hazardRefusals(hops, request);
+  const missing = hazardRefusals(hops, writtenAllow(request), missingHazards(hops, request.allow));
   return missing.length === 0
     ? { kind: "path", hops }
     : { kind: "refused", refusals: missing, hops };

@@ -11,6 +11,7 @@ import {
   stateOf,
   acceptsConfiguration,
   violationOf,
+  writtenAllow,
 } from "./search-space";
 import { hopsOf } from "./hop-reason";
 import { adviceFor } from "./nearest-pair";
@@ -49,7 +50,7 @@ function withHazards(context: RequestContext): Extract<Path, { kind: "refused" }
     const hops = hopsOf(path.stages, path.space);
     const missing = missingHazards(hops, request.allow);
     const back = stranded(context, missing);
-    const refusals = hazardRefusals(hops, request).filter(
+    const refusals = hazardRefusals(hops, writtenAllow(request), missing).filter(
       ({ hazard }) => back === undefined || hazard !== back.hazard,
     );
     return {
@@ -126,7 +127,7 @@ function stranded(context: RequestContext, missing: readonly Hazard[]): Refusal 
   const advice =
     missing.length === 0
       ? text
-      : msg`To allow a path back to supported versions, set: ${allowLine(request, missing)}`;
+      : msg`To allow a path back to supported versions, set: ${allowLine(writtenAllow(request), missing)}`;
   return refuse({
     code: "CLUSTER_STRANDED",
     values: {

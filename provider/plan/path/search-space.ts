@@ -1,7 +1,7 @@
 import semver from "semver";
 import type { Role } from "../../model/node";
 import type { Hop, Refusal } from "../../model/plan";
-import { type Hazard, type AllowScope } from "../../model/request";
+import type { Hazard } from "../../model/request";
 import type { Version } from "../../model/version";
 import type {
   BadRelease,
@@ -25,6 +25,7 @@ import {
   talosMinorOf,
 } from "../../releases/matrix";
 import type { WayBack } from "../../model/unresolved";
+import { type AllowFields, entryInForce } from "../../model/allow";
 
 /** A version in the search, parsed once so that the search compares only numbers. */
 interface Point<Entry> {
@@ -182,6 +183,10 @@ export function versionOverrides({
   return [...first.values()].toSorted((a, b) => a.index - b.index);
 }
 
+export function writtenAllow({ allow, written }: PathRequest): AllowFields {
+  return written ?? { allow: allow.map(entryInForce) };
+}
+
 /** The start, the target and the allowed hazards of a path. */
 export interface PathRequest {
   readonly nodes: readonly PathNode[];
@@ -190,8 +195,8 @@ export interface PathRequest {
   /** Undefined if Kubernetes is not upgraded. */
   readonly kubernetes: Version | undefined;
   readonly allow: readonly Hazard[];
-  /** For advice. */
-  readonly allowScope?: AllowScope | undefined;
+  /** The argument `allow`, for advice that adds to it. Default: the hazards. */
+  readonly written?: AllowFields;
   /** Present after a failure. The component that has failed is repaired first. */
   readonly failedUpdate?: WayBack;
   /** The API servers that have begun a new minor may return from it. Default: false. */

@@ -15,6 +15,7 @@ import { type Facts, kubernetesMoves, nodeMoves, rebootedNodes } from "../facts"
 import { groupBy, listed } from "../../model/text";
 import { desiredSystem, desiredVersions } from "../../model/desired-system";
 import { machineConfigCommand } from "../../model/lossy-talosctl";
+import { allows } from "../../model/allow";
 
 /**
  * Image settings in the machine configuration that `upgrade-k8s` would overwrite. It writes one repository for all
@@ -126,7 +127,7 @@ const usableShare = 0.9;
  * internal/pkg/partition), and neither can grow. Talos does not report its usage.
  */
 export function bootPartition(facts: Facts): readonly Finding[] {
-  const isAllowed = facts.request.allow.includes("small-boot-partition");
+  const isAllowed = allows(facts.request, "small-boot-partition");
   const installs = new Set(
     nodeMoves(facts.plan).flatMap((move) => (isRebootOnly(move) ? [] : move.node)),
   );

@@ -11,7 +11,7 @@ import { desiredSystem, selects } from "../../model/desired-system";
 import { keepsConfigurations } from "../../backup/previous-configurations";
 import { fateOfStaged } from "../../plan/reboot-refusals";
 import { describeFields, talosctlCordonAnnotation } from "../../model/node";
-import { coversDowngrade, overruledNames } from "../../model/allow";
+import { coversDowngrade, allows, allowedSubjects } from "../../model/allow";
 import { withRepairAdvice } from "../../plan/declared-repair";
 
 /**
@@ -88,13 +88,13 @@ function seconds(ms: number): string {
 
 /** Nodes that run a newer Talos than requested: they were upgraded manually, or the requested version was lowered. */
 export function nodesAhead({ request, snapshot, plan }: Facts): readonly Finding[] {
-  const { allow, downgradeFrom = [] } = request;
+  const downgradeFrom = allowedSubjects(request, "downgrade-from");
   return snapshot.nodes.flatMap((node): Finding[] => {
     const { name, talosVersion } = node;
     const { talosVersion: target, from } = desiredSystem(node, request);
     if (!target || !selects(request, node, request) || !isOlder(target, talosVersion)) return [];
     const isDowngrade =
-      allow.includes("downgrade") ||
+      allows(request, "downgrade") ||
       plan.hazards.includes("downgrade") ||
       downgradeFrom.some((version) => coversDowngrade(version, { running: talosVersion, target }));
     const command = configSetCommand("talosVersion", talosVersion);
@@ -150,7 +150,7 @@ function isStuck({ pendingServices = [], attempt }: Node, now: number): boolean 
 /** Only a warning: the run waits for them, and one such as an unapproved kubelet certificate may clear by then. */
 export function activeDiagnostics(facts: Facts): readonly Finding[] {
   const { snapshot, diagnostics } = facts;
-  const effect = overruledNames(facts.request).includes("diagnostics")
+  const effect = allowedSubjects(facts.request, "overrule").includes("diagnostics")
     ? "continues although"
     : "does not start while";
   return snapshot.nodes.flatMap(({ name, address }) =>

@@ -1,12 +1,11 @@
 import { splitEntry } from "../../errors/allow-entries";
 import {
   acceptLossEntry,
-  allowEntries,
   type AllowFields,
   coversDowngrade,
   extensionEntry,
   lossEntry,
-  resetPrefix,
+  allowedSubjects,
 } from "../../model/allow";
 import { extensionName } from "../../model/images";
 import { describeMove, type Hop } from "../../model/plan";
@@ -20,8 +19,7 @@ import type { RunState } from "../job/run-state";
 
 /** Records what was done because of `entry`, whose version may be omitted. The narrowest entry in force gets the credit. */
 export function noteEffect(run: RunState, entry: string, object: string): void {
-  const { expired = [] } = run.request.allowScope ?? {};
-  const inForce = allowEntries(run.request).filter((each) => !expired.includes(each));
+  const inForce = run.request.allow.filter(({ isInForce }) => isInForce).map(({ text }) => text);
   const find = (wanted: string) =>
     inForce.find((each) => each === wanted || splitEntry(each).bare === wanted);
   const written = find(entry) ?? find(splitEntry(entry).name);
@@ -31,7 +29,7 @@ export function noteEffect(run: RunState, entry: string, object: string): void {
 /** Call before the first change. */
 export async function rememberStart(run: RunState): Promise<void> {
   const readyPods = new Map<string, number>();
-  for (const workload of run.request.loseWorkloads ?? []) {
+  for (const workload of allowedSubjects(run.request, "lose-workload")) {
     const pods = (await readPods(run, workload)) ?? [];
     readyPods.set(workload, pods.filter(({ ready }) => ready).length);
   }
@@ -72,8 +70,8 @@ function noteWaivedChecks(run: RunState, hop: Hop): void {
   if (hop.kind !== "kubernetes") return;
   noteEffect(run, "prune-manifests", `pruning in ${move}`);
   noteEffect(run, "downgrade-manifests", `no stop for downgrades of add-ons in ${move}`);
-  for (const entry of run.request.resetManifests ?? [])
-    noteEffect(run, entry, `Talos' values for ${entry.slice(resetPrefix.length)}`);
+  for (const object of allowedSubjects(run.request, "reset-manifest"))
+    noteEffect(run, `reset-manifest:${object}`, `Talos' values for ${object}`);
 }
 
 function noteNodes(run: RunState): void {
@@ -88,20 +86,22 @@ function noteNodes(run: RunState): void {
       continue;
     noteEffect(run, `retry-fallback:${name}`, `another try on ${name}`);
     const target = node.talosVersion;
-    for (const from of request.downgradeFrom ?? [])
+    for (const from of allowedSubjects(request, "downgrade-from"))
       if (isOlder(target, running) && coversDowngrade(from, { running, target }))
         noteEffect(run, `downgrade-from:${from}`, `${name} to Talos ${target}`);
     const kept = new Set(node.extensions.map((each) => each.name));
     for (const extension of old.extensions.filter((each) => !kept.has(each.name)))
       noteEffect(run, namingEntry(request, extension.name), `${name} lost ${extension.name}`);
-    for (const id of old.staged === undefined ? [] : (request.retryConfiguration ?? []))
+    for (const id of old.staged === undefined
+      ? []
+      : allowedSubjects(request, "retry-configuration"))
       noteEffect(run, `retry-configuration:${id}`, `the staged configuration of ${name}`);
   }
 }
 
 /** The entry may name the extension with its publisher. */
-function namingEntry({ droppedExtensions = [] }: AllowFields, extension: string): string {
-  const written = droppedExtensions.find(
+function namingEntry(request: AllowFields, extension: string): string {
+  const written = allowedSubjects(request, "generic-image").find(
     (each) => extensionName(each) === extensionName(extension),
   );
   return extensionEntry(written ?? extension);

@@ -2,7 +2,7 @@ import type { Message } from "../../errors/message";
 import { repairFindings } from "../../plan/declared-repair";
 import { commandToOverrule, type CurrentUpgrade, overruledFindings } from "../../plan/overruled";
 import { jobCache, type RunState } from "../job/run-state";
-import { overruledNames, overrulePrefix } from "../../model/allow";
+import { overrulePrefix, allowedSubjects } from "../../model/allow";
 import { noteEffect } from "./allow-effects";
 
 const warned = jobCache(() => new Set<string>());
@@ -17,7 +17,7 @@ function upgradeOf({
 
 /** The findings, checks and signals that `allow` overrules in this run. */
 export function overruledIn(run: Pick<RunState, "request">): readonly string[] {
-  return overruledNames(run.request);
+  return allowedSubjects(run.request, "overrule");
 }
 
 export function isOverruled(run: Pick<RunState, "request">, name: string): boolean {

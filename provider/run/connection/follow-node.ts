@@ -3,13 +3,13 @@ import type { FallbackKind } from "../../model/fallback";
 import { afterReplacement, extensionsWithout, schematicIn } from "../../model/images";
 import type { Node } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
-import type { Request } from "../../model/request";
 import type { Version } from "../../model/version";
 import { isSameUuid } from "../../observe/identity";
 import { isPortError, PortError, type Ports, type TalosApi, unlessPortError } from "../../ports";
 import { type PollResult, withRetry } from "../../verify/wait-for";
 import type { ExpectedSystem } from "../owners/turns";
 import type { RunState } from "../job/run-state";
+import { allows, type AllowFields } from "../../model/allow";
 
 /**
  * Updates the change to the address at which its node responds with its own name. DHCP may assign a new one on reboot,
@@ -241,13 +241,13 @@ export function expectedSystem(
     lostExtensions = [],
     replacedExtensions,
   }: Pick<UpgradeNode, "lostExtensions" | "replacedExtensions">,
-  { allow }: Pick<Request, "allow">,
+  request: AllowFields,
 ): ExpectedSystem {
   const names = [...extensions.map(({ name }) => name), ...lostExtensions];
   return {
     extensions: [...new Set(names.map((name) => afterReplacement(name, replacedExtensions)))],
     schematic: schematic?.id,
-    extensionsMayGo: allow.includes("generic-image"),
+    extensionsMayGo: allows(request, "generic-image"),
   };
 }
 

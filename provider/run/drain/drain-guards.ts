@@ -8,19 +8,14 @@ import { withRetry } from "../../verify/wait-for";
 import type { ReplacedPods } from "../owners/turns";
 import { assessLive, namespacesOf, strandedAmong, viewOfNodes } from "./assess";
 import { hasSingleNode } from "../cordon/cordon";
-import {
-  type DrainAllowances,
-  type DrainTask,
-  othersInFlight,
-  overlapMs,
-  settingsOf,
-} from "./drain";
+import { type DrainTask, othersInFlight, overlapMs, settingsOf } from "./drain";
 import { noPlaceError, overlapError, overruledError, pdbsOf, refusedError } from "./obstacles";
 import { evictablePods, isReplacement } from "./pods";
+import { allows, type AllowFields } from "../../model/allow";
 
 interface DrainCheck extends Pick<
   DrainTask,
-  keyof DrainAllowances | "node" | "settings" | "brokenPods" | "addOns" | "inFlight" | "isFailing"
+  keyof AllowFields | "node" | "settings" | "brokenPods" | "addOns" | "inFlight" | "isFailing"
 > {
   /** A hook has yet to run, and may make room for the pods. */
   readonly awaitsHook?: boolean;
@@ -68,7 +63,7 @@ async function drainRefusal(
   let assessment = await assessLive(kubernetes, { node, pods }, view);
   const refused = obstaclesOfKind(assessment, "protected").find((pod) => pod.outlook === "never");
   if (refused !== undefined) return refusedError(node, refused);
-  if (drain.allow.includes("force-drain")) return undefined;
+  if (allows(drain, "force-drain")) return undefined;
   const [overlap] = unforcedObstacles(assessment, "overlapping-pdbs", drain);
   if (overlap !== undefined) return overlapError(node, overlap, drain);
   // This lists every pod of the cluster. While other nodes are in flight, their pods are not where they will be.

@@ -20,7 +20,7 @@ import { hasClients, type VolumeClients } from "../../disruption/volume-servers"
 import { type FailClosedWebhook, servesWebhook } from "../../disruption/webhooks";
 import { doubleTimeoutCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { isForced, mayForce } from "../../model/allow";
+import { isForced, mayForce, allows, type AllowFields } from "../../model/allow";
 import { type DrainRequest, longestDrainMs, type Request } from "../../model/request";
 import { describeDuration, listed, nameOf } from "../../model/text";
 import {
@@ -61,19 +61,12 @@ const reportBlockedAfterMs = 30_000;
 // An operator that replaces a PDB briefly has both the old and the new one (Rook: clusterdisruption/osd.go).
 export const overlapMs = 60_000;
 
-/** With `force-drain`, pods that a PDB still blocks at the deadline are deleted. */
-export type DrainAllowances = Pick<Request, "allow" | "forcedPdbs" | "allowScope">;
-
-export function allowancesOf({
-  allow,
-  forcedPdbs = [],
-  allowScope,
-}: DrainAllowances): DrainAllowances {
-  return { allow, forcedPdbs, allowScope };
+export function allowancesOf({ allow, allowScope }: AllowFields): AllowFields {
+  return { allow, allowScope };
 }
 
 /** A node to drain. It must already be cordoned. */
-export interface DrainTask extends DrainAllowances {
+export interface DrainTask extends AllowFields {
   readonly node: string;
   readonly settings: DrainRequest;
   /** Replicas that are not expected to become ready, and therefore do not extend the drain. */
@@ -287,7 +280,7 @@ function assess(
 }
 
 export function settingsOf(
-  task: Pick<DrainTask, keyof DrainAllowances | "settings" | "brokenPods" | "addOns">,
+  task: Pick<DrainTask, keyof AllowFields | "settings" | "brokenPods" | "addOns">,
 ): LiveView["request"] {
   const { settings, brokenPods, addOns } = task;
   return { drain: settings, ...allowancesOf(task), brokenPods, ...(addOns && { addOns }) };
@@ -563,7 +556,7 @@ async function forceInTime(ports: Ports, drain: DrainTask, state: DrainState): P
   const { node, settings, replaced } = drain;
   const { kubernetes, clock } = ports;
   const { backoffs, removals } = state;
-  const takesAll = drain.allow.includes("force-drain");
+  const takesAll = allows(drain, "force-drain");
   if (takesAll) backoffs.clear();
   const result = await waitFor(ports, {
     node,

@@ -14,6 +14,7 @@ import { withRetry } from "../../verify/wait-for";
 import { noteEffect } from "../allow/allow-effects";
 import type { RunState } from "../job/run-state";
 import { throwIfStopped } from "../job/stopping";
+import { allows } from "../../model/allow";
 
 /** The failures of talosctl itself, which every retry reaches. */
 const talosctlFailures: readonly string[] = [
@@ -129,7 +130,7 @@ function countObjects({ ports }: RunState): Promise<readonly ObjectCount[]> {
 }
 
 function isAllowed({ request }: Pick<RunState, "request">, { code }: UpgradeError): boolean {
-  return code === "BACKUP_UNPROVEN" && request.allow.includes("unproven-backup");
+  return code === "BACKUP_UNPROVEN" && allows(request, "unproven-backup");
 }
 
 /**

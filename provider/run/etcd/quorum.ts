@@ -23,6 +23,7 @@ import { requireConditions } from "../workloads/require-conditions";
 import type { RunState } from "../job/run-state";
 import { handOffLeadership, leads, readEtcd } from "./leadership";
 import { failedMemberOf } from "../../model/plan";
+import { allows } from "../../model/allow";
 
 // An election after a member rejoins takes seconds. The rest is margin for a slow disk.
 const guardTimeoutMs = 120_000;
@@ -179,7 +180,7 @@ function obstaclesTo(
   seen: ObservedEtcd,
   node: string,
 ): readonly Obstacle[] {
-  const allowsDowntime = run.request.allow.includes("control-plane-downtime");
+  const allowsDowntime = allows(run.request, "control-plane-downtime");
   const failed = failedMember(run, node);
   if (failed !== undefined) return obstaclesToRollback(seen, failed, { allowsDowntime });
   return [...findEtcdProblems(seen), ...(allowsDowntime ? [] : checkMemberLoss(seen.etcd))];

@@ -3,6 +3,7 @@ import { type EarlierFailures, ifSameHop } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { findRepair, type Repair, type RepairFacts } from "../../state/repair";
 import type { KnownFacts, RunState } from "../job/run-state";
+import { allowedSubjects } from "../../model/allow";
 
 /** How a hop treats what is broken already. Whatever works when it begins is checked in any hop. */
 export interface HopPolicy {
@@ -81,5 +82,7 @@ export function isBrokenVersion(
   version: Version,
 ): boolean {
   const { replaces, kubernetes } = hopRecord.current ?? {};
-  return [replaces, kubernetes?.replaces, ...(request.repairFrom ?? [])].includes(version);
+  return [replaces, kubernetes?.replaces, ...allowedSubjects(request, "repair-from")].includes(
+    version,
+  );
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { resetEntry, commandToAllow } from "../../model/allow";
+import { resetEntry, commandToAllow, mayReset } from "../../model/allow";
 import { fieldsOf } from "../../model/fields";
 import { valueAt, withValueAt } from "../../model/managed-fields";
 import { nameOf } from "../../model/text";
@@ -74,7 +74,7 @@ export async function restoreEdits(run: RunState): Promise<void> {
   if (saved.length === 0) return;
   const manifests = await readManifests(run);
   for (const object of saved) {
-    if (run.request.resetManifests?.includes(resetEntry(object))) continue;
+    if (mayReset(run.request, object)) continue;
     await withRetry(run.ports, {
       what: `the edits of ${describeObject(object)} to be restored`,
       request: () => restoreObject(run, object, manifests),

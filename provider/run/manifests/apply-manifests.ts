@@ -45,6 +45,7 @@ import {
   requireRollouts,
   type RolloutFailure,
 } from "./verify-rollouts";
+import { allows } from "../../model/allow";
 
 const maxAttempts = 3;
 const retryDelayMs = 5_000;
@@ -118,7 +119,7 @@ async function requireNotUndone(
   change: UpgradeKubernetes,
 ): Promise<void> {
   const version = change.to;
-  if (run.request.retryFallback.includes(version)) return;
+  if (allows(run.request, "retry-fallback", version)) return;
   if ((await findUndone(run, [proxy])) === undefined) return;
   const rejection = patchRejection(requireControlPlaneNode(run).name, {
     ...change,

@@ -1,5 +1,5 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import type { AllowFields } from "../../model/allow";
+import { type AllowFields, allowedSubjects } from "../../model/allow";
 import { findPart, isPatch, plannedParts } from "../../model/changes/parts";
 import { extensionsWithout } from "../../model/images";
 import type { Node } from "../../model/node";
@@ -55,12 +55,9 @@ export function newTurn(
 }
 
 /** The node need not come back with the extensions that `allow` gives up by name. */
-function withoutDropped(
-  system: ExpectedSystem,
-  { droppedExtensions }: AllowFields,
-): ExpectedSystem {
-  if (droppedExtensions === undefined) return system;
-  return { ...system, extensions: extensionsWithout(system.extensions, droppedExtensions) };
+function withoutDropped(system: ExpectedSystem, request: AllowFields): ExpectedSystem {
+  const dropped = allowedSubjects(request, "generic-image");
+  return { ...system, extensions: extensionsWithout(system.extensions, dropped) };
 }
 
 function inheritInstallation(

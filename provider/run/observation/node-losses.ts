@@ -1,4 +1,4 @@
-import { acceptLossEntry } from "../../model/allow";
+import { allows } from "../../model/allow";
 import type { Node } from "../../model/node";
 import { type LossSignal, lossSignals, type Regression } from "../../model/regression";
 import { listed, nameOf } from "../../model/text";
@@ -96,8 +96,8 @@ export function isLossAllowed(
   run: Pick<RunState, "hopRecord" | "request">,
   signal: AcceptableLoss,
 ): boolean {
-  const entry = acceptLossEntry(signal, run.hopRecord.current?.to ?? "");
-  return isOverruled(run, signal) || run.request.acceptedLosses?.includes(entry) === true;
+  const loss = `${signal}@${run.hopRecord.current?.to ?? ""}`;
+  return isOverruled(run, signal) || allows(run.request, "accept-loss", loss);
 }
 
 /** Compares a node with its baseline once, and warns of harmless losses. Throws no PortError. */

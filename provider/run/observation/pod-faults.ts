@@ -33,6 +33,7 @@ import { excuseOf, extraPatienceMs, isNewComponent, isTemplateExcused } from "..
 import { expectedStartMs, needsOperator } from "../workloads/start-times";
 import { historyOf, workingMs } from "./pod-history";
 import { lacksReadyPods, trackTemplates } from "./working-templates";
+import { allows } from "../../model/allow";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
@@ -109,7 +110,7 @@ function controlPlaneTestStart(
 ): number | undefined {
   const hop = continuedHop(run);
   if (hop?.kind !== "kubernetes" || hop.isControlPlaneVerified) return undefined;
-  const isDeclared = run.request.repairFrom?.some((version) => version === hop.replaces);
+  const isDeclared = hop.replaces !== undefined && allows(run.request, "repair-from", hop.replaces);
   return isDeclared ? clusterWideChange(hop)?.at : undefined;
 }
 

@@ -48,7 +48,7 @@ export interface ExcuseContext {
 }
 
 export function exemptionOf(
-  request: Pick<Request, "brokenPods" | "loseWorkloads">,
+  request: Pick<Request, "brokenPods" | "allow">,
   pod: PodFacts,
 ): Exemption | undefined {
   if (isSelected(request.brokenPods, pod.labels)) return "brokenPods";

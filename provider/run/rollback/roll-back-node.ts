@@ -28,6 +28,7 @@ import { findPart } from "../../model/changes/parts";
 import { describePrevious } from "../../model/changes/part-traits";
 import { findEtcdObstacle } from "../etcd/minor-rollback";
 import { readPreviousConfiguration } from "../node/resumed-turn";
+import { allows } from "../../model/allow";
 
 /** One node's rollback: a reboot without an installer, through the phases of an upgrade. */
 export interface NodeRollback {
@@ -173,7 +174,7 @@ export async function revertNode(rollback: NodeRollback): Promise<void> {
   if (image === undefined) return;
   const fallback = { node, kind: "rolled-back", image, bootId, from } as const;
   // An entry that had accepted this change would have prevented the rollback, so this one is left from another.
-  const needsOwnName = run.request.retryFallback.includes(node) || undefined;
+  const needsOwnName = allows(run.request, "retry-fallback", node) || undefined;
   run.record.note({ kind: "rejected", rejection: { ...fallback, needsOwnName } });
   await writeFallback(run, fallback);
 }

@@ -9,6 +9,7 @@ import { simulate } from "../../simulation/simulate";
 import { talosctlBinary } from "./wire-cluster";
 import { ahead, atMost } from "./wait-until";
 import { openWireRoll } from "./wire-roll";
+import { allowing } from "../../support/request-builder";
 
 /** Faults that exist from the start and do not depend on how the cluster is queried. */
 const kinds: readonly NodeFaultKind[] = [
@@ -105,7 +106,7 @@ async function runInMemory({ sim: options, faults }: GeneratedScenario): Promise
       talosVersion,
       kubernetesVersion: undefined,
       upgradeType: "os",
-      allow: ["control-plane-downtime"],
+      allow: allowing("control-plane-downtime"),
     },
   });
   for (const fault of faults) armFault(sim, fault);
@@ -116,7 +117,7 @@ async function runInMemory({ sim: options, faults }: GeneratedScenario): Promise
 }
 
 async function runOverTheWire(scenario: GeneratedScenario, talosctl: string): Promise<States> {
-  const request = { talosVersion, upgradeType: "os", allow: ["control-plane-downtime"] };
+  const request = { talosVersion, upgradeType: "os", allow: allowing("control-plane-downtime") };
   const roll = await openWireRoll({ sim: scenario.sim, talosctl, request });
   try {
     const { sim } = roll.simulator;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { syntheticCluster, syntheticRequest } from "../../../../cli/path/synthetic-cluster";
 import { makePlan } from "../../../../provider/plan/make-plan";
+import { allowing } from "../../../support/request-builder";
 
 const start = { talos: "1.12.0", kubernetes: "1.34.1" };
 const request = { talos: "1.13.0", kubernetes: "1.35.1" };
@@ -67,7 +68,7 @@ describe("syntheticRequest", () => {
         talosVersion: "1.13.0",
         kubernetesVersion: "1.35.1",
         upgradeType: "both",
-        allow: ["downgrade"],
+        allow: allowing("downgrade"),
       },
     );
   });

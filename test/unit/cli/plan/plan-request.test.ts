@@ -11,6 +11,7 @@ import { given } from "../command-line/given";
 import { assertLike } from "../../../support/assert-like";
 import { memoryFiles } from "./memory-files";
 import { bundledPatch, newestPair } from "../../../support/releases";
+import { allowing } from "../../../support/request-builder";
 
 const project = { "/srv/Pulumi.yaml": "name: cluster" };
 
@@ -54,7 +55,7 @@ describe("readRequest", () => {
     assert.equal(request.talosVersion, "1.13.0");
     assert.equal(request.kubernetesVersion, "1.35.1");
     assert.deepEqual(request.talosconfig, { kind: "path", path: "/srv/talosconfig" });
-    assert.deepEqual(request.allow, ["downgrade"]);
+    assert.deepEqual(request.allow, allowing("downgrade"));
     assert.deepEqual(request.nodes, ["cp-1"]);
   });
 

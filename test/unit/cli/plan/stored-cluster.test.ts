@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { refuseOtherCluster, storedUidOf, expectedUids } from "../../../../cli/plan/stored-cluster";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { readStackState, type StoredCluster } from "../../../../provider/gate/stack-state";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
 const source = { name: "prod", path: "/Pulumi.yaml", text: "", isSelected: false };
@@ -41,7 +41,7 @@ describe("refuseOtherCluster", () => {
     ["accepts any cluster if none is stored", undefined, [], []],
   ] as const)
     it(title, () => {
-      const identity = { storedUid, liveUid: "live", request: { allow } };
+      const identity = { storedUid, liveUid: "live", request: { allow: allowing(...allow) } };
       const planned = refuseOtherCluster(makePlan(buildSnapshot(), buildRequest()), identity);
       const codes = planned.kind === "refused" ? planned.refusals.map(({ code }) => code) : [];
       assert.deepEqual(codes, expected);

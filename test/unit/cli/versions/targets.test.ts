@@ -13,7 +13,7 @@ import { isOlder } from "../../../../provider/model/version";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { extendMatrix } from "../../../../provider/releases/matrix";
 import { fixedMatrix } from "../../../support/releases";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
@@ -27,7 +27,7 @@ const requests: Readonly<Record<string, Partial<Request>>> = {
   os: { upgradeType: "os", kubernetesVersion: undefined },
   k8s: { upgradeType: "k8s", talosVersion: undefined },
   worker: { nodes: [worker] },
-  downgrade: { allow: ["downgrade"] },
+  downgrade: { allow: allowing("downgrade") },
 };
 
 /** `running` is Talos/Kubernetes, optionally followed by the Talos of one worker. */

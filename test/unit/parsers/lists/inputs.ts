@@ -1,6 +1,6 @@
 import { readProfile, updateProfile } from "../../../../provider/inputs/profile";
 import { parseRequest } from "../../../../provider/inputs/parse-request";
-import { readAllowance } from "../../../../provider/inputs/run-arguments";
+import { readAllowEntry } from "../../../../provider/inputs/allow";
 import { parseSchematic } from "../../../../provider/inputs/schematic/canonical-schematic";
 import { readParallelism } from "../../../../provider/inputs/fields";
 import { parseMatrixAdditions } from "../../../../provider/inputs/support-matrix-file";
@@ -84,7 +84,7 @@ export const inputsParsers = (): readonly Parser[] => [
     readProfile(text, "profile.yaml"),
     updateProfile(text, { talosVersion: "1.13.0" }, "profile.yaml"),
   ]),
-  readsText("readAllowance", ["downgrade", "generic-image", "retry-fallback:w-1"], readAllowance),
+  readsText("readAllowEntry", ["downgrade", "generic-image", "retry-fallback:w-1"], readAllowEntry),
   readsText("readParallelism", ["3", "25%", " 10 % "], readParallelism),
 ];
 

@@ -7,7 +7,7 @@ import {
   obstaclesOfKind,
 } from "../../../../provider/disruption/assess-node";
 import type { PdbFacts } from "../../../../provider/ports";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildPdbFacts, buildPodFacts } from "../run/pods";
 import type { PodFacts } from "../../../../provider/workloads/pod";
 import { inCrashLoop } from "../../../support/pods";
@@ -116,7 +116,12 @@ describe("isOvercome", () => {
   ] as const)
     it(`is ${expected} for two overlapping PDBs if force-drain names [${forcedPdbs.join()}]`, () => {
       const [overlap] = obstaclesOfKind(assess(one, { pdbs }), "overlapping-pdbs");
-      assert.equal(isOvercome(overlap ?? assert.fail(), { ...request, forcedPdbs }), expected);
+      assert.equal(
+        isOvercome(overlap ?? assert.fail(), {
+          allow: allowing(...forcedPdbs.map((pdb) => `force-drain:${pdb}`)),
+        }),
+        expected,
+      );
     });
 });
 
@@ -182,7 +187,7 @@ describe("whether a workload with all replicas on the node has an outage", () =>
     ["a bare pod", pod({ controller: undefined }), {}, false],
     ["a pod that serves only its node", web, perNode, false],
     ["a PDB that moves one replica at a time", web, inTurn, false],
-    ["the same with force-drain", web, { ...inTurn, ...withRequest({ allow: ["force-drain"] }) }, true],
+    ["the same with force-drain", web, { ...inTurn, ...withRequest({ allow: allowing("force-drain") }) }, true],
     ["the same without another node for them", web, { ...inTurn, ...stranded }, true],
     ["the same if the pods stay on the node", web, { ...inTurn, ...withRequest({ unevictedPods: { matchLabels: { app: "web" } } }) }, true],
     ["a PDB that lets all replicas go", web, pdb({ disruptionsAllowed: 2 }), true],

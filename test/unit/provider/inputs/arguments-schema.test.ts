@@ -100,8 +100,8 @@ describe("invalid arguments", () => {
 
   it("accept every hazard, and list them all for an unknown one", () => {
     assert.deepEqual(
-      argumentsSchema.parse({ allow: [...hazards] }).allow,
-      hazards.map((hazard) => ({ kind: "hazard", hazard })),
+      argumentsSchema.parse({ allow: [...hazards] }).allow?.map(({ name }) => name),
+      hazards,
     );
     assertLike(
       reasonOf({ allow: ["skip-minor-talos"] }),

@@ -8,7 +8,7 @@ import { parseRequest } from "../../../../provider/inputs/parse-request";
 import { unknownValue } from "../../../../provider/inputs/unknown-values";
 import type { Request } from "../../../../provider/model/request";
 import { assertLike } from "../../../support/assert-like";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";
 import { vanillaSchematicId } from "../../../support/snapshot-builder";
 import { inputContext, minimalInputs } from "./minimal-inputs";
@@ -93,7 +93,7 @@ describe("parse request", () => {
             runMs: 6000,
           },
           lease: { name: "ours", namespace: "upgrades", durationMs: 30_000, waitMs: 7_000 },
-          allow: ["prune-manifests"],
+          allow: allowing("prune-manifests"),
           onUnreachable: "fail",
           urn: "urn:pulumi:dev::demo::talos:TalosClusterVersion::demo",
         }),

@@ -2,12 +2,7 @@ import assert from "node:assert/strict";
 import { argumentsSchema } from "../../../../provider/inputs/arguments-schema";
 import { secondsOrZero } from "../../../../provider/inputs/fields";
 import { schemaErrors } from "../../../../provider/inputs/schema-errors";
-import {
-  leaseName,
-  leaseNamespace,
-  leaseSeconds,
-  readAllowance,
-} from "../../../../provider/inputs/run-arguments";
+import { leaseName, leaseNamespace, leaseSeconds } from "../../../../provider/inputs/run-arguments";
 import { weekdays } from "../../../../provider/model/request";
 import { assertLike } from "../../../support/assert-like";
 
@@ -71,34 +66,5 @@ describe("the Lease arguments", () => {
     for (const value of [14, 3_601, 20.5, "soon"])
       assert.ok(!leaseSeconds.safeParse(value).success);
     for (const value of [-1, 604_801, "8d"]) assert.ok(!secondsOrZero.safeParse(value).success);
-  });
-});
-
-describe("readAllowance", () => {
-  it("reads the full version of downgrade-from", () => {
-    assert.deepEqual(readAllowance("downgrade-from:v1.13.9"), {
-      kind: "downgrade-from",
-      version: "1.13.9",
-    });
-    for (const version of ["", "1.13", "latest"])
-      assert.equal(typeof readAllowance(`downgrade-from:${version}`), "string");
-  });
-
-  it("parses hazards", () => {
-    assert.deepEqual(readAllowance("force-drain"), { kind: "hazard", hazard: "force-drain" });
-  });
-
-  it("parses retry-fallback with a node name", () => {
-    const expected = { kind: "retry-fallback", node: "cp-1" };
-    assert.deepEqual(readAllowance("retry-fallback:cp-1"), expected);
-    assert.deepEqual(readAllowance("retry-fallback: cp-1 "), expected);
-  });
-
-  it("explains an invalid entry and suggests a hazard", () => {
-    assertLike(readAllowance("retry-fallback:"), "… no node … retry-fallback:<node name>");
-    assertLike(
-      readAllowance("force-drian"),
-      '… control-plane-downtime, … retry-fallback:<node name> … "force-drain"?',
-    );
   });
 });

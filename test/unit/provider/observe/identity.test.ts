@@ -9,6 +9,7 @@ import {
 import { type KubernetesNodeFacts, PortError } from "../../../../provider/ports";
 import { clusterPorts, unreachable } from "../../../support/cluster-ports";
 import { buildSnapshot } from "../../../support/snapshot-builder";
+import { allowing } from "../../../support/request-builder";
 
 const uuid = "11223344-5566-7788-99aa-bbccddeeff00";
 const swapped = "44332211-6655-8877-99AA-bbccddeeff00";
@@ -130,12 +131,12 @@ describe("assertKnownCluster", () => {
     const changed = { storedUid: "a", liveUid: "b" };
     assert.throws(
       () => {
-        assertKnownCluster({ ...changed, request: { allow: ["prune-manifests"] } });
+        assertKnownCluster({ ...changed, request: { allow: allowing("prune-manifests") } });
       },
       (error: unknown) =>
         hasCode("CLUSTER_CHANGED")(error) &&
         String(error).includes(`pulumi config set allow '["prune-manifests","cluster-changed"]'`),
     );
-    assertKnownCluster({ ...changed, request: { allow: ["cluster-changed"] } });
+    assertKnownCluster({ ...changed, request: { allow: allowing("cluster-changed") } });
   });
 });

@@ -1,24 +1,18 @@
 import assert from "node:assert/strict";
-import { buildRequest as fromArguments } from "../../../../provider/inputs/build-request";
-import { readAllowance } from "../../../../provider/inputs/run-arguments";
-import { allowEntries, isReleased, releasingEntries } from "../../../../provider/model/allow";
+import { isReleased, releasingEntries } from "../../../../provider/model/allow";
 import type { Rejection } from "../../../../provider/model/fallback";
 import type { Request } from "../../../../provider/model/request";
 import type { BegunHop } from "../../../../provider/model/unresolved";
 import { withAllowScope } from "../../../../provider/plan/allow-scope";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
 const running = { talosVersion: "1.13.4", kubernetesVersion: "1.35.1" };
 const snapshot = buildSnapshot(running);
 
 function scoped(entries: readonly string[], wanted: Partial<Request>, last?: BegunHop): Request {
-  const allow = entries.map((entry) => {
-    const allowance = readAllowance(entry);
-    return typeof allowance === "string" ? assert.fail(allowance) : allowance;
-  });
-  const parsed = fromArguments({ talosconfig: "", allow });
-  return withAllowScope(buildRequest({ ...parsed, ...running, ...wanted }), snapshot, last);
+  const request = buildRequest({ ...running, ...wanted, allow: allowing(...entries) });
+  return withAllowScope(request, snapshot, last);
 }
 
 function begun(kind: "talos" | "kubernetes", from: string, to: string, goal = to): BegunHop {
@@ -50,14 +44,11 @@ describe("an entry of allow with a version", () => {
   for (const [title, version, wanted, applying, last] of rows)
     it(`applies to ${title}: ${applying}`, () => {
       const ofWayBack = [`force-drain:apps/db@${version}`, `lose-workload:apps/db@${version}`];
-      const others = [`generic-image@${version}`, `overrule:coredns@${version}`];
+      const others = [`generic-image:gvisor@${version}`, `overrule:coredns@${version}`];
       const request = scoped([...ofWayBack, ...others], wanted, last);
-      const names = applying === "none" ? undefined : ["apps/db"];
-      assert.deepEqual([request.forcedPdbs, request.loseWorkloads], [names, names]);
-      assert.deepEqual(request.allow, applying === "all" ? ["generic-image"] : []);
-      const expired = { all: [], "way-back": others, none: [...ofWayBack, ...others] }[applying];
-      assert.deepEqual(request.allowScope?.expired, expired);
-      assert.deepEqual(allowEntries(request).toSorted(), [...ofWayBack, ...others].toSorted());
+      const inForce = request.allow.filter(({ isInForce }) => isInForce).map(({ text }) => text);
+      const expected = { all: [...ofWayBack, ...others], "way-back": ofWayBack, none: [] };
+      assert.deepEqual(inForce, expected[applying]);
     });
 });
 

@@ -3,7 +3,7 @@ import { render } from "../../../../provider/errors/render";
 import type { BegunHop, Unresolved } from "../../../../provider/model/unresolved";
 import { withRepairAdvice } from "../../../../provider/plan/declared-repair";
 import { makePlan } from "../../../../provider/plan/make-plan";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
 const snapshot = buildSnapshot({ talosVersion: "1.13.4", kubernetesVersion: "1.35.1" });
@@ -25,7 +25,7 @@ describe("withRepairAdvice", () => {
   for (const [title, facts, expected] of [
     ["an upgrade of Talos", {}, ["1.13.4"]],
     ["an upgrade of both", { kubernetesVersion: "1.35.4" }, ["1.13.4", "1.35.1"]],
-    ["a repair", { repairFrom: ["1.13.4"] }, []],
+    ["a repair", { allow: allowing("repair-from:1.13.4") }, []],
     ["a hop that an earlier run has begun", { hop: begun("1.13.9") }, []],
     ["that hop, if the failure is older", { hop: begun("1.13.9"), isOlderFailure: true }, ["1.13.4"]],
     ["a hop that follows an unfinished one", { hop: begun("1.13.4") }, ["1.13.4"]],

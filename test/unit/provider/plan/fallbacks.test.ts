@@ -14,7 +14,7 @@ import {
 } from "../../../../provider/plan/fallbacks";
 import { unresolvedFallbacks } from "../../../../provider/state/fallbacks";
 import { assertLike } from "../../../support/assert-like";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import {
   requestedKubernetes,
   requestedTalos,
@@ -62,12 +62,18 @@ describe("fallbacks", () => {
     });
 
     it("is retried by name or with another image, and only by name if the image is unknown", () => {
-      assert.deepEqual(refusalsOf(fallbackOf(node), { retryFallback: [node] }), []);
+      assert.deepEqual(
+        refusalsOf(fallbackOf(node), { allow: allowing(`retry-fallback:${node}`) }),
+        [],
+      );
       assert.deepEqual(refusalsOf(fallbackOf(node), { talosVersion: "1.13.9" }), []);
-      assert.deepEqual(refusalsOf(fallbackOf(node), { retryFallback: ["other"] }).length, 1);
+      assert.deepEqual(
+        refusalsOf(fallbackOf(node), { allow: allowing("retry-fallback:other") }).length,
+        1,
+      );
       const unknown = fallbackOf(node, { image: "" });
       assert.equal(refusalsOf(unknown, { talosVersion: "1.13.9" }).length, 1);
-      assert.deepEqual(refusalsOf(unknown, { retryFallback: [node] }), []);
+      assert.deepEqual(refusalsOf(unknown, { allow: allowing(`retry-fallback:${node}`) }), []);
     });
 
     it("blocks its image for other nodes, even if it has nothing pending itself", () => {
@@ -81,7 +87,10 @@ describe("fallbacks", () => {
         planned.kind === "refused" ? planned.refusals.map((each) => [each.code, each.retry]) : [],
         [[code, node]],
       );
-      const cleared = makePlan({ ...here, nodes }, buildRequest({ retryFallback: [node] }));
+      const cleared = makePlan(
+        { ...here, nodes },
+        buildRequest({ allow: allowing(`retry-fallback:${node}`) }),
+      );
       assert.equal(cleared.kind, "plan");
     });
 
@@ -102,7 +111,7 @@ describe("fallbacks", () => {
         const planned = makePlan(buildSnapshot(), buildRequest(), { fallbacks });
         assert.equal(planned.kind === "refused" ? planned.refusals[0]?.code : "", code);
         assert.deepEqual(planned.plan.changes, plain.plan.changes);
-        const retried = buildRequest({ retryFallback: [node] });
+        const retried = buildRequest({ allow: allowing(`retry-fallback:${node}`) });
         const cleared = makePlan(buildSnapshot(), retried, { fallbacks });
         assert.equal(cleared.kind, "plan");
         assert.deepEqual(cleared.plan.changes, plain.plan.changes);
@@ -121,8 +130,7 @@ describe("fallbacks", () => {
         fallbackOf("demo-worker-2"),
       );
       const request = buildRequest({
-        allow: ["prune-manifests"],
-        retryFallback: ["demo-worker-9"],
+        allow: allowing("prune-manifests", "retry-fallback:demo-worker-9"),
       });
       const planned = makePlan(snapshot, request);
       assert.equal(planned.kind, "refused");
@@ -208,7 +216,7 @@ describe("fallbacks", () => {
             const request = buildRequest({
               talosVersion,
               kubernetesVersion: kubernetes,
-              allow: ["control-plane-downtime", "generic-image", "etcd-minor-crossing"],
+              allow: allowing("control-plane-downtime", "generic-image", "etcd-minor-crossing"),
             });
             const planned = makePlan(snapshot, request, { fallbacks });
             const refusals = planned.kind === "refused" ? planned.refusals : [];
@@ -223,7 +231,13 @@ describe("fallbacks", () => {
                 assert.ok(fallback?.image !== "" || planned.plan.changes.length === 0);
               }
             }
-            const cleared = { ...request, retryFallback: retries };
+            const cleared = {
+              ...request,
+              allow: [
+                ...request.allow,
+                ...allowing(...retries.map((name) => `retry-fallback:${name}`)),
+              ],
+            };
             const again = makePlan(snapshot, cleared, { fallbacks });
             const left = again.kind === "refused" ? again.refusals : [];
             assert.ok(left.every(({ retry }) => retry === undefined));
@@ -241,7 +255,9 @@ describe("fallbacks", () => {
 const snapshot = withFallbacks(buildSnapshot(), fallbackOf("demo-worker-1"));
 
 function idle(...retryFallback: readonly string[]): readonly string[] {
-  return unusedRetryWarnings(snapshot, unresolvedFallbacks(snapshot), { retryFallback });
+  return unusedRetryWarnings(snapshot, unresolvedFallbacks(snapshot), {
+    allow: allowing(...retryFallback.map((name) => `retry-fallback:${name}`)),
+  });
 }
 
 describe("unusedRetryWarnings", () => {
@@ -311,7 +327,10 @@ describe("the plan of a cluster that runs the requested versions", () => {
       assert.deepEqual(refused.kind === "refused" && refused.refusals.map(({ code }) => code), [
         "NODE_FELL_BACK_BEFORE",
       ]);
-      const { kind, plan } = makePlan(snapshot, buildRequest({ retryFallback: [name] }));
+      const { kind, plan } = makePlan(
+        snapshot,
+        buildRequest({ allow: allowing(`retry-fallback:${name}`) }),
+      );
       assert.equal(kind, "plan");
       const [change, ...rest] = plan.changes;
       assert.deepEqual(rest, []);
@@ -336,7 +355,7 @@ describe("the plan of a cluster that runs the requested versions", () => {
   it("says why a node is reinstalled", () => {
     const { lines } = makePlan(
       withFallbacks(reached, lossy),
-      buildRequest({ retryFallback: [name] }),
+      buildRequest({ allow: allowing(`retry-fallback:${name}`) }),
     ).plan;
     assert.ok(
       lines.some((line) => line.includes("Talos 1.13.0 again, for lost iscsi-tools, reboot")),

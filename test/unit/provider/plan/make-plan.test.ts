@@ -10,7 +10,7 @@ import { isOlder, minorDistance } from "../../../../provider/model/version";
 import { makePlan, planCordons, planProfile } from "../../../../provider/plan/make-plan";
 import { applyChanges } from "../../../support/apply-changes";
 import { farRequest, farStart } from "../../../support/multi-hop-plan";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";
 import {
   requestedKubernetes,
@@ -88,14 +88,15 @@ const fieldsIn = (cell = "") => parse(`{ ${cell} }`) as object;
 
 describe("makePlan", () => {
   const current = buildSnapshot({ kubernetesVersion: "1.35.1", workers: 3, controlPlaneNodes: 1 });
-  const allow = ["control-plane-downtime"] as const;
+  const allow = allowing("control-plane-downtime");
   for (const [title = "", shape, nodes, overrides, expected] of rows) {
     it(title, () => {
       const snapshot = Object.entries(fieldsIn(nodes)).reduce(
         (cluster, [name, facts]) => withNode(cluster, longNameOf(name), facts as Partial<Node>),
         buildSnapshot(fieldsIn(shape)),
       );
-      const request: Partial<Request> = fieldsIn(overrides);
+      const { allow = [], ...fields } = fieldsIn(overrides) as { allow?: readonly string[] };
+      const request: Partial<Request> = { ...fields, allow: allowing(...allow) };
       const sides = { os: osOnly, k8s: k8sOnly, both: {} }[request.upgradeType ?? "both"];
       const planned = makePlan(snapshot, buildRequest({ ...request, ...sides }), {
         profile: before,
@@ -141,14 +142,18 @@ describe("makePlan", () => {
   it("puts all missing hazards into one allow value", () => {
     const start = { talosVersion: "1.10.9", kubernetesVersion: "1.33.6" };
     const snapshot = buildSnapshot({ ...start, controlPlaneNodes: 1 });
-    const request = buildRequest({ ...start, talosVersion: "1.11.6", allow: ["prune-manifests"] });
+    const request = buildRequest({
+      ...start,
+      talosVersion: "1.11.6",
+      allow: allowing("prune-manifests"),
+    });
     const planned = makePlan(snapshot, request);
     assert.equal(planned.kind, "refused");
     assert.deepEqual(codesOf(planned), ["CONTROL_PLANE_DOWNTIME", "HAZARD_NOT_ALLOWED"]);
     const line = `pulumi config set allow '["prune-manifests","control-plane-downtime","etcd-minor-crossing@1.11.6"]'`;
     for (const { message } of planned.refusals)
       assert.ok(render(message).endsWith(line), render(message));
-    const allowed = [...request.allow, ...planned.plan.hazards];
+    const allowed = [...request.allow, ...allowing(...planned.plan.hazards)];
     assert.equal(makePlan(snapshot, { ...request, allow: allowed }).kind, "plan");
   });
 
@@ -193,8 +198,10 @@ describe("makePlan", () => {
   it("carries the hazards that its changes have", () => {
     const single = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
     const hazardsOf = (request: Partial<Request>) =>
-      makePlan(single, buildRequest({ ...request, allow: ["prune-manifests", ...allow] })).plan
-        .hazards;
+      makePlan(
+        single,
+        buildRequest({ ...request, allow: [...allowing("prune-manifests"), ...allow] }),
+      ).plan.hazards;
     assert.deepEqual(hazardsOf({}), ["control-plane-downtime", "prune-manifests"]);
     assert.deepEqual(hazardsOf(osOnly), ["control-plane-downtime"]);
   });
@@ -264,7 +271,7 @@ describe("every plan", () => {
       kubernetesVersion: requestedKubernetes,
       upgradeType: fc.constantFrom("k8s" as const, "os" as const, "both" as const),
       schematicId: fc.option(fc.constant("ef".repeat(32)), { nil: undefined }),
-      allow: fc.constantFrom([], ["control-plane-downtime" as const]),
+      allow: fc.constantFrom([], allowing("control-plane-downtime")),
     })
     .map(({ upgradeType, talosVersion, kubernetesVersion, ...overrides }): Request =>
       buildRequest({
@@ -464,7 +471,10 @@ describe("annotations of earlier upgrades", () => {
   for (const [title, facts, retryFallback, changes] of cases) {
     it(title, () => {
       const snapshot = withNode(buildSnapshot(requested), node, facts);
-      const { plan } = makePlan(snapshot, buildRequest({ retryFallback }));
+      const { plan } = makePlan(
+        snapshot,
+        buildRequest({ allow: allowing(...retryFallback.map((name) => `retry-fallback:${name}`)) }),
+      );
       assert.deepEqual(plan.changes.map(nameOf), changes);
       const after = applyChanges(snapshot, plan.changes);
       assert.deepEqual(makePlan(after, buildRequest()).plan.changes, []);

@@ -5,7 +5,7 @@ import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { overrideFindings } from "../../../../provider/plan/overrides";
 import { fixedMatrix as matrix } from "../../../support/releases";
-import { buildOverride, buildRequest } from "../../../support/request-builder";
+import { buildOverride, buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
 const [cp1, w1, w2] = ["demo-control-plane-1", "demo-worker-1", "demo-worker-2"];
@@ -35,7 +35,7 @@ function outcome(snapshot: ClusterSnapshot, request: Request): string {
 
 const at = (talosVersion: string, node = w1) => ({ nodes: [node], talosVersion });
 const gpu = { nodeSelector: { matchExpressions: [{ key: "gpu", operator: "Exists" }] } };
-const downgrade = { allow: ["downgrade"] } as const;
+const downgrade = { allow: allowing("downgrade") } as const;
 
 describe("a plan with overrides", () => {
   const rows: readonly (readonly [string, ClusterSnapshot, Request, string])[] = [

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
-import { readAllowance } from "../../../../provider/inputs/run-arguments";
+import { readAllowEntry } from "../../../../provider/inputs/allow";
 import { applyOverrules } from "../../../../provider/plan/overruled";
 import { buildRequest } from "../../../support/request-builder";
 import { withAllowScope } from "../../../../provider/plan/allow-scope";
 import { buildSnapshot } from "../../../support/snapshot-builder";
+import { entryInForce } from "../../../../provider/model/allow";
 
 const requested = { talosVersion: "1.13.9", kubernetesVersion: "1.35.4" };
 
@@ -20,8 +21,11 @@ describe("an overrule entry", () => {
     "constructor",
   ])
     it(`cannot name ${name}`, () => {
-      assert.equal(typeof readAllowance(`overrule:${name}@1.13.9`), "string");
-      const given = buildRequest({ ...requested, overrules: [{ name, version: "1.13.9" }] });
+      assert.equal(typeof readAllowEntry(`overrule:${name}@1.13.9`), "string");
+      const given = buildRequest({
+        ...requested,
+        allow: [entryInForce(`overrule:${name}@1.13.9`)],
+      });
       const request = withAllowScope(given, buildSnapshot(requested));
       const findings = [{ code: name, severity: "blocker", message: "", remedy: "" }] as const;
       assert.deepEqual(applyOverrules(findings, { request, plan: { hops: [] } }), findings);
@@ -29,6 +33,6 @@ describe("an overrule entry", () => {
 
   it("needs a full version", () => {
     for (const suffix of ["", "@", "@1.13", "@*", "@1.13.9@1.14.0"])
-      assert.equal(typeof readAllowance(`overrule:coredns${suffix}`), "string", suffix);
+      assert.equal(typeof readAllowEntry(`overrule:coredns${suffix}`), "string", suffix);
   });
 });

@@ -5,7 +5,7 @@ import type { Hazard, Request } from "../../../../provider/model/request";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import type { PathHop } from "../../../../provider/plan/path/search-space";
 import { planHops } from "../../../../provider/plan/plan-hops";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";
 import { buildSnapshot, vanillaSchematicId, withNode } from "../../../support/snapshot-builder";
 import { findPath } from "../../../../provider/plan/path/find-path";
@@ -120,7 +120,7 @@ describe("planHops", () => {
   });
 
   it("prunes in a Kubernetes upgrade if that is allowed", () => {
-    const [hop] = plan([kubernetes], cluster, { allow: ["prune-manifests"] }).hops;
+    const [hop] = plan([kubernetes], cluster, { allow: allowing("prune-manifests") }).hops;
     assert.deepEqual(hop?.changes, [
       { kind: "upgrade-kubernetes", from: "1.34.1", to: "1.35.1", prune: true },
     ]);
@@ -151,7 +151,7 @@ describe("planHops", () => {
         talosVersion,
         kubernetesVersion: undefined,
         schematicId,
-        allow: ["downgrade"],
+        allow: allowing("downgrade"),
       });
       const path = findPath(pathRequest(snapshot, request), fixedMatrix);
       const hops = plan(path.hops, snapshot, request).hops.map(({ to, changes }) => {
@@ -166,7 +166,7 @@ describe("planHops", () => {
 });
 
 describe("the hazards of a hop", () => {
-  const allow = ["generic-image"] as const;
+  const allow = allowing("generic-image");
   const own = { extensions, schematic: { id: "ab".repeat(32), factory: undefined } };
   const unknownImage = {
     extensions,
@@ -177,14 +177,19 @@ describe("the hazards of a hop", () => {
   const cases: readonly (readonly [string, Partial<Node>, Partial<Request>, readonly Hazard[]])[] =
     [
       ["are empty with three control-plane nodes", {}, {}, []],
-      ["include generic-image for an image without extensions", own, vanilla, allow],
+      ["include generic-image for an image without extensions", own, vanilla, ["generic-image"]],
       [
         "include generic-image for the public image",
         own,
         { installerImage: "ghcr.io/siderolabs/installer", allow },
-        allow,
+        ["generic-image"],
       ],
-      ["include generic-image for an image with unknown contents", unknownImage, { allow }, allow],
+      [
+        "include generic-image for an image with unknown contents",
+        unknownImage,
+        { allow },
+        ["generic-image"],
+      ],
       ["trust an installerImage", unknownImage, { installerImage: "registry.local/own" }, []],
       ["are empty for a node that keeps its extensions", own, { allow }, []],
       ["are empty for a node without extensions", {}, vanilla, []],
@@ -212,7 +217,7 @@ describe("the hazards of a hop", () => {
     const snapshot = buildSnapshot({ talosVersion: "1.11.0", eachNode: own });
     assert.deepEqual(
       plan([toLatest, toRequested], snapshot, vanilla).hops.map((hop) => hop.hazards),
-      [allow, []],
+      [["generic-image"], []],
     );
   });
 });

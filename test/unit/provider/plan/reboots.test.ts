@@ -8,6 +8,7 @@ import { makePlan } from "../../../../provider/plan/make-plan";
 import { stagingFindings } from "../../../../provider/plan/reboots";
 import { fixedMatrix } from "../../../support/releases";
 import { rowsOf } from "../../../support/rows-of";
+import { allowing } from "../../../support/request-builder";
 
 const running = { talos: "1.13.0", kubernetes: "1.34.1" };
 const staged = { fields: ["machine.env"], images: {}, settings: [], digest: "" };
@@ -91,7 +92,7 @@ describe("the plan of reboots", () => {
   for (const [title, members, etcd = "", image = "", refusals] of rowsOf(etcdTable)) {
     it(`refuses ${refusals || "nothing"} for a staged etcd of ${title ?? ""}`, () => {
       const result = planned({
-        request: { rebootIfStaged: true, allow: ["control-plane-downtime"] },
+        request: { rebootIfStaged: true, allow: allowing("control-plane-downtime") },
         facts: () => ({ staged, stagedEtcd: { image: `etcd:v${image}` } }),
         members: Number(members),
         etcd,

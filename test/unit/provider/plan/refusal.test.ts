@@ -9,6 +9,7 @@ import {
 } from "../../../../provider/plan/refusal";
 import { assertLike } from "../../../support/assert-like";
 import { entryKinds } from "../../../../provider/errors/allow-entries";
+import { allowing } from "../../../support/request-builder";
 
 const unreadable = refuse({
   code: "NODE_UNREADABLE",
@@ -52,9 +53,12 @@ describe("hazards", () => {
   });
 
   it("are added for this upgrade to the entries that the user wrote", () => {
-    const allowScope = { written: ["prune-manifests@1.35.1"], expired: [], versions: ["1.13.9"] };
+    const allowScope = ["1.13.9"];
     assertLike(
-      allowLine({ allow: ["prune-manifests"], allowScope }, ["downgrade", "downgrade"]),
+      allowLine({ allow: allowing("prune-manifests@1.35.1"), allowScope }, [
+        "downgrade",
+        "downgrade",
+      ]),
       `allow: ["prune-manifests@1.35.1", "downgrade@1.13.9"] … pulumi config set allow '["prune-manifests@1.35.1","downgrade@1.13.9"]'`,
     );
   });
@@ -69,7 +73,7 @@ describe("hazardRefusals", () => {
       hop("1.10.9", "1.11.6", "etcd-minor-crossing", "skip-talos-minor"),
       hop("1.11.6", "1.13.0", "skip-talos-minor"),
     ];
-    const refusals = hazardRefusals(hops, { allow: ["force-drain"] });
+    const refusals = hazardRefusals(hops, { allow: allowing("force-drain") });
     assert.deepEqual(
       refusals.map(({ code, hazard }) => [code, hazard]),
       [
@@ -85,7 +89,7 @@ describe("hazardRefusals", () => {
 
   it("accepts allowed hazards", () => {
     assert.deepEqual(
-      hazardRefusals([hop("1.12.0", "1.11.6", "downgrade")], { allow: ["downgrade"] }),
+      hazardRefusals([hop("1.12.0", "1.11.6", "downgrade")], { allow: allowing("downgrade") }),
       [],
     );
   });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { failedMemberOf, rebootedNames } from "../../../../provider/model/plan";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { makePlan } from "../../../../provider/plan/make-plan";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
 const [second, third, worker] = ["demo-control-plane-2", "demo-control-plane-3", "demo-worker-2"];
@@ -13,7 +13,7 @@ function withoutMembers(snapshot: ClusterSnapshot, ...nodes: readonly string[]):
 }
 
 function plan(snapshot: ClusterSnapshot, talosVersion: string) {
-  const allow = ["downgrade", "control-plane-downtime"] as const;
+  const allow = allowing("downgrade", "control-plane-downtime");
   return makePlan(snapshot, buildRequest({ talosVersion, kubernetesVersion: undefined, allow }));
 }
 

@@ -11,7 +11,7 @@ import {
   traitsOf,
   waitsForImage,
 } from "../../../../provider/plan/requested";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import {
   buildNode,
   buildSnapshot,
@@ -26,7 +26,7 @@ describe("pathRequest", () => {
     const request = buildRequest({
       nodes: ["demo-worker-1"],
       schematicId: "ef".repeat(32),
-      allow: ["downgrade"],
+      allow: allowing("downgrade"),
     });
     assert.deepEqual(pathRequest({ ...base, kubeProxy }, request), {
       nodes: [
@@ -53,6 +53,7 @@ describe("pathRequest", () => {
       talos: "1.13.0",
       kubernetes: "1.35.1",
       allow: ["downgrade"],
+      written: { allow: allowing("downgrade"), allowScope: undefined },
     });
   });
 

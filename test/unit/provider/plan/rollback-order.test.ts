@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { makePlan } from "../../../../provider/plan/make-plan";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
 const nameOf = (short: string): string =>
@@ -29,7 +29,7 @@ describe("the order of a rollback", () => {
       const request = buildRequest({
         talosVersion: "1.13.0",
         kubernetesVersion: "1.34.1",
-        allow: ["downgrade"],
+        allow: allowing("downgrade"),
         ...settings,
       });
       const { plan } = makePlan(snapshot, request, { suspects: [nameOf(suspect)] });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { makePlan } from "../../../../provider/plan/make-plan";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
 describe("a plan for both versions, with a staged configuration", () => {
@@ -17,7 +17,7 @@ describe("a plan for both versions, with a staged configuration", () => {
       const request = buildRequest({
         talosVersion: "1.13.4",
         kubernetesVersion: "1.35.5",
-        repairFrom,
+        allow: allowing(...repairFrom.map((version) => `repair-from:${version}`)),
       });
       assert.equal(makePlan(snapshot, request, { isKubernetesBroken }).plan.hops[0]?.kind, first);
     });

@@ -3,7 +3,7 @@ import { render } from "../../../../provider/errors/render";
 import type { Request } from "../../../../provider/model/request";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { allowFindings } from "../../../../provider/plan/unused-allow";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
 const versions = { talosVersion: "1.13.4", kubernetesVersion: "1.35.1" };
@@ -13,21 +13,21 @@ describe("allowFindings", () => {
   // `left` is the value of `allow` after the remedy, if there is a warning.
   // prettier-ignore
   const rows: readonly (readonly [Partial<Request>, left?: string[], storedUid?: string])[] = [
-    [{ allow: ["downgrade", "force-drain"], retryFallback: ["w"] }, ["force-drain", "retry-fallback:w"]],
-    [{ allow: ["downgrade"], talosVersion: "1.13.9" }, []],
-    [{ allow: ["downgrade"], talosVersion: "1.13.0" }],
-    [{ allow: ["downgrade"], talosVersion: "1.99.0" }],
-    [{ downgradeFrom: ["1.13.4", "1.13.9"], talosVersion: "1.13.0" }, ["downgrade-from:1.13.4"]],
-    [{ allow: ["cluster-changed"] }, []],
-    [{ allow: ["cluster-changed"] }, undefined, "another"],
-    [{ allow: ["unproven-backup", "generic-image"] }, []],
-    [{ allow: ["unproven-backup"], talosVersion: "1.13.9" }, ["unproven-backup@1.13.9"]],
-    [{ loseWorkloads: ["apps/db"], talosVersion: "1.13.9" }, ["lose-workload:apps/db@1.13.9"]],
-    [{ versionedEntries: ["lose-workload:apps/db@1.13.4"] }, []],
-    [{ versionedEntries: ["lose-workload:apps/db@1.13.4"], talosVersion: "1.13.9" }, []],
-    [{ versionedEntries: ["lose-workload:apps/db@1.13.9"], talosVersion: "1.13.9" }],
-    [{ versionedEntries: ["cluster-changed@1.13.4"] }, undefined, "another"],
-    [{ allow: ["control-plane-downtime"] }],
+    [{ allow: allowing("downgrade", "force-drain", "retry-fallback:w") }, ["force-drain", "retry-fallback:w"]],
+    [{ allow: allowing("downgrade"), talosVersion: "1.13.9" }, []],
+    [{ allow: allowing("downgrade"), talosVersion: "1.13.0" }],
+    [{ allow: allowing("downgrade"), talosVersion: "1.99.0" }],
+    [{ allow: allowing("downgrade-from:1.13.4", "downgrade-from:1.13.9"), talosVersion: "1.13.0" }, ["downgrade-from:1.13.4"]],
+    [{ allow: allowing("cluster-changed") }, []],
+    [{ allow: allowing("cluster-changed") }, undefined, "another"],
+    [{ allow: allowing("unproven-backup", "generic-image") }, []],
+    [{ allow: allowing("unproven-backup"), talosVersion: "1.13.9" }, ["unproven-backup@1.13.9"]],
+    [{ allow: allowing("lose-workload:apps/db"), talosVersion: "1.13.9" }, ["lose-workload:apps/db@1.13.9"]],
+    [{ allow: allowing("lose-workload:apps/db@1.13.4") }, []],
+    [{ allow: allowing("lose-workload:apps/db@1.13.4"), talosVersion: "1.13.9" }, []],
+    [{ allow: allowing("lose-workload:apps/db@1.13.9"), talosVersion: "1.13.9" }],
+    [{ allow: allowing("cluster-changed@1.13.4") }, undefined, "another"],
+    [{ allow: allowing("control-plane-downtime") }],
   ];
   for (const [settings, left, storedUid = snapshot.clusterUid] of rows)
     it(`${left ? "warns of" : "accepts"} ${JSON.stringify(settings)}`, () => {

@@ -7,7 +7,7 @@ import { runPreflight } from "../../../../provider/preflight/preflight";
 import { changedObjects } from "../../../../provider/preflight/rules/changed-objects";
 import { buildFacts } from "../../../support/facts-builder";
 import { healthyCluster, inputOf } from "../../../support/preflight-cluster";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 import { findDamage } from "../../../../provider/state/damage";
 
@@ -30,8 +30,8 @@ function findings(pair: ManifestPair, facts: Partial<Facts> = {}) {
   );
 }
 
-function allowing(...allow: readonly Hazard[]): Pick<Facts, "request"> {
-  return { request: buildRequest({ allow }) };
+function withAllowed(...allow: readonly Hazard[]): Pick<Facts, "request"> {
+  return { request: buildRequest({ allow: allowing(...allow) }) };
 }
 
 describe("bootstrap manifests with other versions than the live objects", () => {
@@ -60,7 +60,7 @@ describe("bootstrap manifests with other versions than the live objects", () => 
   }
 
   it("names both versions, and keeps the allowed hazards in its command", () => {
-    const [finding] = findings(cilium, allowing("force-drain"));
+    const [finding] = findings(cilium, withAllowed("force-drain"));
     assert.match(finding?.message ?? "", /cilium 1\.19\.4 → 1\.16\.5/);
     assert.match(
       render(finding?.remedy ?? ""),
@@ -69,7 +69,7 @@ describe("bootstrap manifests with other versions than the live objects", () => 
   });
 
   it("only warns when the hazard is allowed", () => {
-    assert.equal(findings(cilium, allowing("downgrade-manifests"))[0]?.severity, "warning");
+    assert.equal(findings(cilium, withAllowed("downgrade-manifests"))[0]?.severity, "warning");
   });
 
   const damage = findDamage(
@@ -94,7 +94,7 @@ describe("bootstrap manifests with other versions than the live objects", () => 
     const { plan } = buildFacts();
     const changes = plan.changes.map((change) => ({ ...change, prune: true }));
     const snapshot = buildSnapshot({ talosVersion: "1.13.0" });
-    const facts = { ...allowing("prune-manifests"), snapshot, plan: { ...plan, changes } };
+    const facts = { ...withAllowed("prune-manifests"), snapshot, plan: { ...plan, changes } };
     assert.match(render(findings(cilium, facts)[0]?.remedy ?? ""), /set allow '\[\]'/);
   });
 
@@ -137,7 +137,7 @@ describe("bootstrap manifests with other versions than the live objects", () => 
     it(`blocks when the ${unreadable} cannot be read, unless the hazard is allowed`, async () => {
       const blockers = async (...allow: readonly Hazard[]) => {
         const input = inputOf(
-          healthyCluster({ manifests: [cilium.manifest], ...allowing(...allow) }),
+          healthyCluster({ manifests: [cilium.manifest], ...withAllowed(...allow) }),
         );
         const { talos, kubernetes } = input.ports;
         const broken =

@@ -3,6 +3,7 @@ import type { Fields } from "../../../../provider/model/fields";
 import { withValueAt } from "../../../../provider/model/managed-fields";
 import type { Hazard } from "../../../../provider/model/request";
 import { decideEdits } from "../../../../provider/preflight/manifest-edits";
+import { allowing } from "../../../support/request-builder";
 
 interface Given {
   /** The fields of the container that the managers have written. */
@@ -30,7 +31,7 @@ function decide({ edit, managers = ["kubectl-edit"], isServerSide = true, allow 
   };
   return decideEdits(
     [{ manifest, live: { ...objectWith(edit), metadata } }],
-    { allow },
+    { allow: allowing(...allow) },
     { isServerSide },
   )[0];
 }

@@ -4,7 +4,7 @@ import type { PreflightPorts } from "../../../../provider/preflight/facts";
 import type { ApiCall } from "../../../../provider/ports/inspection";
 import { neededCalls, readFacts } from "../../../../provider/preflight/read-facts";
 import { healthyCluster, inputOf, now, portsOf } from "../../../support/preflight-cluster";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
 /** The ports of a healthy cluster, with every call counted by its name. */
@@ -131,7 +131,7 @@ describe("neededCalls", () => {
   });
 
   it("include pod deletion only if force-drain is allowed", () => {
-    const allow = ["force-drain"] as const;
+    const allow = allowing("force-drain");
     assert.ok(describeCalls({ request: buildRequest({ allow }) }).includes("delete pods"));
   });
 

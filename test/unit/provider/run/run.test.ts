@@ -22,6 +22,7 @@ import { assertDone, mutations } from "../../../simulation/assertions";
 import { simulate, type Simulation, type SimulationOptions } from "../../../simulation/simulate";
 import { type ProgressEvent } from "../../../../provider/model/progress-event";
 import { readsFrom } from "../../../support/pods";
+import { allowing } from "../../../support/request-builder";
 
 type Change = (upgrade: UpgradeRun) => Partial<UpgradeRun>;
 
@@ -337,7 +338,7 @@ describe("runUpgrade", () => {
 
 const minute = 60_000;
 const small = { controlPlanes: 1, workers: 3, workloads: [], kubernetesVersion: "1.35.1" };
-const allow = ["control-plane-downtime"] as const;
+const allow = allowing("control-plane-downtime");
 
 /** A cluster of one control-plane node and three workers, on which only Talos is upgraded. */
 function simulateSmall(request: Partial<Request>, sim: SimulationOptions["sim"] = {}): Simulation {

@@ -3,7 +3,7 @@ import type { Node } from "../../../../provider/model/node";
 import type { Request } from "../../../../provider/model/request";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { findDamage } from "../../../../provider/state/damage";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
 const running = { talosVersion: "1.13.4", kubernetesVersion: "1.35.1" };
@@ -23,7 +23,7 @@ function damageOf({ node, isOtherReady = true, request, replaces }: Row) {
   });
   const { hops } = makePlan(
     snapshot,
-    buildRequest({ ...running, allow: ["downgrade"], ...request }),
+    buildRequest({ ...running, allow: allowing("downgrade"), ...request }),
   ).plan;
   const kind = replaces === undefined ? "rollback" : "replacement";
   return findDamage(

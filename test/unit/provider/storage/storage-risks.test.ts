@@ -8,7 +8,7 @@ import { type ObjectSelection, PortError } from "../../../../provider/ports";
 import { previewStorage, storageRisks } from "../../../../provider/storage/storage-risks";
 import { assertLike } from "../../../support/assert-like";
 import { rowsOf } from "../../../support/rows-of";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, allowing } from "../../../support/request-builder";
 import { readsFrom } from "../../../support/pods";
 
 type Objects = Readonly<Record<string, readonly Fields[]>>;
@@ -312,7 +312,7 @@ function preview({ storage = "warn", allow = [], policy, objects }: PreviewOptio
   const cluster = { kubernetes: readsFrom(objects ?? list) };
   return previewStorage({
     plan: { changes },
-    request: buildRequest({ storage, allow }),
+    request: buildRequest({ storage, allow: allowing(...allow) }),
     now: 0,
     cluster,
   });

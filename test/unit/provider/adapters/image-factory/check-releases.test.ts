@@ -31,7 +31,7 @@ import { serveCluster } from "../../../simulator/image-factory/serve-cluster";
 import { smallCluster } from "../../../simulator/cluster/fixtures/small-cluster";
 import { recordingClock } from "./fake-web";
 import { builtImage, type QueryOptions, releaseQuery } from "./release-query";
-import { buildOverride } from "../../../../support/request-builder";
+import { buildOverride, allowing } from "../../../../support/request-builder";
 
 interface Fixture {
   readonly sim: SimulatedCluster;
@@ -193,7 +193,7 @@ describe("checkReleases", () => {
     );
     const allowed = await check({
       ...shape,
-      request: { schematicId: id, allow: ["generic-image"] },
+      request: { schematicId: id, allow: allowing("generic-image") },
     });
     assert.deepEqual(
       allowed.map(({ code }) => code),

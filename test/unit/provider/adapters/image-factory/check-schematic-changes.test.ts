@@ -14,7 +14,7 @@ import { parseSchematic } from "../../../../../provider/inputs/schematic/canonic
 import { makePlan } from "../../../../../provider/plan/make-plan";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { findImage } from "../../../../../simulator/cluster/factory/registry";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { serveCluster } from "../../../simulator/image-factory/serve-cluster";
 import { builtImage, type QueryOptions, releaseQuery } from "./release-query";
@@ -99,7 +99,7 @@ describe("checkSchematicChanges", () => {
       const query = releaseQuery({
         talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }],
         eachNode: { schematic: running },
-        request: { allow: ["generic-image"] },
+        request: { allow: allowing("generic-image") },
       });
       const factory = { schematic } as unknown as ImageFactory;
       const queries = imageQueries({ factory, registry: {} as ImageRegistry });

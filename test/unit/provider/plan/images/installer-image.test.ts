@@ -13,7 +13,7 @@ import {
   retag,
   tagProblem,
 } from "../../../../../provider/plan/images/installer-image";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { rowsOf } from "../../../../support/rows-of";
 import { buildNode } from "../../../../support/snapshot-builder";
 import { assertLike } from "../../../../support/assert-like";
@@ -206,7 +206,7 @@ describe("extensions", () => {
 
   it("that a customization lacks are listed next to those that it contains", () => {
     assertLike(
-      refusalOf(runs, { ...customization("siderolabs/gvisor"), allow: ["downgrade"] }),
+      refusalOf(runs, { ...customization("siderolabs/gvisor"), allow: allowing("downgrade") }),
       "… demo-worker-1 runs: gvisor, v4l-uvc. " +
         `factory.talos.dev/metal-installer/${other}:v1.13.0 contains: siderolabs/gvisor. ` +
         "… schematicId … v4l-uvc … installerImage … " +
@@ -226,7 +226,7 @@ describe("extensions", () => {
   });
 
   it("may be lost if generic-image is allowed", () => {
-    const allow = ["generic-image"] as const;
+    const allow = allowing("generic-image");
     assert.equal(
       imageOf({ node: { ...runs, schematic: undefined }, request: { allow } }),
       "ghcr.io/siderolabs/installer:v1.13.0",

@@ -10,6 +10,7 @@ import {
   readImage,
 } from "../../../../../provider/plan/images/lost-extensions";
 import { buildNode } from "../../../../support/snapshot-builder";
+import { allowing } from "../../../../support/request-builder";
 
 describe("lost extensions", () => {
   const own = "ab".repeat(32);
@@ -51,7 +52,10 @@ describe("lost extensions", () => {
     });
 
     it("is used if the hazard is allowed", () => {
-      assert.equal(checkExtensions(node, image, { schematic, allow: ["generic-image"] }), image);
+      assert.equal(
+        checkExtensions(node, image, { schematic, allow: allowing("generic-image") }),
+        image,
+      );
     });
   });
 });

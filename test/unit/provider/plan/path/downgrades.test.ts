@@ -3,7 +3,7 @@ import { render } from "../../../../../provider/errors/render";
 import type { Request } from "../../../../../provider/model/request";
 import { makePlan } from "../../../../../provider/plan/make-plan";
 import { assertLike } from "../../../../support/assert-like";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 
 const versions = { talosVersion: "1.11.2", kubernetesVersion: "1.33.2" };
@@ -31,11 +31,12 @@ describe("downgrade-from in allow", () => {
     ["two minors, half done", ["1.13.4", "1.12.4"], ["1.13.4"], true],
     ["Kubernetes as well", ["1.11.5"], ["1.11.5"], false, { kubernetesVersion: "1.33.1" }],
     ["Kubernetes alone", [], ["1.33.2"], false, { kubernetesVersion: "1.33.1" }],
-    ["any version next to the plain hazard", ["1.11.6"], ["1.11.5"], true, { allow: ["downgrade"] }],
+    ["any version next to the plain hazard", ["1.11.6"], ["1.11.5"], true, { allow: allowing("downgrade") }],
   ];
   for (const [title, workers, downgradeFrom, isAllowed, request] of rows)
     it(`${isAllowed ? "permits" : "refuses"} ${title}`, () => {
-      const planned = plan(workers, { ...request, downgradeFrom });
+      const named = allowing(...downgradeFrom.map((version) => `downgrade-from:${version}`));
+      const planned = plan(workers, { ...request, allow: [...(request?.allow ?? []), ...named] });
       assert.equal(planned.kind, isAllowed ? "plan" : "refused");
       if (planned.kind === "plan") assert.deepEqual(planned.plan.hazards, ["downgrade"]);
       else assert.equal(planned.refusals[0]?.hazard, "downgrade");

@@ -11,7 +11,7 @@ import {
 import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
 import { buildPlan, mebibyte } from "../../../../support/preflight-cluster";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 
 const plain = { documentKinds: [], settings: [], installsExtensions: false, shape: "a" };
@@ -141,9 +141,10 @@ describe("rule boot-partition", () => {
 
   it("blocks unless the hazard is allowed", () => {
     const volumes = new Map([[name, [{ label: "EFI", sizeBytes: 899 * mebibyte }]]]);
-    const severities = [buildRequest(), buildRequest({ allow: ["small-boot-partition"] })].map(
-      (request) => bootPartition(buildFacts({ volumes, request }))[0]?.severity,
-    );
+    const severities = [
+      buildRequest(),
+      buildRequest({ allow: allowing("small-boot-partition") }),
+    ].map((request) => bootPartition(buildFacts({ volumes, request }))[0]?.severity);
     assert.deepEqual(severities, ["blocker", "warning"]);
   });
 

@@ -15,7 +15,7 @@ import {
 import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
 import { healthyCluster, inputOf, now } from "../../../../support/preflight-cluster";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { readFacts } from "../../../../../provider/preflight/read-facts";
 
@@ -98,7 +98,7 @@ describe("rule nodes-ahead", () => {
   });
 
   it("only notes it if downgrades are allowed, and ignores nodes that are not requested", () => {
-    const allow = ["downgrade"] as const;
+    const allow = allowing("downgrade");
     assert.deepEqual(found({ talosVersion: "1.13.0", allow }), [["note", "demo-worker-1"]]);
     assert.deepEqual(found({ talosVersion: "1.13.0", nodes: ["demo-worker-2"] }), []);
   });

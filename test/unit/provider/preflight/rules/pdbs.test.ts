@@ -4,7 +4,7 @@ import { drainBlockingPdbs, overlappingPdbs } from "../../../../../provider/pref
 import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
 import { buildPlacedPod } from "../../../../support/preflight-cluster";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { buildPdbFacts } from "../../run/pods";
 
@@ -114,7 +114,7 @@ describe("rule blocking-pdbs", () => {
   });
 
   it("only warns if force-drain is allowed", () => {
-    const request = buildRequest({ allow: ["force-drain"] });
+    const request = buildRequest({ allow: allowing("force-drain") });
     const [finding] = drainBlockingPdbs(buildFacts({ pdbs: closed, request }));
     assert.equal(finding?.severity, "warning");
   });
@@ -211,7 +211,7 @@ describe("rule overlapping-pdbs", () => {
   });
 
   it("only warns if force-drain is allowed", () => {
-    const request = buildRequest({ allow: ["force-drain"] });
+    const request = buildRequest({ allow: allowing("force-drain") });
     const [finding] = overlappingPdbs(buildFacts({ pdbs: [web, all], request }));
     assert.equal(finding?.severity, "warning");
   });

@@ -23,7 +23,7 @@ import {
   buildPlan,
   mebibyte,
 } from "../../../../support/preflight-cluster";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { buildPdbFacts } from "../../run/pods";
 
@@ -369,7 +369,9 @@ describe("rule last-replicas", () => {
         ]),
       },
       "no other node can run them": { pods: replicas({ nodeSelector: { gpu: "true" } }) },
-      "force-drain overrides the PDB": { request: buildRequest({ allow: ["force-drain"] }) },
+      "force-drain overrides the PDB": {
+        request: buildRequest({ allow: allowing("force-drain") }),
+      },
     })) {
       it(`names the Deployment if ${title}`, () => {
         const [finding] = lastReplicas(buildFacts({ ...protectedByPdb, ...changes }));

@@ -7,8 +7,10 @@ import {
   withAcceptingEntries,
 } from "../../../../../provider/run/advice/accepting-entries";
 import type { RunState } from "../../../../../provider/run/job/run-state";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { jobStateAfter } from "../job-state";
+import { withAllowScope } from "../../../../../provider/plan/allow-scope";
+import { buildSnapshot } from "../../../../support/snapshot-builder";
 
 const [app, db] = ["lose-workload:apps/app@1.13.9", "lose-workload:apps/db@1.13.9"];
 const boots = "overrule:boots@1.13.9";
@@ -18,16 +20,19 @@ describe("the entries that accept a failure", () => {
   // prettier-ignore
   const rows: readonly [string, offered: string[], Partial<Request>, stored: string[]][] = [
     ["are those that its error offers", [app, db], {}, [app, db]],
-    ["exclude one that is in force", [app, db], { loseWorkloads: ["apps/app"] }, [db]],
-    ["are none if all are in force", [app], { loseWorkloads: ["apps/app"] }, []],
-    ["exclude what the upgrade's other version overrules", [boots], { overrules: [{ name: "boots", version: "1.35.4" }] }, []],
-    ["include what an earlier upgrade has overruled", [boots], { overrules: [{ name: "boots", version: "1.13.4" }] }, [boots]],
+    ["exclude one that is in force", [app, db], { allow: allowing("lose-workload:apps/app") }, [db]],
+    ["are none if all are in force", [app], { allow: allowing("lose-workload:apps/app") }, []],
+    ["exclude what the upgrade's other version overrules", [boots], { allow: allowing("overrule:boots@1.35.4") }, []],
+    ["include what an earlier upgrade has overruled", [boots], { allow: allowing("overrule:boots@1.13.4") }, [boots]],
     ["never include a hazard", ["force-drain@1.13.9"], {}, []],
   ];
   for (const [title, offered, settings, stored] of rows)
     it(title, () => {
-      const allowScope = { written: [], expired: [], versions: ["1.13.9", "1.35.4"] };
-      const request = buildRequest({ ...settings, allowScope });
+      const requested = { talosVersion: "1.13.9", kubernetesVersion: "1.35.4" };
+      const request = withAllowScope(
+        buildRequest({ ...settings, ...requested }),
+        buildSnapshot(requested),
+      );
       const run = { request, ...jobStateAfter() } as RunState;
       const values = { node: "w-1", change: "Talos 1.13.9", accept: allowCommand([], ...offered) };
       rememberAcceptingEntries(run, new UpgradeError("CHANGED_NODE_REBOOTED", { values }));

@@ -9,6 +9,7 @@ import type { ExternalCommand } from "../../../../../provider/ports/external";
 import { buildNode, withNode } from "../../../../support/snapshot-builder";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { check, failed, hook, sim } from "../programs";
+import { allowing } from "../../../../support/request-builder";
 
 const awaited = {
   what: "the cluster to be healthy",
@@ -175,7 +176,7 @@ describe("expectationOf", () => {
   });
 
   it("reflects what the run has done", async () => {
-    const run = await simulate({ request: { allow: ["generic-image"] } })
+    const run = await simulate({ request: { allow: allowing("generic-image") } })
       .start()
       .begin();
     run.progress.upgraded.set("demo-worker-1", { to: "1.12.11", previousBootId: "" });

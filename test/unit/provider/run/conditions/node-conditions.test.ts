@@ -16,13 +16,14 @@ import { armFault } from "../../../../../simulator/cluster/faults";
 import { simulate } from "../../../../simulation/simulate";
 import { buildPodFacts } from "../pods";
 import { stageConfiguration } from "../../../../../simulator/cluster/machine-configuration/stage";
+import { allowing } from "../../../../support/request-builder";
 
 const [controlPlane, worker] = ["demo-control-plane-2", "demo-worker-1"];
 const pool = { apiVersions: ["example.org/v1"], kind: "Pool", safe: "status.isSafe" };
 const command = { kind: "command", command: ["run"], timeoutMs: 1_000 } as const;
 const noHooks = { beforeRun: [], beforeNode: [], afterNode: [], afterRun: [] };
 const request: Partial<Request> = {
-  allow: ["control-plane-downtime"],
+  allow: allowing("control-plane-downtime"),
   storage: "wait",
   addOns: [{ name: "Pools", resources: [pool] }],
   healthChecks: [{ ...command, description: undefined, skipAfterHooks: false }],

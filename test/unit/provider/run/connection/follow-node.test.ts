@@ -14,6 +14,7 @@ import type { MachineStage } from "../../../../../provider/model/node";
 import { PortError } from "../../../../../provider/ports";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { buildNode, vanillaSchematicId } from "../../../../support/snapshot-builder";
+import { allowing } from "../../../../support/request-builder";
 
 const elsewhere = "10.5.200.9";
 
@@ -167,7 +168,7 @@ describe("expectedSystem", () => {
   });
 
   it("allows the loss of extensions with generic-image", () => {
-    assert.ok(expectedSystem(node, {}, { allow: ["generic-image"] }).extensionsMayGo);
+    assert.ok(expectedSystem(node, {}, { allow: allowing("generic-image") }).extensionsMayGo);
   });
 });
 

@@ -17,6 +17,7 @@ import { simulate } from "../../../../simulation/simulate";
 import { buildPdbFacts, buildPodFacts } from "../pods";
 import { cordonOthers, newTask, node, settings, fixtureOf } from "./drain-fixture";
 import type { PodFacts } from "../../../../../provider/workloads/pod";
+import { allowing } from "../../../../support/request-builder";
 
 type Call = "podsOnNode" | "pdbs" | "nodes";
 
@@ -115,7 +116,7 @@ describe("requireDrainAllowed", () => {
       settle(requireDrainAllowed(ports, newTask())),
       /default\/web-1[^]*default\/all and default\/web[^]*Code: DRAIN_HAS_MANY_BUDGETS$/,
     );
-    await settle(requireDrainAllowed(ports, newTask({ allow: ["force-drain"] })));
+    await settle(requireDrainAllowed(ports, newTask({ allow: allowing("force-drain") })));
   });
 
   it("retries a failed request", async () => {
@@ -129,7 +130,9 @@ describe("requireDrainAllowed", () => {
     const { ports, settle } = fixtureOf({ pods: () => [buildPodFacts({ controller: undefined })] });
     const own = { ...settings, barePods: "refuse" } as const;
     await assert.rejects(
-      settle(requireDrainAllowed(ports, newTask({ settings: own, allow: ["force-drain"] }))),
+      settle(
+        requireDrainAllowed(ports, newTask({ settings: own, allow: allowing("force-drain") })),
+      ),
       /drain\.barePods[^]*Code: DRAIN_REFUSED$/,
     );
   });

@@ -22,6 +22,7 @@ import {
 } from "./drain-fixture";
 import { sampleError } from "../../../../support/sample-error";
 import { withCordon } from "../../../../support/with-cordon";
+import { allowing } from "../../../../support/request-builder";
 
 /** Drains the first worker of a simulated cluster, and returns the pods left on it. */
 async function drainWorker({ start, settle }: Simulation, task = newTask()) {
@@ -396,7 +397,9 @@ describe("drain with an eviction that is refused while an operator moves the pod
         status: { conditions: [{ type: "LiveMigratable", status: "False" }] },
       };
       const kubernetes = { ...ports.kubernetes, objects: () => Promise.resolve([pinned]) };
-      const result = await settle(drain({ ...ports, kubernetes }, newTask({ allow }))).then(
+      const result = await settle(
+        drain({ ...ports, kubernetes }, newTask({ allow: allowing(...allow) })),
+      ).then(
         () => "drained",
         (error: unknown) => (error as UpgradeError).code,
       );
@@ -434,7 +437,7 @@ describe("drain with an eviction that is refused while an operator moves the pod
 });
 
 describe("drain with force-drain", () => {
-  const allow = ["force-drain"] as const;
+  const allow = allowing("force-drain");
 
   it("deletes the pods of a PDB that can never allow them before the deadline, and warns", async () => {
     const simulation = simulateWorkload({ replicas: 4, minAvailable: 4 });

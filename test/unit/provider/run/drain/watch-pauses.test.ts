@@ -3,6 +3,7 @@ import type { PhaseStart } from "../../../../../provider/model/timeline";
 import { watchPauses } from "../../../../../provider/run/drain/watch-pauses";
 import { simulate } from "../../../../simulation/simulate";
 import type { EmitProgress } from "../../../../../provider/model/progress-event";
+import { allowing } from "../../../../support/request-builder";
 
 describe("watchPauses", () => {
   it("reports the period in which a workload has no ready replica", async () => {
@@ -38,7 +39,10 @@ describe("watchPauses", () => {
     const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
     const simulation = simulate({
       sim: { ...versions, controlPlanes: 1, workers: 0, workloads },
-      request: { talosVersion: "1.13.4", allow: ["control-plane-downtime", "unproven-backup"] },
+      request: {
+        talosVersion: "1.13.4",
+        allow: allowing("control-plane-downtime", "unproven-backup"),
+      },
     });
     const { ports, upgrade } = simulation.start();
     const paused = new Set<string>();

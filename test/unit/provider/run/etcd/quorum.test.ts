@@ -18,6 +18,7 @@ import { sampleError } from "../../../../support/sample-error";
 import type { Node } from "../../../../../provider/model/node";
 import { requireConditions } from "../../../../../provider/run/workloads/require-conditions";
 import { buildSnapshot, withEtcdView } from "../../../../support/snapshot-builder";
+import { allowing } from "../../../../support/request-builder";
 
 async function guard(simulation: Simulation, run: RunState): Promise<void> {
   const node = run.snapshot.nodes.find(({ role }) => role === "controlplane");
@@ -91,7 +92,7 @@ describe("keepsQuorum", () => {
     it(`${mayGoDown ? "passes" : "refuses"} with ${controlPlanes} members, ${state}${allowsDowntime ? ", downtime allowed" : ""}`, async () => {
       const simulation = simulate({
         sim: { controlPlanes, workers: 0, workloads: [] },
-        request: { allow: allowsDowntime ? downtime : [] },
+        request: { allow: allowsDowntime ? allowing(...downtime) : [] },
       });
       const run = await simulation.start().begin();
       if (fault === "down") stop(simulation.sim, 2);

@@ -4,7 +4,7 @@ import type { BegunHop } from "../../../../../provider/model/unresolved";
 import { makePlan } from "../../../../../provider/plan/make-plan";
 import { hopPolicy, isBrokenVersion } from "../../../../../provider/run/hop/hop-policy";
 import type { RunState } from "../../../../../provider/run/job/run-state";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { jobStateAfter } from "../job-state";
 import { buildHop } from "../owners/hops";
@@ -36,12 +36,12 @@ describe("hopPolicy", () => {
   for (const [title, settings, hop, excusedNodes] of [
     ["an upgrade", {}, undefined, undefined],
     ["an upgrade after a stop", {}, { ...failed, failure: undefined }, undefined],
-    ["a declared repair", { repairFrom: ["1.13.4"] }, undefined, [second]],
+    ["a declared repair", { allow: allowing("repair-from:1.13.4") }, undefined, [second]],
     ["a fixed release", {}, failed, [second]],
-    ["a way back", { talosVersion: "1.13.0", allow: ["downgrade"] }, failed, [second]],
+    ["a way back", { talosVersion: "1.13.0", allow: allowing("downgrade") }, failed, [second]],
     ["the retry of a repair", {}, { ...begun, earlierFailures }, [first]],
     ["the retry of an earlier release's repair", {}, begun, [second]],
-    ["the way back from a repair", { talosVersion: "1.13.0", allow: ["downgrade"] }, { ...begun, earlierFailures }, [second]],
+    ["the way back from a repair", { talosVersion: "1.13.0", allow: allowing("downgrade") }, { ...begun, earlierFailures }, [second]],
     ["the end of a repair", { talosVersion: "1.13.4" }, { ...begun, to: "1.13.4", earlierFailures }, undefined],
   ] as const)
     it(`excuses ${excusedNodes?.join() ?? "nothing"} in ${title}`, () => {
@@ -58,7 +58,7 @@ describe("isBrokenVersion", () => {
     controlPlane: [],
     rollouts: [],
   };
-  const run = runWith({ repairFrom: ["1.13.2"] }, { ...begun, kubernetes });
+  const run = runWith({ allow: allowing("repair-from:1.13.2") }, { ...begun, kubernetes });
   for (const [version, expected] of [
     ["1.13.2", true],
     ["1.13.4", true],

@@ -10,6 +10,7 @@ import { controlPlanesOf } from "../../../../../simulator/cluster/nodes";
 import { patchImages } from "../../../../../simulator/in-process/talosctl/patch";
 import { assertRuns } from "../../../../simulation/assertions";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
+import { allowing } from "../../../../support/request-builder";
 
 const gate = "SizeMemoryBackedVolumes";
 
@@ -17,7 +18,7 @@ const gate = "SizeMemoryBackedVolumes";
 function brokenCluster(section: string, controlPlanes: number) {
   const simulation = simulate({
     sim: { controlPlanes, workers: 1 },
-    request: { talosVersion: undefined, allow: ["control-plane-downtime"] },
+    request: { talosVersion: undefined, allow: allowing("control-plane-downtime") },
   });
   const { sim } = simulation;
   injectConfiguration(sim, controlPlanesOf(sim), (yaml) =>
@@ -109,7 +110,7 @@ describe("a control-plane component that does not start on its new version", () 
   it("continues if the components are only slow", async () => {
     const simulation = simulate({
       sim: { controlPlanes: 1, workers: 1, durations: { staticPodRestart: 9 * 60_000 } },
-      request: { talosVersion: undefined, allow: ["control-plane-downtime"] },
+      request: { talosVersion: undefined, allow: allowing("control-plane-downtime") },
     });
     const result = await simulation.start().run();
     assert.ifError(result.kind === "failed" ? result.error : undefined);

@@ -12,6 +12,7 @@ import { mutations } from "../../../../simulation/assertions";
 import { cordonedNodes } from "../../../../simulation/node-objects";
 import { buildPodFacts } from "../pods";
 import { backup } from "../steps/perform";
+import { allowing } from "../../../../support/request-builder";
 
 const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
 
@@ -271,7 +272,7 @@ describe("upgradeNode", () => {
     const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
     const simulation = simulate({
       sim: { ...onlyTalos, workloads: [web] },
-      request: { allow: ["force-drain"], nodes: ["demo-worker-1"] },
+      request: { allow: allowing("force-drain"), nodes: ["demo-worker-1"] },
     });
     const run = await simulation.start().begin();
     await upgradeFirst(simulation, run, "upgrade-worker");
@@ -288,7 +289,7 @@ describe("upgradeNode", () => {
     const id = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
     const simulation = simulate({
       sim: onlyTalos,
-      request: { schematicId: id, allow: ["generic-image"], nodes: ["demo-worker-1"] },
+      request: { schematicId: id, allow: allowing("generic-image"), nodes: ["demo-worker-1"] },
     });
     const run = await simulation.start().begin();
     await upgradeFirst(simulation, run, "upgrade-worker");

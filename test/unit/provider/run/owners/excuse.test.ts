@@ -7,7 +7,7 @@ import {
   type Standing,
   type TemplateStanding,
 } from "../../../../../provider/run/owners/excuse";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildPodFacts } from "../pods";
 
 type Facts = Partial<Omit<Standing, "template"> & TemplateStanding & ExcuseContext>;
@@ -60,8 +60,8 @@ describe("exemptionOf", () => {
     [{}, undefined],
     [{ brokenPods: { matchLabels: { app: "web" } } }, "brokenPods"],
     [{ brokenPods: { matchLabels: { app: "other" } } }, undefined],
-    [{ loseWorkloads: ["default/db"] }, "lose-workload"],
-    [{ loseWorkloads: ["other/db"] }, undefined],
+    [{ allow: allowing("lose-workload:default/db") }, "lose-workload"],
+    [{ allow: allowing("lose-workload:other/db") }, undefined],
   ] as const)
     it(`is ${exemption} with ${JSON.stringify(settings)}`, () => {
       assert.equal(exemptionOf(buildRequest(settings), pod), exemption);

@@ -8,6 +8,7 @@ import { simulate } from "../../../../simulation/simulate";
 import { assertLike } from "../../../../support/assert-like";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { perform } from "./perform";
+import { allowing } from "../../../../support/request-builder";
 
 const localOnly: BackupStorage = {
   stores: [],
@@ -33,14 +34,14 @@ describe("step back-up-etcd", () => {
   });
 
   it("stops the run if the snapshot is damaged", async () => {
-    const simulation = simulate({ request: { allow: ["force-drain"] } });
+    const simulation = simulate({ request: { allow: allowing("force-drain") } });
     const run = await simulation.start(damages).begin();
     await assert.rejects(perform(simulation, run, backUpEtcd), /Code: BACKUP_UNPROVEN$/);
     assert.equal(run.progress.backup, undefined);
   });
 
   it("continues with a damaged snapshot if unproven-backup is allowed", async () => {
-    const simulation = simulate({ request: { allow: ["unproven-backup"] } });
+    const simulation = simulate({ request: { allow: allowing("unproven-backup") } });
     const engine = simulation.start(damages);
     const run = await engine.begin();
     await perform(simulation, run, backUpEtcd);
@@ -102,7 +103,7 @@ describe("step back-up-etcd", () => {
   });
 
   it("does not continue without a snapshot, even with unproven-backup", async () => {
-    const simulation = simulate({ request: { allow: ["unproven-backup"] } });
+    const simulation = simulate({ request: { allow: allowing("unproven-backup") } });
     const run = await simulation.start().begin();
     const etcdSnapshot: typeof run.ports.talosctl.etcdSnapshot = () =>
       Promise.resolve(buildCommandResult({ exitCode: 1, stderr: "rpc error" }));

@@ -7,6 +7,7 @@ import { cordonedNodes, nodeAnnotations } from "../../../../simulation/node-obje
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { assertLike } from "../../../../support/assert-like";
 import { backup, perform } from "./perform";
+import { allowing } from "../../../../support/request-builder";
 
 async function leaveCordon({ settle, start }: Simulation, node: string): Promise<void> {
   const { kubernetes } = start().ports;
@@ -55,8 +56,11 @@ const node = "demo-worker-1";
 const runs = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
 describe("step lift-fallbacks", () => {
-  it("clears a fallback named in retryFallback with no upgrade pending, after the backup", async () => {
-    const simulation = simulate({ sim: runs, request: { retryFallback: [node] } });
+  it("clears a fallback named in retry-fallback with no upgrade pending, after the backup", async () => {
+    const simulation = simulate({
+      sim: runs,
+      request: { allow: allowing(`retry-fallback:${node}`) },
+    });
     const { sim, settle, start } = simulation;
     await settle(start().ports.kubernetes.annotateNode(node, { [fallbackAnnotation]: "{}" }));
     const run = await start().begin();

@@ -3,7 +3,7 @@ import { makePlan } from "../../../../../provider/plan/make-plan";
 import type { RunState } from "../../../../../provider/run/job/run-state";
 import { withoutExcusedLosses } from "../../../../../provider/run/workloads/excused-losses";
 import { workloadOf } from "../../../../../provider/workloads/workload";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { jobStateAfter } from "../job-state";
 import { buildPodFacts } from "../pods";
@@ -32,7 +32,7 @@ describe("withoutExcusedLosses", () => {
       const request = buildRequest({
         talosVersion: "1.13.9",
         kubernetesVersion: "1.35.1",
-        repairFrom: isRepair ? ["1.13.4"] : [],
+        allow: isRepair ? allowing("repair-from:1.13.4") : [],
       });
       const run = {
         ...jobStateAfter(),
