@@ -294,7 +294,7 @@ export interface DrainArgs {
    * Start a replacement on another node before evicting a Deployment's last ready replica, or a pod whose
    * PodDisruptionBudget requires every replica. `true` for all Deployments, or a label selector for their pods, as in
    * `leave`. The run stops if a replacement is not ready after `timeoutSeconds`; one that is still starting also gets its
-   * Deployment's `progressDeadlineSeconds`. Needs the permission to patch pods. Default false.
+   * Deployment's `progressDeadlineSeconds`. Needs the permission to patch pods. Default true.
    */
   surge?: pulumi.Input<boolean | string | Labels | LabelSelectorArgs>;
   /**
@@ -310,7 +310,7 @@ export interface DrainArgs {
   /**
    * When a node is drained before its kubelet changes: `never`, for a new `minor` of Kubernetes, or `always`. Kubernetes
    * requires a drain for a new minor, and only a drain shows whether the new kubelet can start pods. Pods that no other
-   * node can run stay where they are, with the pods that serve them. Default `never`.
+   * node can run stay where they are, with the pods that serve them. Default `minor`.
    */
   kubelets?: pulumi.Input<"never" | "minor" | "always">;
 }
@@ -533,7 +533,7 @@ export interface TalosClusterVersionArgs {
   /**
    * Return a node to its previous Talos, kubelet or machine configuration if it is unhealthy after the change, if a pod fails on it
    * that works without the change, or if a health check fails after it. The update still fails. kube-proxy, CoreDNS,
-   * Flannel and the control plane of a Kubernetes patch are rolled back too. The template sets it. Default: false.
+   * Flannel and the control plane of a Kubernetes patch are rolled back too. Default: true.
    */
   rollbackOnFailure?: pulumi.Input<boolean>;
   /** How nodes are drained. */
@@ -580,8 +580,8 @@ export interface TalosClusterVersionArgs {
   /** One Alertmanager silence, or a list of up to 20, for the duration of an upgrade. Stored as a secret. Default: none. */
   silences?: pulumi.Input<SilencesArgs | pulumi.Input<SilencesArgs>[]>;
   /**
-   * What to do if a node has the last healthy replica of a Longhorn or Rook Ceph volume. `warn` (default) waits only
-   * if the storage would block the drain anyway. `wait` always waits for another replica. `off` skips the check.
+   * What to do if a node has the last healthy replica of a Longhorn or Rook Ceph volume. `wait` (default) waits
+   * for another replica. `warn` waits only if the storage would block the drain anyway. `off` skips the check.
    */
   storage?: pulumi.Input<"warn" | "wait" | "off">;
   /** The Lease that prevents concurrent upgrades. */
@@ -614,10 +614,11 @@ export interface TalosClusterVersionArgs {
     >[]
   >;
   /**
-   * What a preview does if the cluster is unreachable. `warn` (default): keep the previous values and plan nothing;
-   * `pulumi up` fails before making any change if the requested versions differ from the state, `rebootIfStaged` is set
-   * or `rebootRequest` is new. `fail`: report an error. The preview of `pulumi up` leaves that error to the update,
-   * which records it for the stacks that follow.
+   * What a preview does if the cluster is unreachable. `fail` (default): report an error. The preview of `pulumi up`
+   * leaves that error to the update, which records it for the stacks that follow. `warn`: keep the previous values and
+   * plan nothing; `pulumi up` fails before making any change if the requested versions differ from the state,
+   * `rebootIfStaged` is set or `rebootRequest` is new. With `clientConfiguration`, the default is `warn` until the cluster
+   * has been recorded, because the same program may still have to bootstrap it.
    */
   onUnreachable?: pulumi.Input<"warn" | "fail">;
 }

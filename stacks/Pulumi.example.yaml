@@ -56,7 +56,7 @@ config:
   # pulumi-talos-upgrade:rebootIfStaged: true
 
   # Return a node that fails to its previous Talos or machine configuration.
-  # pulumi-talos-upgrade:rollbackOnFailure: true
+  # pulumi-talos-upgrade:rollbackOnFailure: false
 
   # How nodes are drained. PodDisruptionBudgets are respected unless allow contains force-drain.
   # pulumi-talos-upgrade:drain:
@@ -66,7 +66,7 @@ config:
   #   barePods: refuse      # pods without a controller: evict or refuse
   #   localData: evict      # pods with emptyDir volumes: evict or refuse
   #   leave: app=cache      # these pods go down with their node
-  #   surge: true           # a Deployment's last replica is replaced before its eviction; or a label selector
+  #   surge: true           # a Deployment's last replica is replaced before its eviction; or false, or a label selector
   #   taintWaitingNodes: true # evicted pods prefer nodes that are already upgraded
   #   kubelets: minor       # or never, always: drain a node before its kubelet changes
   #   pauseSeconds: 0       # after each node, for storage that cannot be checked
@@ -136,7 +136,7 @@ config:
   #   - alertmanager: https://alertmanager.example.org
   #     headers: { X-Scope-OrgID: platform } # set credentials with pulumi config set --secret --path
   #     matchers: ['alertname=~"KubeNode.*"']
-  # pulumi-talos-upgrade:storage: wait # if a node has a volume's last healthy replica: warn (default), wait or off
+  # pulumi-talos-upgrade:storage: wait # if a node has a volume's last healthy replica: wait (default), warn or off
 
   # The Kubernetes Lease that prevents concurrent upgrades.
   # pulumi-talos-upgrade:lease:

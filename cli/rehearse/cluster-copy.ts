@@ -153,17 +153,18 @@ function copyNode(node: Node, { workerGroups }: Request): CopiedNode {
 const shapingNames = argumentsWith(({ isRehearsed }) => isRehearsed);
 
 function shapingArguments({ given, request, snapshot }: PendingUpgrade): Arguments {
-  const { talosVersion, kubernetesVersion, schematicId } = request;
+  const { talosVersion, kubernetesVersion, schematicId, rollbackOnFailure } = request;
   // Pod labels are not copied: `isLeft` marks the workloads that `drain.leave` selects.
   const { leave: _, ...drain }: Record<string, unknown> = fieldsOf(given["drain"]);
   // Likewise, `surgeObstacle` marks those that `drain.surge` does not select.
-  if (request.drain.surge !== undefined) drain["surge"] = true;
+  drain["surge"] = request.drain.surge !== undefined;
+  drain["kubelets"] = request.kubeletDrains;
   // And only the workloads that `drain.localData` selects have `hasLocalData`.
   if (typeof request.drain.localData === "object") drain["localData"] = "refuse";
   return Object.fromEntries(
     [
       ...Object.entries(given).filter(([name]) => shapingNames.includes(name)),
-      ...Object.entries({ talosVersion, kubernetesVersion, schematicId, drain }),
+      ...Object.entries({ talosVersion, kubernetesVersion, schematicId, rollbackOnFailure, drain }),
       ...Object.entries(selectionArguments(request, snapshot.nodes)),
     ].filter(([, value]) => value !== undefined),
   );

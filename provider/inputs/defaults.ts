@@ -31,6 +31,7 @@ export const defaultDrain: DrainRequest = {
   waitMs: 60 * minute,
   barePods: "refuse",
   localData: "evict",
+  surge: {},
 };
 
 /** The default of `after.soak`: long enough for weekly jobs and a weekend to run on the new versions. */

@@ -39,8 +39,8 @@ export interface DrainRequest {
   readonly waitMs: number;
   /** Owners, such as `CronJob default/report`, whose running pods are not waited for. */
   readonly interrupt?: readonly string[];
-  /** Selects the pods whose Deployments start a replacement before an eviction. */
-  readonly surge?: LabelSelector;
+  /** Selects the pods whose Deployments start a replacement before an eviction; undefined for none. */
+  readonly surge: LabelSelector | undefined;
   /** Pods without a controller. */
   readonly barePods: DrainPolicy;
   /** Pods with emptyDir volumes. A selector refuses the eviction of its pods only. */
@@ -150,7 +150,7 @@ export interface Request extends NodeSelection, ImageChoice {
   /** The request in Pulumi's state, which may be that of an earlier value. */
   readonly storedReboot?: RebootRequest | undefined;
   readonly rebootIfStaged?: true;
-  readonly rollbackOnFailure?: true;
+  readonly rollbackOnFailure: boolean;
   readonly drain: DrainRequest;
   /** Pods that are not drained, but go down with their node; undefined for none. */
   readonly unevictedPods: LabelSelector | undefined;

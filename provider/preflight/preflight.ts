@@ -57,7 +57,7 @@ import { ephemeralData } from "./rules/ephemeral-data";
 import { drainDuration } from "./rules/drain-duration";
 import { severalJobs, shortWindow } from "./rules/run-limit";
 import { nodesUnderPressure } from "./rules/pressure";
-import { irreversibleMinor, undrainedKubelets } from "./rules/kubernetes-minors";
+import { irreversibleMinor } from "./rules/kubernetes-minors";
 import {
   changedWorkloads,
   changedSettings,
@@ -105,7 +105,6 @@ export const rules: readonly Rule[] = [
   skippedWorkers,
   stagedConfigurations,
   irreversibleMinor,
-  undrainedKubelets,
   drainBlockingPdbs,
   attachedVolumePdbs,
   overlappingPdbs,

@@ -4,7 +4,7 @@ import { fieldsOf, isFields } from "../model/fields";
 import { isEncrypted, parseStructure, type StackFiles } from "./stack-files";
 
 /** The groups whose fields are independent of each other. The template sets a field of each. */
-const groups = ["drain", "lease", "timeouts"];
+const groups = ["lease", "timeouts"];
 
 /**
  * Pulumi does not merge a stack's object with the one in Pulumi.yaml, so setting one field drops the project's others.

@@ -91,6 +91,8 @@ export interface StorageRisk {
   readonly reason: string;
   /** The claim as `namespace/name`, or else the volume. Absent if the risk is not that of one volume. */
   readonly volume?: string;
+  /** The nodes whose replicas or monitors are down, as far as that is known. */
+  readonly downOn?: readonly string[];
   /** The nodes whose cordon keeps Longhorn from using their replicas of the volume. */
   readonly cordoned?: readonly string[];
   /** A command that shows details. */

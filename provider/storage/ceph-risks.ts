@@ -49,8 +49,18 @@ export async function cephRisks(
       ...poolRisks(cluster, { pools, node: leaving.node }),
     ];
     const command = `kubectl describe cephcluster -n ${String(cluster.namespace)}`;
-    return reasons.map((risk) => ({ ...risk, command }));
+    const downOn = nodesWithUnreadyDaemons(cluster);
+    return reasons.map((risk) => ({ ...risk, command, ...(downOn.length > 0 && { downOn }) }));
   });
+}
+
+/** The pod of a cordoned node is unscheduled, but Rook pins it by the node's hostname. */
+function nodesWithUnreadyDaemons({ osds, monitors }: Cluster): readonly string[] {
+  const pinnedNode = ({ spec }: Fields): string | undefined =>
+    textIn(fieldsOf(fieldsOf(spec)["nodeSelector"])["kubernetes.io/hostname"]);
+  return [...osds, ...monitors]
+    .filter((pod) => !isReady(pod))
+    .flatMap((pod) => nodeOf(pod) ?? pinnedNode(pod) ?? []);
 }
 
 /**

@@ -80,6 +80,7 @@ export async function longhornRisks(
       volumeRisk(volume, piecesOf(volume), at).map((risk) => ({
         ...risk,
         volume: claimOf(volume) || nameIn(volume),
+        ...(risk.kind === "last-copy" && { downOn: nodesWithFailedPieces(piecesOf(volume), at) }),
       })),
     );
   const risks = risksAt(context);
@@ -106,6 +107,12 @@ export async function longhornRisks(
       setting: { namespace, current: context.policy },
     };
   });
+}
+
+function nodesWithFailedPieces(pieces: readonly Piece[], { up, down }: Context): readonly string[] {
+  return pieces
+    .filter((piece) => !piece.isHealthy || !up.has(piece.node) || isAmong(down, piece))
+    .flatMap(({ node }) => textIn(node) ?? []);
 }
 
 function isBlocked({ drain }: StorageRisk): boolean {
@@ -239,6 +246,8 @@ function unclearVolume(
   const { state, robustness } = fieldsOf(volume["status"]);
   if (state === undefined || inactiveStates.some((value) => value === state)) return undefined;
   if (pieces.length === 0) return `${describeVolume(volume)} has no known replicas or shards`;
+  // Whatever its state, a volume with one replica by design has no other to wait for.
+  if (pieces.length === 1 && fieldsOf(volume["spec"])["numberOfReplicas"] === 1) return undefined;
   const isKnown = ["healthy", "degraded", "faulted"].some((value) => value === robustness);
   if (isKnown || !isHere) return undefined;
   return `${describeVolume(volume)} has a replica on the node, and its robustness is unknown`;

@@ -58,6 +58,18 @@ export function isRebuilding({ kind, drain }: StorageRisk): boolean {
   return kind === "last-copy" && drain !== undefined;
 }
 
+/**
+ * Whether the risk may last until these nodes have lost their broken version. A revert or a repair that waited for it
+ * would wait for itself.
+ */
+export function isKeptByBrokenNodes(
+  { kind, downOn = [] }: StorageRisk,
+  broken: ReadonlySet<string>,
+): boolean {
+  if (kind === "unclear") return broken.size > 0;
+  return downOn.length > 0 && downOn.every((node) => broken.has(node));
+}
+
 /** An API server that has just started does not serve custom resources yet, but already has their definitions. */
 async function isDefined(kubernetes: StorageReads, name: string): Promise<boolean> {
   const [apiVersion, kind] = ["apiextensions.k8s.io/v1", "CustomResourceDefinition"];
@@ -89,6 +101,8 @@ interface PreviewInput {
   >;
   /** Reads the pods that the drains for kubelets leave. Called at most once. Default: none. */
   readonly readStaying?: () => Promise<readonly PodFacts[]>;
+  /** The next hop is a revert or a repair, or has begun. Default: false. */
+  readonly isWayOut?: boolean;
   /** Wall-clock time, in milliseconds since 1970. */
   readonly now: number;
   readonly cluster: { readonly kubernetes: Pick<KubernetesApi, "objects" | "listPods"> };
@@ -100,6 +114,7 @@ export async function previewStorage({
   drained = [],
   readStaying,
   request,
+  isWayOut = false,
   now,
   cluster,
 }: PreviewInput): Promise<readonly Finding[]> {
@@ -130,7 +145,7 @@ export async function previewStorage({
     findings.push(...findingsOf(node, risks, { ...request, managers }));
   }
   const unchecked = nodes.length === 0 ? [] : await readUncheckedStorage(kubernetes, request);
-  return [...findings, ...unchecked.map((each) => uncheckedFinding(each, request))];
+  return [...findings, ...unchecked.map((each) => uncheckedFinding(each, request, isWayOut))];
 }
 
 /** The risks of a drain for a kubelet that leaves these pods. With their instance manager, Longhorn's replicas keep running. */

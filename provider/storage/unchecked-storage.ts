@@ -58,13 +58,18 @@ export function readUncheckedStorage(
   });
 }
 
-/** A blocker if `storage: wait` would have nothing to wait for on storage that is known to be replicated. */
+/**
+ * A blocker if `storage: wait` would have nothing to wait for on storage that is known to be replicated, unless the
+ * cluster would then be left broken or half upgraded.
+ */
 export function uncheckedFinding(
   unchecked: UncheckedStorage,
   request: Pick<Request, "storage" | "nodePauseMs" | "healthChecks">,
+  isWayOut: boolean,
 ): Finding {
   const { severity, remedy } = uncheckedAdvice(unchecked, request);
   const isBlocker =
+    !isWayOut &&
     severity === "warning" &&
     unchecked.isReplicated &&
     request.storage === "wait" &&

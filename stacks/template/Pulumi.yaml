@@ -17,18 +17,8 @@ config:
   #     encryption:
   #       recipients: [age1…] # printed by age-keygen -o ~/identity.txt; keep that file safe
 
-  # Otherwise the preview of an unreachable cluster succeeds.
-  onUnreachable: fail
   # Outside a maintenance window, pulumi up succeeds without upgrading.
   onClosedWindow: wait
-  # A change that breaks nodes or workloads is undone where that is possible, and not tried again.
-  rollbackOnFailure: true
-  # A Deployment's last ready replica is evicted only once its replacement is ready.
-  drain:
-    value:
-      surge: true
-      # Kubernetes requires a drain before a kubelet changes its minor.
-      kubelets: minor
   # Outlasts the Lease of a run that was killed.
   lease:
     value:

@@ -56,7 +56,7 @@ export function healthyCluster(changes: Partial<PreflightCluster> = {}): Preflig
   return {
     snapshot,
     plan: buildPlan(snapshot),
-    request: buildRequest({ kubeletDrains: "minor" }),
+    request: buildRequest(),
     access: { roles: ["os:admin"], expiresAt: now + 300 * 24 * 3_600_000 },
     pdbs: [buildPdbFacts({ disruptionsAllowed: 1 })],
     pods: [

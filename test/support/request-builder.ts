@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { buildRequest as withDefaults } from "../../provider/inputs/build-request";
-import { defaultBackupStorage } from "../../provider/inputs/defaults";
+import { defaultBackupStorage, defaultDrain } from "../../provider/inputs/defaults";
 import { type NodeOverride, type Request, type AllowEntry } from "../../provider/model/request";
 import { entryInForce } from "../../provider/model/allow";
 import { readAllowEntry } from "../../provider/inputs/allow";
@@ -19,6 +19,9 @@ export function buildRequest(request: Partial<Request> = {}): Request {
     ...request,
   };
 }
+
+/** For specs of what happens to a workload that gets no replacement first. */
+export const withoutSurge = { drain: { ...defaultDrain, surge: undefined } };
 
 /** An override that selects and sets only what is given. */
 export function buildOverride(override: Partial<NodeOverride>): NodeOverride {

@@ -148,14 +148,13 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
       waitSeconds: seconds(drain.waitMs),
       // Running work is not copied.
       interrupt: undefined,
-      surge: drain.surge && true,
+      surge: drain.surge !== undefined,
       barePods: drain.barePods,
       localData: drain.localData === "evict" ? "evict" : "refuse",
     } satisfies OneForEach<Request["drain"]>,
   }),
   nodePauseMs: ({ nodePauseMs }) => ({ drain: { pauseSeconds: seconds(nodePauseMs) } }),
-  kubeletDrains: ({ kubeletDrains: kubelets }) =>
-    kubelets === "never" ? {} : { drain: { kubelets } },
+  kubeletDrains: ({ kubeletDrains: kubelets }) => ({ drain: { kubelets } }),
   taintWaitingNodes: ({ taintWaitingNodes }) =>
     taintWaitingNodes ? {} : { drain: { taintWaitingNodes } },
   timeouts: ({ timeouts }) => ({

@@ -1,3 +1,4 @@
+import { fieldsOf } from "../../../provider/model/fields";
 import { render } from "../../../provider/errors/render";
 import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import { parseRequest } from "../../../provider/inputs/parse-request";
@@ -11,8 +12,11 @@ interface Saved {
 }
 
 function parseArguments({ arguments: given }: Saved): ReturnType<typeof parseRequest> {
+  // In a saved cluster these are off unless the file has them, whatever the defaults of a stack are.
+  const drain = { surge: false, kubelets: "never", ...fieldsOf(given["drain"]) };
+  const saved = { rollbackOnFailure: false, ...given, drain };
   return parseRequest(
-    { ...given, talosconfig: "none", backup: { directory: "/rehearsal" } },
+    { ...saved, talosconfig: "none", backup: { directory: "/rehearsal" } },
     { environment: {}, programDirectory: "/", temporaryDirectories: [] },
   );
 }

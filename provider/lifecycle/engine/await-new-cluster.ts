@@ -5,8 +5,13 @@ import { type PollResult, firstLineOf, waitFor } from "../../verify/wait-for";
 import type { Dependencies, Progress } from "../connect/dependencies";
 import { isUnreachable } from "./failures";
 
+/** A program that has the cluster's `clientConfiguration` usually creates the cluster too. */
+export function mayBootstrapCluster({ talosconfig }: Pick<Request, "talosconfig">): boolean {
+  return talosconfig.kind === "content" && talosconfig.source?.kind === "client-configuration";
+}
+
 /**
- * A program that has the cluster's `clientConfiguration` may have bootstrapped it a moment ago, and Kubernetes then
+ * The program may have bootstrapped the cluster a moment ago, and Kubernetes then
  * needs minutes to start. Waits for that, at most for `timeouts.healthSeconds`. The checks that follow report
  * whatever is still wrong, so a cluster that is broken can be adopted as before.
  */
@@ -15,8 +20,7 @@ export async function awaitNewCluster(
   progress: Progress,
   dependencies: Dependencies,
 ): Promise<void> {
-  const { talosconfig } = request;
-  if (talosconfig.kind !== "content" || talosconfig.source?.kind !== "client-configuration") return;
+  if (!mayBootstrapCluster(request)) return;
   const stopping = dependencies.openStopping(request, progress);
   try {
     await waitFor(

@@ -31,7 +31,7 @@ import { applyProfile } from "../connect/profile-file";
 import { readTalosconfig } from "../connect/read-access";
 import { providerCallWrapper, readCurrentStack } from "../connect/stack-context";
 import type { Dependencies } from "../connect/dependencies";
-import { awaitNewCluster } from "./await-new-cluster";
+import { awaitNewCluster, mayBootstrapCluster } from "./await-new-cluster";
 import { countAccessChanges, needsAccessUpdate } from "./changed-access";
 import { changedInputs } from "./changed-inputs";
 import { compareWithPreview } from "./compare-with-preview";
@@ -259,8 +259,16 @@ async function checkInputs(
     case "unknown":
       await logUnknownInputs(given, context.dependencies);
       return { computed: { plan: unknownValue, clusterUid: storedUid } };
-    case "request":
-      return checkRequest(parsed.request, storedUid, context);
+    case "request": {
+      const { request } = parsed;
+      const mayBeNew = storedUid === undefined && mayBootstrapCluster(request);
+      const onlyWarns = mayBeNew && given["onUnreachable"] === undefined;
+      return checkRequest(
+        onlyWarns ? { ...request, onUnreachable: "warn" } : request,
+        storedUid,
+        context,
+      );
+    }
   }
 }
 

@@ -1,4 +1,3 @@
-import { configSetCommand } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
 import { render } from "../../errors/render";
 import type { UpgradeError } from "../../errors/upgrade-error";
@@ -90,7 +89,7 @@ export function warnUnreachable(progress: Progress, error: UpgradeError, isPrevi
     return;
   }
   progress.warn(
-    msg`THE CLUSTER CANNOT BE REACHED (${why}), so this preview plans nothing and keeps the old values.${known} What is pending is unknown. If the only control-plane node is being upgraded, wait until it has booted. If the requested versions differ from the state, pulumi up will fail before it changes anything. To make this an error, run: ${configSetCommand("onUnreachable", "fail")}`,
+    msg`THE CLUSTER CANNOT BE REACHED (${why}), so this preview plans nothing and keeps the old values.${known} What is pending is unknown. If the only control-plane node is being upgraded, wait until it has booted. If the requested versions differ from the state, pulumi up will fail before it changes anything.`,
   );
 }
 

@@ -10,6 +10,7 @@ import {
 import { type ImagePorts, imageQueries } from "../../adapters/image-factory/image-queries";
 import { checkReleases } from "../../adapters/image-factory/check-releases";
 import type { Finding } from "../../model/plan";
+import { ifSameHop } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { cachedConfiguration } from "../../observe/configuration-reader";
 import { planDuration } from "../../plan/lines/estimate";
@@ -66,6 +67,9 @@ export async function preflightUpgrade(
   const pods = () => (listing ??= inspection.kubernetes.pods());
   const shared = { ...inspection, kubernetes: { ...inspection.kubernetes, pods } };
   const drained = kubeletDrainNames(input.plan.changes, input);
+  const isWayOut =
+    input.repair !== undefined ||
+    ifSameHop(input.unresolved?.hopAtStart, input.plan.hops[0]) !== undefined;
   const readStaying = async () =>
     (await readStayingPods(cluster.kubernetes, request, drained)).flatMap(({ stranded, tied }) => [
       ...stranded,
@@ -88,7 +92,7 @@ export async function preflightUpgrade(
     checkReleases({ ...input, isGood }, dependencies.images),
     previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, external }, input.repair),
     previewExecutables(request, external),
-    previewStorage({ ...input, now, drained, readStaying }),
+    previewStorage({ ...input, now, drained, readStaying, isWayOut }),
     clusterAdvisories(input),
     // A configuration that cannot be read has its own finding, and the run checks it again.
     unlessPortError(stagedFindings({ ...input, talos: cluster.talos })),

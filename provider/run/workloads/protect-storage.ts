@@ -11,6 +11,7 @@ import {
 } from "../../storage/attached-volumes";
 import {
   describeRisks,
+  isKeptByBrokenNodes,
   isRebuilding,
   outcomeOf,
   remainingRisks,
@@ -19,6 +20,8 @@ import {
 import { readUncheckedStorage } from "../../storage/unchecked-storage";
 import type { Condition, Verdict } from "../../verify/await-conditions";
 import { firstLineOf, waitFor, withRetry } from "../../verify/wait-for";
+import { nodesRunningChange } from "../hop/changed-nodes";
+import { nodesAwaitingRepair } from "../hop/damage";
 import { clusterNow } from "../job/cluster-time";
 import { warnOncePerKind } from "../job/repeated-warnings";
 import { requireConditions } from "./require-conditions";
@@ -32,8 +35,8 @@ const nextStatusMs = 90_000;
 const detachMs = 120_000;
 
 /**
- * The node holds neither a volume's last healthy replica nor a Ceph monitor needed for quorum. It waits for a rebuild
- * that would block its drain anyway, and with `storage: wait` for every temporary risk. With `warns`, all other risks
+ * The node holds neither a volume's last healthy replica nor a Ceph monitor needed for quorum. It waits for every
+ * temporary risk, and with `storage: warn` only for a rebuild that would block its drain anyway. With `warns`, all other risks
  * are reported.
  */
 export function storageIsSafe(
@@ -69,8 +72,11 @@ export function storageIsSafe(
     probe: async ({ reads, blockedMs }) => {
       risks = await readRisks(run, reads.kubernetes, { node, down: [...progress.nodes.inFlight] });
       // A rebuild is not over just because its status has become unclear.
+      const broken = nodesWithBrokenVersion(run);
       const awaited = risks.filter(
-        (risk) => isAwaited(risk) || (isRecovering && risk.kind === "unclear"),
+        (risk) =>
+          (isAwaited(risk) && !isKeptByBrokenNodes(risk, broken)) ||
+          (isRecovering && risk.kind === "unclear"),
       );
       isRecovering = awaited.length > 0;
       if (isRecovering) return { kind: "waiting", reason: describeRisks(awaited), upToMs: waitMs };
@@ -88,6 +94,11 @@ export function storageIsSafe(
       return false;
     },
   };
+}
+
+/** Empty unless the turn is a part of a rollback or a repair. */
+function nodesWithBrokenVersion(run: RunState): ReadonlySet<string> {
+  return run.direction.kind === "revert" ? nodesRunningChange(run) : nodesAwaitingRepair(run);
 }
 
 async function warnOfRisks(

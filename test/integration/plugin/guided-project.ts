@@ -72,7 +72,7 @@ export async function openGuidedProject(
     await shell(guide("Set up", "sh").replace("<tarball>", `../${stdout.trim()}`));
     rmSync(join(parent, stdout.trim()));
     appendFileSync(join(directory, "Pulumi.yaml"), guide("Set up", "yaml"));
-    appendFileSync(join(directory, "Pulumi.yaml"), guide("Set safe defaults", "yaml"));
+    appendFileSync(join(directory, "Pulumi.yaml"), guide("Run it in CI", "yaml"));
   } catch (error) {
     close();
     throw error;

@@ -26,7 +26,6 @@ export async function adoptedStack(options: CreateClusterOptions) {
     ...running,
     talosconfig: await talosconfig(),
     backup: { directory: "/backups" },
-    drain: { surge: true },
     __urn: "urn:pulumi:prod::clusters::pulumi-nodejs:dynamic/talos:Talos::cluster",
     ...request,
   });

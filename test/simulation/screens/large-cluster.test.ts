@@ -10,7 +10,7 @@ import { adoptedStack, rowsOf } from "./adopted-stack";
 import { installGuardedApps, installHomeLab } from "./home-lab";
 import { assertRecorded } from "./recorded";
 
-const patch = { talosVersion: "1.13.14", rollbackOnFailure: true };
+const patch = { talosVersion: "1.13.14" };
 const minors = { ...patch, talosVersion: "1.14.8", kubernetesVersion: "1.36.8" };
 
 /** What Pulumi's own table, outputs and counts take. */
@@ -81,7 +81,7 @@ describe("the screens of a cluster with 190 workloads", () => {
   });
 
   it("advise no second replica for a workload with a volume or the strategy Recreate", async () => {
-    const { view } = await stack.plan({ ...patch, drain: {} });
+    const { view } = await stack.plan({ ...patch, drain: { surge: false } });
     const advised = view.findings.flatMap(
       ({ remedy }) => /second replica[^.]*/.exec(render(remedy))?.[0] ?? [],
     );
@@ -116,7 +116,7 @@ describe("the screens of a cluster with 53 nodes and many blockers", () => {
     assertRecorded("large-refusal", refusal);
     assert.ok(rowsOf(refusal) + pulumiRows <= 50, refusal);
     assert.ok(rowsOf(text, 0) <= 65, text);
-    const pasted = withSettings({ ...patch, drain: { surge: true } }, pastedSettings(refusal));
+    const pasted = withSettings(patch, pastedSettings(refusal));
     assert.doesNotMatch(await stack.preview(pasted), /^error/m);
   });
 });

@@ -10,7 +10,7 @@ describe("the screens that users read most", () => {
     const stack = await adoptedStack({ controlPlanes: 1, workers: 1 });
     injectDefect(stack.sim, { kind: "bare-pod", node: "demo-worker-1" });
     injectDefect(stack.sim, { kind: "budget-without-disruptions", node: "demo-worker-1" });
-    const request = { talosVersion: "1.13.14", drain: { surge: true } };
+    const request = { talosVersion: "1.13.14" };
     const screen = await stack.preview(request);
     assertRecorded("refusal", screen);
     assert.doesNotMatch(
@@ -34,6 +34,7 @@ describe("the screens that users read most", () => {
     const expr = '!status.nodeInfo.osImage.contains("1.13.14")';
     const request = {
       talosVersion: "1.13.14",
+      rollbackOnFailure: false,
       healthChecks: [{ apiVersion: "v1", kind: "Node", expr, timeout: "30s" }],
     };
     const failure = await stack.up(request);
@@ -49,7 +50,7 @@ describe("the screens that users read most", () => {
       workloads: [{ namespace: "shop", name: "web", replicas: 2, minAvailable: 1 }],
     });
     injectDefect(stack.sim, { kind: "pod-network-down", talosVersion: "1.13.14" });
-    const request = { talosVersion: "1.13.14", rollbackOnFailure: true };
+    const request = { talosVersion: "1.13.14" };
     const failure = await stack.up(request);
     assertRecorded("automatic-rollback", failure);
     const nextJob = await stack.up(request);

@@ -17,7 +17,7 @@ describe("the manual's commands and examples", () => {
   );
 
   it("give other programs the template's defaults", () => {
-    const block = codeBlock(join(projectRoot(), "docs/languages.md"), "Set safe defaults", "yaml");
+    const block = codeBlock(join(projectRoot(), "docs/languages.md"), "Run it in CI", "yaml");
     assert.deepEqual(
       configOf(block.replaceAll("upgrade:", "")),
       configOf(read("stacks/template/Pulumi.yaml")),

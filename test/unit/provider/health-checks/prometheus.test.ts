@@ -86,7 +86,7 @@ async function upgradeWithRestart(scenario: Scenario) {
   } = scenario;
   const { sim: live, start } = simulate({
     sim,
-    request: { healthChecks: checksOf(query, timeout) },
+    request: { healthChecks: checksOf(query, timeout), rollbackOnFailure: false },
   });
   const upgraded = () =>
     [...live.nodes.values()].filter(({ running }) => running.talosVersion === "1.13.0").length;

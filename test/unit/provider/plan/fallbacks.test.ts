@@ -22,6 +22,7 @@ import {
 } from "../../../support/snapshot-arbitrary";
 import { buildNode, buildSnapshot, vanillaSchematicId } from "../../../support/snapshot-builder";
 import { fallbackOf, imageOf, withFallbacks } from "./fallbacks/fallbacks-builder";
+import { changeKey } from "../../../../provider/run/job/progress";
 
 describe("fallbacks", () => {
   const node = "demo-control-plane-2";
@@ -114,7 +115,7 @@ describe("fallbacks", () => {
         const retried = buildRequest({ allow: allowing(`retry-fallback:${node}`) });
         const cleared = makePlan(buildSnapshot(), retried, { fallbacks });
         assert.equal(cleared.kind, "plan");
-        assert.deepEqual(cleared.plan.changes, plain.plan.changes);
+        assert.deepEqual(cleared.plan.changes.map(changeKey), plain.plan.changes.map(changeKey));
       }
     });
 

@@ -106,7 +106,8 @@ describe("the pods of drained nodes", () => {
     const snapshot = buildSnapshot();
     const changes = buildPlan(snapshot).changes.filter(({ kind }) => kind !== "upgrade-worker");
     const plan = buildPlan(snapshot, { changes });
-    assert.deepEqual(drainedNodes(buildFacts({ plan, request: buildRequest() })), []);
+    const request = buildRequest({ kubeletDrains: "never" });
+    assert.deepEqual(drainedNodes(buildFacts({ plan, request })), []);
     assert.deepEqual(drainedNodes(buildFacts({ pods: undefined })), []);
   });
 

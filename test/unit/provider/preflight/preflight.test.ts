@@ -31,7 +31,7 @@ import {
   portsOf,
   type PreflightCluster,
 } from "../../../support/preflight-cluster";
-import { buildRequest } from "../../../support/request-builder";
+import { buildRequest, withoutSurge } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import { kubernetesMoves, nodeMoves } from "../../../../provider/preflight/facts";
 
@@ -50,9 +50,6 @@ function assertFound(findings: readonly Finding[], expected: readonly string[]):
   for (const { message, remedy } of findings)
     for (const sentence of [message, remedy]) assert.match(render(sentence), /^[\w"].*[^.]\.$/);
 }
-
-/** Every plan with a Kubernetes minor has this finding. */
-const minorNote = "note no-rollback";
 
 describe("runPreflight", () => {
   type Plant = (cluster: PreflightCluster) => Partial<PreflightCluster>;
@@ -150,7 +147,7 @@ describe("runPreflight", () => {
     const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
     const single = healthyCluster({ snapshot, pods: [], pdbs: [] });
     for (const cluster of [healthyCluster(), single])
-      assert.deepEqual(summarize(await runPreflight(inputOf(cluster))), [minorNote]);
+      assert.deepEqual(summarize(await runPreflight(inputOf(cluster))), []);
   });
 
   /** A cluster whose pods cannot be listed. */
@@ -169,12 +166,8 @@ describe("runPreflight", () => {
     const cluster = healthyCluster({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const forbidden = new PortError({ kind: "not-permitted", message: "list pods: forbidden" });
     const findings = await runPreflight(withoutPods(cluster, forbidden));
-    assert.deepEqual(summarize(findings), [
-      "blocker role-too-weak",
-      minorNote,
-      "note not-rehearsed",
-    ]);
-    assertLike(findings[2]?.message, "The pods …: list pods: forbidden.");
+    assert.deepEqual(summarize(findings), ["blocker role-too-weak", "note not-rehearsed"]);
+    assertLike(findings[1]?.message, "The pods …: list pods: forbidden.");
   });
 
   it("does not hide a bug of an adapter", async () => {
@@ -219,7 +212,6 @@ describe("the findings", () => {
       "blocker role-too-weak",
       "warning node-ahead demo-worker-2",
       "note manifest-pruned",
-      minorNote,
       "note cordoned-by-human demo-worker-1",
       "note cordoned-by-human demo-worker-2",
     ]);
@@ -231,7 +223,7 @@ describe("the findings", () => {
       cordonedByTalosctl: true,
     });
     const findings = findingsOf(buildFacts({ snapshot, pods: [] }));
-    assert.deepEqual(summarize(findings), [`warning cordoned-by-human ${worker}`, minorNote]);
+    assert.deepEqual(summarize(findings), [`warning cordoned-by-human ${worker}`]);
     assert.match(
       render(findings[0]?.remedy ?? ""),
       /^ +kubectl uncordon .* talos\.dev\/client-cordoned-$/m,
@@ -256,7 +248,7 @@ async function preflightIn(
   const sim = createCluster({ clusterName: "demo", ...versions, ...options }, clock);
   for (const defect of defects) injectDefect(sim, defect);
   const ports = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
-  const request = buildRequest({ kubeletDrains: "minor" });
+  const request = buildRequest(withoutSurge);
   const check = async (): Promise<readonly Finding[]> => {
     const snapshot = await observe(ports, request);
     return runPreflight({
@@ -331,7 +323,7 @@ describe("runPreflight on a simulated cluster", () => {
   ];
   for (const [title, options, expected] of clusters) {
     it(`finds ${title}`, async () => {
-      assert.deepEqual(summarize(await preflightIn([], options)), [...expected, minorNote]);
+      assert.deepEqual(summarize(await preflightIn([], options)), expected);
     });
   }
 

@@ -5,7 +5,11 @@ import type { Fields } from "../../../../provider/model/fields";
 import type { UpgradeNode } from "../../../../provider/model/plan";
 import type { Hazard, Request } from "../../../../provider/model/request";
 import { type ObjectSelection, PortError } from "../../../../provider/ports";
-import { previewStorage, storageRisks } from "../../../../provider/storage/storage-risks";
+import {
+  previewStorage,
+  storageRisks,
+  isKeptByBrokenNodes,
+} from "../../../../provider/storage/storage-risks";
 import { assertLike } from "../../../support/assert-like";
 import { rowsOf } from "../../../support/rows-of";
 import { buildRequest, allowing } from "../../../support/request-builder";
@@ -64,6 +68,21 @@ describe("storageRisks", () => {
     const objects = () => Promise.reject(new PortError({ kind: "not-permitted", message: "no" }));
     await assert.rejects(storageRisks({ objects }, { node: "w-1", down: [], now }), PortError);
   });
+});
+
+describe("isKeptByBrokenNodes", () => {
+  for (const [title, kind, downOn, broken, expected] of [
+    ["replicas that are down only on broken nodes", "last-copy", ["w-2"], ["w-1", "w-2"], true],
+    ["a rebuild on a node that was repaired", "last-copy", ["w-2", "w-3"], ["w-1", "w-2"], false],
+    ["missing replicas whose nodes are unknown", "last-copy", [], ["w-1", "w-2"], false],
+    ["replicas that are down in an ordinary upgrade", "last-copy", ["w-2"], [], false],
+    ["an unclear status in a repair", "unclear", [], ["w-1"], true],
+    ["an unclear status in an ordinary upgrade", "unclear", [], [], false],
+  ] as const)
+    it(`is ${expected} for ${title}`, () => {
+      const risk = { kind, downOn, reason: "", command: "" };
+      assert.equal(isKeptByBrokenNodes(risk, new Set(broken)), expected);
+    });
 });
 
 const volume = (name: string, spec: Fields, status?: Fields): Fields => ({
@@ -407,9 +426,10 @@ describe("previewStorage", () => {
     },
   };
   const linstor = "linstor.csi.linbit.com";
-  for (const [title, driver, volume, request, severity] of [
-    ["LINSTOR", linstor, {}, {}, "warning"],
-    ["LINSTOR with storage: wait", linstor, {}, { storage: "wait" }, "blocker"],
+  for (const [title, driver, volume, request, severity, isWayOut = false] of [
+    ["LINSTOR", linstor, {}, {}, "blocker"],
+    ["LINSTOR with storage: warn", linstor, {}, { storage: "warn" }, "warning"],
+    ["LINSTOR in a revert, a repair or a begun hop", linstor, {}, {}, "warning", true],
     ["LINSTOR with a pause", linstor, {}, { storage: "wait", nodePauseMs: 1 }, "note"],
     [
       "LINSTOR with a health check",
@@ -440,6 +460,7 @@ describe("previewStorage", () => {
       const found = await previewStorage({
         plan: { changes },
         request: buildRequest(request),
+        isWayOut,
         now,
         cluster: { kubernetes: readsFrom(objects) },
       });

@@ -246,12 +246,27 @@ describe("check", () => {
     assert.match(sim.logs.join(), expected);
   });
 
-  it("warns, plans nothing and keeps the cluster UID if the cluster is unreachable", async () => {
+  it("only warns of an unreachable cluster with onUnreachable: warn, and keeps its UID", async () => {
     sim.openingError = unreachable();
-    const { inputs, failures } = await check({ talosVersion }, { clusterUid: "known" });
+    const settings = { talosVersion, onUnreachable: "warn" };
+    const { inputs, failures } = await check(settings, { clusterUid: "known" });
     assert.deepEqual([failures, inputs.plan, inputs.clusterUid], [[], [], "known"]);
     assert.match(sim.logs.join(), /warning: .*CANNOT BE REACHED.*nothing answers/);
   });
+
+  const created = { __credentialSources: { talosconfig: { kind: "client-configuration" } } };
+  for (const [title, settings, olds, failures] of [
+    ["a new stack", {}, {}, 1],
+    ["a recorded cluster", {}, { clusterUid: "known" }, 1],
+    ["a cluster that the program may still bootstrap", created, {}, 0],
+    ["the same with onUnreachable: fail", { ...created, onUnreachable: "fail" }, {}, 1],
+    ["a recorded cluster that the program has created", created, { clusterUid: "known" }, 1],
+  ] as const)
+    it(`${failures === 0 ? "passes" : "fails"} the preview of an unreachable cluster for ${title}`, async () => {
+      sim.openingError = unreachable();
+      const result = await check({ talosVersion, __run: { isPreview: true }, ...settings }, olds);
+      assert.equal(result.failures.length, failures);
+    });
 
   const file = () => join(sim.directory, "file");
   for (const [title, settings, reason] of [

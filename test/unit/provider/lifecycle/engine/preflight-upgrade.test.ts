@@ -99,7 +99,7 @@ async function preflight({ cluster = planned(), talosctl, exists = true, inspect
 }
 
 /** The plan has a Kubernetes minor, and the workers have no probed DaemonSet. */
-const usualNotes = ["note no-rollback", "note pod-network-unchecked"];
+const usualNotes = ["note pod-network-unchecked"];
 
 describe("preflightUpgrade", () => {
   it("finds no problem if the cluster, talosctl and registries are healthy", async () => {
@@ -125,10 +125,7 @@ describe("preflightUpgrade", () => {
 
   it("still reads the PDBs if the pods of the whole cluster may not be listed", async () => {
     const pods = () => Promise.reject(new PortError({ kind: "not-permitted", message: "no" }));
-    assert.deepEqual(await preflight({ inspection: { pods } }), [
-      "note no-rollback",
-      "note not-rehearsed",
-    ]);
+    assert.deepEqual(await preflight({ inspection: { pods } }), ["note not-rehearsed"]);
   });
 
   it("combines cluster and registry findings, blockers first", async () => {

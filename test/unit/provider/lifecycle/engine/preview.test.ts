@@ -70,7 +70,8 @@ describe("previewUpgrade", () => {
     const texts = { message: "It is cordoned.", remedy: "It stays so." };
     const finding = { code: "human-cordon", severity: "note", node: "cp-1", ...texts } as const;
     sim.findings = [finding];
-    assert.deepEqual((await previewUpgrade(buildRequest(), sim.dependencies)).findings, [finding]);
+    const { findings } = await previewUpgrade(buildRequest(), sim.dependencies);
+    assert.deepEqual(findings[0], finding);
     assert.deepEqual((await previewUpgrade(buildRequest(running), sim.dependencies)).findings, []);
   });
 

@@ -33,9 +33,9 @@ describe("describePlan", () => {
   it("matches the golden output: all steps in order", () => {
     const request = { profile: "cluster.yaml", nodes: ["demo-control-plane-1", "demo-worker-2"] };
     assert.deepEqual(linesFor(buildSnapshot(), request, { profile }), [
-      "2 hops, 2 reboots, ~9 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
+      "2 hops, 2 reboots, ~14 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
       "back up etcd before the first change",
-      "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~5 min",
+      "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~10 min",
       "hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~4 min",
       "[demo-control-plane-1 10.5.0.2] Talos 1.12.0 → 1.13.0, reboot, ~2 min",
       "[demo-worker-2 10.5.1.3] Talos 1.12.0 → 1.13.0, reboot, ~2 min",
@@ -56,20 +56,20 @@ describe("describePlan", () => {
     assertLike(
       lines.filter((line) => !line.startsWith("[")),
       [
-        "10 hops, 20 reboots of 5 nodes, ~1 h 10 min: Kubernetes 1.30.4 → 1.36.1, Talos 1.9.5 → 1.13.0",
+        "10 hops, 20 reboots of 5 nodes, ~1 h 40 min: Kubernetes 1.30.4 → 1.36.1, Talos 1.9.5 → 1.13.0",
         "back up etcd …",
         "… control-plane … leader last",
-        "hop 1 of 10: Kubernetes 1.30.4 → 1.31.14 (one minor …), ~5 min",
-        "hop 2 of 10: Kubernetes 1.31.14 → 1.32.13 (one minor …), ~5 min",
+        "hop 1 of 10: Kubernetes 1.30.4 → 1.31.14 (one minor …), ~10 min",
+        "hop 2 of 10: Kubernetes 1.31.14 → 1.32.13 (one minor …), ~10 min",
         "hop 3 of 10: Talos 1.9.5 → 1.10.9 (Talos 1.9 … 1.32), ~10 min",
-        "hop 4 of 10: Kubernetes 1.32.13 → 1.33.13 (one minor …), ~5 min",
+        "hop 4 of 10: Kubernetes 1.32.13 → 1.33.13 (one minor …), ~10 min",
         "hop 5 of 10: Talos 1.10.9 → 1.11.6 (Talos 1.10 … 1.33), ~10 min",
         "note: etcd … 3.5 to 3.6 … no rollback …",
-        "hop 6 of 10: Kubernetes 1.33.13 → 1.34.11 (one minor …), ~5 min",
+        "hop 6 of 10: Kubernetes 1.33.13 → 1.34.11 (one minor …), ~10 min",
         "hop 7 of 10: Talos 1.11.6 → 1.12.11 (Talos 1.11 … 1.34), ~10 min",
-        "hop 8 of 10: Kubernetes 1.34.11 → 1.35.9 (one minor …), ~5 min",
+        "hop 8 of 10: Kubernetes 1.34.11 → 1.35.9 (one minor …), ~10 min",
         "hop 9 of 10: Talos 1.12.11 → 1.13.0 (Talos 1.12 … 1.35), ~10 min",
-        "hop 10 of 10: Kubernetes 1.35.9 → 1.36.1 (the requested version), ~5 min",
+        "hop 10 of 10: Kubernetes 1.35.9 → 1.36.1 (the requested version), ~10 min",
       ],
     );
     assert.equal(lines.length, 14 + 4 * 5);
@@ -143,7 +143,7 @@ describe("describePlan", () => {
       linesFor(buildSnapshot({ workers: 1 }), {}, { durations: measured }).map(
         (line) => /~[^:]*$/.exec(line)?.[0] ?? "",
       ),
-      ["", "", "", "~20 min", "~7 min", "~2 min", "~2 min", "~2 min", "~1 min"],
+      ["", "", "", "~24 min", "~7 min", "~2 min", "~2 min", "~2 min", "~1 min"],
     );
   });
 });

@@ -84,7 +84,7 @@ describe("paceOf", () => {
 
 describe("planDuration", () => {
   it("sums the hops, using measured durations if available", () => {
-    const request = buildRequest();
+    const request = buildRequest({ kubeletDrains: "never" });
     const { plan } = makePlan(snapshot, request);
     const minute = 60_000;
     assert.equal(approximately(planDuration(plan, { snapshot, request })), "~36 min");

@@ -3,7 +3,7 @@ import type { PhaseStart } from "../../../../../provider/model/timeline";
 import { watchPauses } from "../../../../../provider/run/drain/watch-pauses";
 import { simulate } from "../../../../simulation/simulate";
 import type { EmitProgress } from "../../../../../provider/model/progress-event";
-import { allowing } from "../../../../support/request-builder";
+import { allowing, withoutSurge } from "../../../../support/request-builder";
 
 describe("watchPauses", () => {
   it("reports the period in which a workload has no ready replica", async () => {
@@ -11,7 +11,10 @@ describe("watchPauses", () => {
       { namespace: "shop", name: "checkout", replicas: 1, minAvailable: undefined },
       { namespace: "shop", name: "web", replicas: 3, minAvailable: 2 },
     ];
-    const simulation = simulate({ sim: { kubernetesVersion: "1.35.1", workloads } });
+    const simulation = simulate({
+      sim: { kubernetesVersion: "1.35.1", workloads },
+      request: withoutSurge,
+    });
     const { ports, upgrade } = simulation.start();
     const events: (PhaseStart & { readonly at: number })[] = [];
     const emit: EmitProgress = (phase) => {

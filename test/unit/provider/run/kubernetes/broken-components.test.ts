@@ -18,7 +18,11 @@ const gate = "SizeMemoryBackedVolumes";
 function brokenCluster(section: string, controlPlanes: number) {
   const simulation = simulate({
     sim: { controlPlanes, workers: 1 },
-    request: { talosVersion: undefined, allow: allowing("control-plane-downtime") },
+    request: {
+      talosVersion: undefined,
+      allow: allowing("control-plane-downtime"),
+      rollbackOnFailure: false,
+    },
   });
   const { sim } = simulation;
   injectConfiguration(sim, controlPlanesOf(sim), (yaml) =>

@@ -174,7 +174,8 @@ describe("the first pod of a new kube-proxy", () => {
   it("is replaced by a fixed release without its previous revision", async () => {
     const stack = await kubeletStack({ workers: 0 });
     injectDefect(stack.sim, cannotSync);
-    assert.equal((await stack.up({ kubernetesVersion: patch })).code, "ROLLOUT_FAILED");
+    const { code } = await stack.up({ kubernetesVersion: patch, rollbackOnFailure: false });
+    assert.equal(code, "ROLLOUT_FAILED");
     for (const { kind, metadata } of stack.sim.kubernetes.list("ControllerRevision"))
       internalsOf(stack.sim).store.delete(kind, metadata.namespace, metadata.name);
     const fixed = semver.inc(patch, "patch") ?? "";

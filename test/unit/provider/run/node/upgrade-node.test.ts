@@ -12,7 +12,7 @@ import { mutations } from "../../../../simulation/assertions";
 import { cordonedNodes } from "../../../../simulation/node-objects";
 import { buildPodFacts } from "../pods";
 import { backup } from "../steps/perform";
-import { allowing } from "../../../../support/request-builder";
+import { allowing, withoutSurge } from "../../../../support/request-builder";
 
 const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
 
@@ -20,7 +20,7 @@ describe("upgradeNodeAlone", () => {
   it("names a last replica, and waits until it is ready again", async () => {
     const { sim, start, settle } = simulate({
       sim: { workers: 1, kubernetesVersion: "1.35.1", workloads: [solo] },
-      request: { nodes: ["demo-worker-1"] },
+      request: { ...withoutSurge, nodes: ["demo-worker-1"] },
     });
     const engine = start();
     const run = await engine.begin();
@@ -259,7 +259,7 @@ describe("upgradeNode", () => {
 
   it("stops before the reboot if the drain is blocked, and restores the cordon", async () => {
     const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
-    const simulation = simulate({ sim: { ...onlyTalos, workloads: [web] } });
+    const simulation = simulate({ sim: { ...onlyTalos, workloads: [web] }, request: withoutSurge });
     const run = await simulation.start().begin();
     await assert.rejects(upgradeFirst(simulation, run, "upgrade-worker"), /DRAIN_BLOCKED/);
     assert.deepEqual(cordonedNodes(simulation.sim), []);
@@ -272,7 +272,7 @@ describe("upgradeNode", () => {
     const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
     const simulation = simulate({
       sim: { ...onlyTalos, workloads: [web] },
-      request: { allow: allowing("force-drain"), nodes: ["demo-worker-1"] },
+      request: { ...withoutSurge, allow: allowing("force-drain"), nodes: ["demo-worker-1"] },
     });
     const run = await simulation.start().begin();
     await upgradeFirst(simulation, run, "upgrade-worker");

@@ -14,7 +14,7 @@ describe("the deadline of a pod that is no longer ready under a new kubelet", ()
     ["a static pod with a slow probe", { isMirror: true, probeFailureMs: 180_000 }, true, 195],
   ] as const)
     it(`is ${seconds} s for ${title}`, async () => {
-      const request = rollbackOnFailure ? { rollbackOnFailure } : {};
+      const request = { rollbackOnFailure };
       const run = await simulate({ request }).start().begin();
       const [change = assert.fail()] = pendingKubelets(run);
       recordChange(run, change);

@@ -10,6 +10,7 @@ import type { WorkloadOptions, SimulatedCluster } from "../../../../../simulator
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { backup } from "../steps/perform";
 import { stageConfiguration } from "../../../../../simulator/cluster/machine-configuration/stage";
+import { withoutSurge } from "../../../../support/request-builder";
 
 const worker = (number: number) => `demo-worker-${String(number)}`;
 const count = (parallel: number) => ({ kind: "count", count: parallel }) as const;
@@ -105,7 +106,7 @@ describe("rollWorkers", () => {
 
   it("upgrades a node with a workload's last ready replica alone", async () => {
     const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
-    const simulation = simulateWorkers({ workers: 4, workloads: [solo] });
+    const simulation = simulateWorkers({ workers: 4, workloads: [solo], request: withoutSurge });
     const { sim } = simulation;
     const there = sim.nodes.get(worker(4));
     const [pod] = sim.kubernetes.list("Pod", "default");

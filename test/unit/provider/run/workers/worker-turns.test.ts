@@ -220,8 +220,9 @@ describe("checkTurn", () => {
     assert.equal((await check(simulation, [])).kind, "go");
   });
 
-  it("upgrades nodes one at a time if reading volumes is forbidden", async () => {
-    const simulation = simulate({ sim: { workers: 3, workloads: [] } });
+  it("upgrades nodes one at a time with storage: warn if reading volumes is forbidden", async () => {
+    const request = { storage: "warn" } as const;
+    const simulation = simulate({ sim: { workers: 3, workloads: [] }, request });
     const run = await simulation.start().begin();
     const objects = () =>
       Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }));
