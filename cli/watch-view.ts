@@ -17,6 +17,7 @@ import type { Frame, LastFrame } from "./watch";
 import { holderOf } from "../provider/model/holder";
 import { describeUnfinishedRun } from "../provider/state/describe-run";
 import { recordOfHolder, unfinishedRunOn } from "../provider/state/read-lease";
+import { alignColumns } from "../provider/model/table";
 
 interface Size {
   readonly columns: number;
@@ -72,22 +73,23 @@ function nodeRows({ nodes, lease, state }: Frame, { columns, rows }: Size): read
     isHeld(lease) ? lease : { annotations: {} },
   );
   const isOutdated = state === "stale" || state === "dead";
-  const nameWidth = Math.max(0, ...nodes.map(({ name }) => printable(name).length));
-  const versionWidth = Math.max(0, ...nodes.map(({ talos }) => printable(talos ?? "?").length));
-  const linesOf = ({ name, talos, reachable, ready }: NodeStatus): readonly string[] => {
+  const labels = alignColumns(
+    nodes.map(({ name, talos }) => [printable(name), printable(talos ?? "?")]),
+  );
+  const linesOf = ({ name, reachable, ready }: NodeStatus, index: number): readonly string[] => {
     const row = reported.get(name) ?? "";
     const isActive = inProgress.includes(name);
     const condition = reachable ? "Not Ready" : "Unreachable";
     const live = ready === true || (isActive && !isOutdated) ? "" : condition;
     const text = [live, isActive && isOutdated ? `Last reported: ${row}` : row].filter(Boolean);
-    const start = `${printable(name).padEnd(nameWidth)}  ${printable(talos ?? "?").padEnd(versionWidth)}  `;
+    const start = `${labels[index] ?? ""}  `;
     const indent = Math.min(start.length, Math.floor(columns / 2));
     return wrapLine(`${start}${text.join("; ")}`.trimEnd(), columns, indent).map((line) =>
       // A long name gives up its indentation rather than its end.
       line.length > columns ? line.trimStart().padStart(columns) : line,
     );
   };
-  const all = new Map(nodes.map((node) => [node.name, linesOf(node)]));
+  const all = new Map(nodes.map((node, index) => [node.name, linesOf(node, index)]));
   if ([...all.values()].flat().length <= rows) return [...all.values()].flat();
   // The Lease lists the rows that changed last at its end.
   const recent = [...reported.keys()].toReversed();

@@ -3,6 +3,7 @@ import { counted, groupBy, listed, printable } from "../../provider/model/text";
 import { describeHold } from "../../provider/plan/held-nodes";
 import type { CommandResult } from "../command-line/command";
 import type { StackRow } from "./read-all-stacks";
+import { alignColumns } from "../../provider/model/table";
 
 const heading = ["STACK", "TALOS", "KUBERNETES", "PENDING", "WAITING FOR", "LAST RESULT"];
 
@@ -16,25 +17,13 @@ export function describeStacks(rows: readonly StackRow[], columns = Infinity): s
   const nameOf = ({ stack, cluster }: StackRow): string =>
     byStack.get(stack)?.length === 1 ? stack : `${stack} (${cluster ?? ""})`;
   const cells = rows.map((row) => [nameOf(row), ...cellsOf(row)].map((cell) => printable(cell)));
-  const table = formatTable([heading, ...cells]);
+  const table = alignColumns([heading, ...cells]).map((line) => line.trimEnd());
   const lines = table.every(({ length }) => length <= columns) ? table : cells.flatMap(formatBlock);
   const unhealthy = new Set(rows.flatMap(({ stack, outage }) => (outage === null ? [] : stack)));
   const notes = [...new Set(rows.flatMap((row) => notesOf(row, unhealthy)))].map((note) =>
     printable(note),
   );
   return `${[...lines, ...(notes.length === 0 ? [] : ["", ...notes])].join("\n")}\n`;
-}
-
-function formatTable(table: readonly (readonly string[])[]): readonly string[] {
-  const widths = heading.map((_, column) =>
-    table.reduce((widest, cells) => Math.max(widest, cells[column]?.length ?? 0), 0),
-  );
-  return table.map((cells) =>
-    cells
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join("  ")
-      .trimEnd(),
-  );
 }
 
 function formatBlock([name, talos, kubernetes, ...details]: readonly string[]): readonly string[] {

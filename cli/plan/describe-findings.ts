@@ -9,6 +9,7 @@ import { detailsPointer } from "../../provider/lifecycle/engine/log-findings";
 import type { Finding, FindingObject, Severity } from "../../provider/model/plan";
 import { printable } from "../../provider/model/text";
 import type { Paint } from "../command-line/terminal";
+import { alignColumns } from "../../provider/model/table";
 
 /** The lines of a heading and what follows it. Empty if there is nothing to show. */
 export type Section = readonly string[];
@@ -75,16 +76,12 @@ function section(title: string, lines: readonly string[], { paint }: Output): Se
 const maxNameWidth = 56;
 
 function objectRows(objects: readonly FindingObject[]): readonly string[] {
-  const rows = objects.map((object) => ({
-    name: [object.kind ?? [], labelOf(object)].flat().join(" "),
-    node: object.node ?? "",
-    reason: object.reason ?? "",
-  }));
-  const nameWidth = Math.min(maxNameWidth, Math.max(...rows.map(({ name }) => name.length)));
-  const nodeWidth = Math.max(...rows.map(({ node }) => node.length));
-  return rows.map(({ name, node, reason }) =>
-    printable(`  ${name.padEnd(nameWidth)}  ${node.padEnd(nodeWidth)}  ${reason}`).trimEnd(),
-  );
+  const rows = objects.map((object) => [
+    [object.kind ?? [], labelOf(object)].flat().join(" "),
+    object.node ?? "",
+    object.reason ?? "",
+  ]);
+  return alignColumns(rows, maxNameWidth).map((line) => printable(`  ${line}`).trimEnd());
 }
 
 function describeOne(finding: Finding, { paint, screen }: Output): string {

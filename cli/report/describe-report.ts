@@ -25,6 +25,7 @@ import {
   describeLongestWait,
   describeTimeSpent,
 } from "./chart";
+import { alignColumns } from "../../provider/model/table";
 
 /** Shorter waits are not listed. */
 const minWaitMs = 30_000;
@@ -165,13 +166,11 @@ const narrowestBar = 16;
 function drawNodes(report: UpgradeReport, picture: Chart, columns: number): readonly string[] {
   const noteOf = rowNotes(report);
   const rows = picture.rows.filter(({ of }) => of !== "cluster");
-  const widest = (text: (row: Row) => string): number =>
-    rows.reduce((most, row) => Math.max(most, text(row).length), 0);
-  const [names, notes] = [widest(({ name }) => name), widest(noteOf)];
-  const room = columns - names - notes - 6;
-  const drawn = rows.flatMap((row) => {
-    if (room >= narrowestBar)
-      return `  ${row.name.padEnd(names)}  ${noteOf(row).padEnd(notes)}  ${drawRow(row, picture.length, room)}`.trimEnd();
+  const labels = alignColumns(rows.map((row) => [row.name, noteOf(row)]));
+  const drawn = rows.flatMap((row, index) => {
+    const start = `  ${labels[index] ?? ""}  `;
+    const room = columns - start.length;
+    if (room >= narrowestBar) return `${start}${drawRow(row, picture.length, room)}`.trimEnd();
     const bar = drawRow(row, picture.length, Math.max(columns - 4, narrowestBar));
     const label = wrap(`${row.name}: ${noteOf(row)}`, columns - 2).map((line) => `  ${line}`);
     return bar === "" ? label : [...label, `    ${bar}`];

@@ -81,11 +81,6 @@ const objectName = text.regex(
   "is not a valid Kubernetes object name",
 );
 
-const schedule = text.superRefine((value, context) => {
-  const problem = cronProblem(value);
-  if (problem !== undefined) context.addIssue(problem);
-});
-
 const image = text.regex(
   /^[^\s@]+(?<!:latest)@sha256:[0-9a-f]{64}$|^[^\s@]+:(?!latest$)[A-Za-z0-9_][\w.-]{0,127}$/,
   "must have a tag other than latest, or a digest: registry.example.org/pulumi-talos-upgrade:0.10.0",
@@ -106,7 +101,8 @@ const deadline = z
   .max(86_400, "must be 86400 seconds (a day) or less");
 
 const shape = z.strictObject({
-  schedule,
+  // The API server validates it.
+  schedule: text,
   timeZone: text.refine(isTimeZone, "is not a time zone: use one such as Europe/Berlin").optional(),
   image,
   clusterName: clusterName.optional(),
@@ -237,62 +233,4 @@ function isTimeZone(name: string): boolean {
   } catch {
     return false;
   }
-}
-
-interface Field {
-  readonly name: string;
-  readonly min: number;
-  readonly max: number;
-  /** Names for `min` and the numbers after it. */
-  readonly names: readonly string[];
-}
-
-const months = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
-const weekdays = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
-
-// Kubernetes parses schedules with ParseStandard of github.com/robfig/cron v3: Sunday is 0, never 7.
-const fields: readonly Field[] = [
-  { name: "minute", min: 0, max: 59, names: [] },
-  { name: "hour", min: 0, max: 23, names: [] },
-  { name: "day of the month", min: 1, max: 31, names: [] },
-  { name: "month", min: 1, max: 12, names: months },
-  { name: "day of the week", min: 0, max: 6, names: weekdays },
-];
-
-const macros = ["@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly"];
-
-/** Validates a CronJob schedule. Returns undefined if it is valid. */
-export function cronProblem(expression: string): string | undefined {
-  if (macros.includes(expression)) return undefined;
-  const parts = expression.trim().split(/\s+/);
-  if (parts.length !== fields.length) {
-    return 'must be five fields (minute, hour, day of the month, month, day of the week) such as "0 3 * * *", or one such as @daily';
-  }
-  const invalid = fields.find((field, index) => !isField(parts[index] ?? "", field));
-  if (invalid === undefined) return undefined;
-  return `has an invalid ${invalid.name}: use *, */5, or numbers from ${String(invalid.min)} to ${String(invalid.max)} such as ${String(invalid.min)},${String(invalid.max)}`;
-}
-
-function isField(text: string, field: Field): boolean {
-  return text.split(",").every((item) => isItem(item, field));
-}
-
-function isItem(item: string, field: Field): boolean {
-  const [range = "", step, ...more] = item.split("/");
-  if (more.length > 0 || (step !== undefined && !isStep(step))) return false;
-  if (range === "*" || range === "?") return true;
-  const ends = range.split("-");
-  const [first, last = first] = ends.map((end) => numberOf(end, field));
-  if (ends.length > 2 || first === undefined || last === undefined) return false;
-  return first >= field.min && first <= last && last <= field.max;
-}
-
-function isStep(text: string): boolean {
-  return /^\d{1,3}$/.test(text) && Number(text) > 0;
-}
-
-function numberOf(text: string, { names, min }: Field): number | undefined {
-  if (/^\d{1,2}$/.test(text)) return Number(text);
-  const position = names.indexOf(text.toLowerCase());
-  return position === -1 ? undefined : position + min;
 }

@@ -1,7 +1,7 @@
+import { distance } from "fastest-levenshtein";
 import { joinMessages, type Message, msg, redactMessage, sliceMessage } from "../errors/message";
 import { render } from "../errors/render";
 import { UpgradeError } from "../errors/upgrade-error";
-import { editDistance } from "../model/edit-distance";
 import { describeInvisible, invisibleInYaml } from "../model/invisible-characters";
 
 /** One problem with the arguments. */
@@ -84,7 +84,7 @@ export function closestName(text: string, names: readonly string[]): string | un
 function typingDistance(text: string, name: string): number {
   const at = Array.from(text).findIndex((letter, index) => letter !== name[index]);
   const swapped = text.slice(0, at) + text.charAt(at + 1) + text.charAt(at) + text.slice(at + 2);
-  return at >= 0 && swapped === name ? 1 : editDistance(text, name);
+  return at >= 0 && swapped === name ? 1 : distance(text, name);
 }
 
 function maxDistance(text: string, name: string): number {

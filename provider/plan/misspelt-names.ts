@@ -1,5 +1,4 @@
-import { editDistance } from "../model/edit-distance";
-
+import { distance } from "fastest-levenshtein";
 /**
  * The node names that an unknown name is probably a misspelling of. The name of a removed node also resembles the
  * others, so a name with another number, or one that follows the naming scheme of existing nodes, has no match.
@@ -37,5 +36,5 @@ function schemeOf(name: string): string {
 /** One letter is added, missing or wrong, or two are swapped. */
 function isOneTypoApart(left: string, right: string): boolean {
   const sorted = (text: string): string => Array.from(text).sort().join("");
-  return editDistance(left, right) <= (sorted(left) === sorted(right) ? 2 : 1);
+  return distance(left, right) <= (sorted(left) === sorted(right) ? 2 : 1);
 }

@@ -5,6 +5,7 @@ import type {
   KubernetesClientOptions,
   KubernetesWrite,
 } from "./kubernetes-client";
+import { backOff } from "../../ports/back-off";
 
 export interface KubernetesApiOptions extends KubernetesClientOptions {
   readonly clock: Clock;
@@ -43,7 +44,6 @@ export function lazyClient(kubeconfig: string, options: KubernetesApiOptions): L
 
 /** Delays between the attempts of a read, in milliseconds. */
 const retryDelaysMs: readonly number[] = [250, 1_000, 2_000];
-const maxRetryDelayMs = 5_000;
 
 /** Retries transient failures (429, 5xx, connection resets). Throws PortError. `call` describes the request. */
 export async function readWithRetries<T>(
@@ -51,18 +51,15 @@ export async function readWithRetries<T>(
   call: string,
   read: () => Promise<T>,
 ): Promise<T> {
-  for (const wait of retryDelaysMs) {
+  const wait = backOff(clock, retryDelaysMs);
+  for (;;) {
     try {
       return await read();
     } catch (error) {
-      if (!isTransient(error)) throw toPortError(error, call);
-      const retryAfterMs = (readFailure(error).retryAfterSeconds ?? 0) * 1000;
-      await clock.sleep(Math.min(Math.max(wait, retryAfterMs), maxRetryDelayMs));
+      const isRetried = isTransient(error) && (await wait(readFailure(error).retryAfterSeconds));
+      if (!isRetried) throw toPortError(error, call);
     }
   }
-  return read().catch((error: unknown) => {
-    throw toPortError(error, call);
-  });
 }
 
 /** Sends a write once, and returns the response body. Throws PortError. `call` describes the request. */

@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { createHash, randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { chmod, mkdir, open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
@@ -33,9 +34,7 @@ export const systemFiles: Files = {
       // A rename would replace the device itself, as in `--page /dev/null` run by root.
       const target = await stat(path).catch(() => undefined);
       if (target?.isCharacterDevice() || target?.isFIFO()) return writeFile(path, text);
-      // Preserve the file's encoding. An unreadable file is simply replaced.
-      const before = await readRange(path, 0, 3).catch(() => new Uint8Array());
-      await writeAtomically(path, mode, encodeText(text, before));
+      await writeAtomically(path, mode, text);
       await removeAbandonedPartials(path);
     }),
   makeDirectory: (path, mode) =>
@@ -214,45 +213,9 @@ async function removeIfOlder(path: string, time: number): Promise<void> {
   if (mtimeMs < time) await rm(path);
 }
 
-interface Encoding {
-  readonly unit: "utf8" | "utf16le";
-  /** Big-endian. */
-  readonly isBigEndian: boolean;
-  readonly hasBom: boolean;
-}
-
-/** Detects the encoding from the first bytes (YAML 1.2.2, 5.2). Windows tools often write UTF-16 or a BOM. */
-function encodingOf(bytes: Uint8Array): Encoding {
-  const [first = 0, second = 0, third] = bytes;
-  if (first === 0xef && second === 0xbb && third === 0xbf)
-    return { unit: "utf8", isBigEndian: false, hasBom: true };
-  const bom = (first << 8) + second;
-  const hasBom = bom === 0xfffe || bom === 0xfeff;
-  const isWide = hasBom || (bytes.length > 1 && (first === 0) !== (second === 0));
-  const isBigEndian = bom === 0xfeff || (isWide && first === 0);
-  return { unit: isWide ? "utf16le" : "utf8", isBigEndian, hasBom };
-}
-
-/** Decodes and strips the byte order mark. Throws if the bytes are not text. */
+/** Decodes UTF-8, without its byte order mark. Throws if the bytes are anything else. */
 export function decodeText(bytes: Buffer): string {
-  const { unit, isBigEndian } = encodingOf(bytes);
-  try {
-    const ordered = isBigEndian ? Buffer.from(bytes).swap16() : bytes;
-    const text = new TextDecoder(unit === "utf8" ? "utf-8" : "utf-16le", { fatal: true }).decode(
-      ordered,
-    );
-    if (!text.includes("\0")) return text;
-  } catch {
-    // The reason is the same for every text that cannot be decoded.
-  }
-  throw new Error("it is neither UTF-8 nor UTF-16: save it as UTF-8");
-}
-
-/** Encodes the text like the file whose first bytes are `before`. */
-export function encodeText(text: string, before: Uint8Array): string | Buffer {
-  const { unit, isBigEndian, hasBom } = encodingOf(before);
-  const withBom = hasBom ? `\ufeff${text}` : text;
-  if (unit === "utf8") return withBom;
-  const bytes = Buffer.from(withBom, unit);
-  return isBigEndian ? bytes.swap16() : bytes;
+  // UTF-16 without a byte order mark can be valid UTF-8, but is full of zeros.
+  if (!isUtf8(bytes) || bytes.includes(0)) throw new Error("it is not UTF-8: save it as UTF-8");
+  return new TextDecoder().decode(bytes);
 }

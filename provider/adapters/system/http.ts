@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { redact } from "../../errors/redact";
 import { type Clock, PortError, type PortFailure } from "../../ports";
 import { requestThrough } from "./proxies";
+import { backOff } from "../../ports/back-off";
 
 export interface WebRequest {
   readonly method: "GET" | "HEAD" | "POST" | "DELETE";
@@ -26,7 +27,6 @@ const defaultHeaders = {
 const defaultDeadlineMs = 20_000;
 /** Delays between attempts, in milliseconds. */
 const retryDelaysMs: readonly number[] = [300, 1_000];
-const maxRetryDelayMs = 5_000;
 const maxRedirects = 5;
 /** The largest response, a version's list of extensions, is about 50 kB. */
 const maxBytes = 4 * 1024 * 1024;
@@ -36,13 +36,12 @@ const maxBytes = 4 * 1024 * 1024;
  * only one if the host is unreachable. Throws PortError `unreachable`, or `other` for a bad redirect or response.
  */
 export async function sendRequest(request: WebRequest, options: WebOptions): Promise<WebResponse> {
-  for (const wait of retryDelaysMs) {
+  const wait = backOff(options.clock, retryDelaysMs);
+  for (;;) {
     const response = await follow(request, options);
-    if (!isTransient(response)) return response;
-    const retryAfterMs = Number(response.headers["retry-after"] ?? 0) * 1000 || 0;
-    await options.clock.sleep(Math.min(Math.max(wait, retryAfterMs), maxRetryDelayMs));
+    const retryAfterSeconds = Number(response.headers["retry-after"]) || 0;
+    if (!isTransient(response) || !(await wait(retryAfterSeconds))) return response;
   }
-  return follow(request, options);
 }
 
 function isTransient({ status }: WebResponse): boolean {

@@ -1,5 +1,6 @@
 import { type Clock, isPortError } from "../../ports";
 import { wrapMethods } from "../../ports/requests";
+import { backOff } from "../../ports/back-off";
 
 const retryDelaysMs: readonly number[] = [250, 1_000];
 /** A call that took longer to fail has timed out, and each further attempt could take as long. */
@@ -15,8 +16,8 @@ export function retryingReads<Port extends object>(port: Port, clock: Clock): Po
   const down = new Set<unknown>();
   return wrapMethods(port, notReads, (_name, call) => async (...args) => {
     const [node] = args;
-    const delaysMs = down.has(node) ? [] : retryDelaysMs;
-    for (let attempt = 0; ; attempt += 1) {
+    const wait = backOff(clock, down.has(node) ? [] : retryDelaysMs);
+    for (;;) {
       const sentAt = clock.now();
       try {
         const response = await call(...args);
@@ -24,10 +25,10 @@ export function retryingReads<Port extends object>(port: Port, clock: Clock): Po
         return response;
       } catch (error) {
         if (!isPortError(error, "unreachable")) throw error;
-        const delayMs = delaysMs[attempt];
-        if (delayMs === undefined) down.add(node);
-        if (delayMs === undefined || clock.now() - sentAt > maxDroppedMs) throw error;
-        await clock.sleep(delayMs);
+        if (clock.now() - sentAt > maxDroppedMs) throw error;
+        if (await wait()) continue;
+        down.add(node);
+        throw error;
       }
     }
   });

@@ -6,6 +6,7 @@ import { StoreError } from "../ports";
 import { untilAborted, watchContent } from "./watch-content";
 import { sendRequest, failureFacts, RequestError } from "./explain-s3-failure";
 import { addressOf, type Bucket, describeObject } from "./open-bucket";
+import { backOff } from "../../ports/back-off";
 
 /** Delays before each retry. The sequence restarts after 1 MiB of progress. */
 const retryDelaysMs: readonly number[] = [500, 1_000, 2_000, 4_000];
@@ -30,17 +31,15 @@ export async function* readObject(
   { clock, signal }: { readonly clock: Clock; readonly signal?: AbortSignal | undefined },
 ): AsyncGenerator<Uint8Array> {
   const read: ObjectRead = { bucket, name, signal, offset: 0, etag: undefined, size: undefined };
-  let failures = 0;
+  let wait = backOff(clock, retryDelaysMs);
   for (;;) {
     const before = read.offset;
     try {
       yield* restOf(read);
       return;
     } catch (error) {
-      failures = read.offset - before >= progressBytes ? 0 : failures;
-      const pause = retryDelaysMs[failures++];
-      if (!(error instanceof ConnectionLost) || pause === undefined) throw error;
-      await clock.sleep(pause);
+      if (read.offset - before >= progressBytes) wait = backOff(clock, retryDelaysMs);
+      if (!(error instanceof ConnectionLost) || !(await wait())) throw error;
     }
   }
 }

@@ -35,21 +35,15 @@ describe("writing the versions of a stack", () => {
     directory,
   });
 
-  const encodings: Record<string, (text: string) => Buffer> = {
-    "UTF-8": (text) => Buffer.from(text),
-    "UTF-8 with a BOM": (text) => Buffer.from(`\ufeff${text}`),
-    "UTF-16LE": (text) => Buffer.from(`\ufeff${text}`, "utf16le"),
-    "UTF-16BE": (text) => Buffer.from(`\ufeff${text}`, "utf16le").swap16(),
-  };
-  for (const [name, encode] of Object.entries(encodings)) {
-    it(`keeps ${name}, a symbolic link and the file mode`, async () => {
-      put("shared/dev.yaml", encode(before));
+  for (const [name, start] of Object.entries({ "UTF-8": "", "UTF-8 with a BOM": "\ufeff" })) {
+    it(`edits ${name}, and keeps a symbolic link and the file mode`, async () => {
+      put("shared/dev.yaml", start + before);
       fs.chmodSync(at("shared/dev.yaml"), 0o640);
       fs.symlinkSync("shared/dev.yaml", at("Pulumi.dev.yaml"));
       const written = await writeStackVersions(named(before), versions);
       const previous = { talosVersion: "1.13.2", kubernetesVersion: "1.35.2" };
       assert.deepEqual(written, { file: "Pulumi.dev.yaml", versions, previous, changed: true });
-      assert.deepEqual(fs.readFileSync(at("shared/dev.yaml")), encode(after));
+      assert.equal(fs.readFileSync(at("shared/dev.yaml"), "utf8"), after);
       assert.ok(fs.lstatSync(at("Pulumi.dev.yaml")).isSymbolicLink());
       assert.equal(fs.statSync(at("shared/dev.yaml")).mode & 0o777, 0o640);
       assert.deepEqual(fs.readdirSync(at("shared")), ["dev.yaml"]);

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import {
-  cronProblem,
   type EtcdBackupScheduleArgs,
   readScheduleSettings,
 } from "../../../../components/backup-schedule/schedule-settings";
@@ -32,7 +31,7 @@ describe("readScheduleSettings", () => {
   });
 
   for (const [property, wrong] of [
-    ["schedule", { schedule: "hourly" }],
+    ["schedule", { schedule: 3 }],
     ["timeZone", { timeZone: "Mars/Olympus" }],
     ["timeZone", { timeZone: "Local" }],
     ["timeZone", { timeZone: "+02:00" }],
@@ -67,7 +66,7 @@ describe("readScheduleSettings", () => {
   }
 
   it("reports each validation error once, including an invalid name", () => {
-    const wrong = { schedule: "x", image: "x", stores: [{ bucket: "-" }], proof: "all" };
+    const wrong = { schedule: 3, image: "x", stores: [{ bucket: "-" }], proof: "all" };
     assert.deepEqual(propertiesOf(wrong, "Nightly"), [
       "name",
       "schedule",
@@ -105,40 +104,3 @@ function propertiesOf(args: object, name = "nightly"): string[] {
     return list.split(/; (?!the )/).map((invalid) => invalid.split(" ")[0] ?? "");
   }
 }
-
-describe("cronProblem", () => {
-  for (const expression of [
-    "0 3 * * *",
-    "*/15 0-23/2 1,15 jan-MAR mon-fri",
-    "59 23 31 12 6",
-    "0 0 ? * SUN",
-    "@daily",
-    "@hourly",
-  ]) {
-    it(`accepts ${expression}`, () => {
-      assert.equal(cronProblem(expression), undefined);
-    });
-  }
-
-  for (const [expression, problem] of [
-    ["", /five fields/],
-    ["0 3 * *", /five fields/],
-    ["0 0 3 * * *", /five fields/],
-    ["@reboot", /five fields/],
-    ["TZ=UTC 0 3 * * *", /five fields/],
-    ["60 3 * * *", /invalid minute/],
-    ["0 24 * * *", /invalid hour/],
-    ["0 3 0 * *", /invalid day of the month/],
-    ["0 3 * 13 *", /invalid month/],
-    ["0 3 * * 7", /invalid day of the week/],
-    ["*/0 3 * * *", /invalid minute/],
-    ["5-1 3 * * *", /invalid minute/],
-    ["1-2-3 3 * * *", /invalid minute/],
-    ["1/2/3 3 * * *", /invalid minute/],
-    ["1,, 3 * * *", /invalid minute/],
-  ] as const) {
-    it(`rejects "${expression}"`, () => {
-      assert.match(cronProblem(expression) ?? "", problem);
-    });
-  }
-});

@@ -21,10 +21,7 @@ import { orphansAmong } from "../../../../provider/backup/archive/retain-backups
 import type { Cipher } from "../../../../provider/backup/ports";
 import { failureFacts } from "../../../../provider/backup/stores/explain-s3-failure";
 import { readBackupConfig } from "../../../../cli/backup/backup-config";
-import {
-  cronProblem,
-  readScheduleSettings,
-} from "../../../../components/backup-schedule/schedule-settings";
+import { readScheduleSettings } from "../../../../components/backup-schedule/schedule-settings";
 import { scheduleObjects } from "../../../../components/backup-schedule/schedule-objects";
 import { observeForBackup } from "../../../../provider/observe/observe-for-backup";
 import { buildManifest } from "../../../support/manifest-builder";
@@ -189,9 +186,6 @@ const clusterReporting = (osImage: string) => ({
 
 /** Parsers of a scheduled backup: the arguments of its component, and the files of its job. */
 export const scheduleParsers = (): readonly Parser[] => [
-  readsText("cronProblem", ["0 3 * * *", "*/30 1-5 1,15 jan-mar mon-fri", "@daily"], (text) =>
-    cronProblem(text),
-  ),
   readsValue("readScheduleSettings", [minimalArguments, allArguments], (value) =>
     scheduleObjects("nightly", readScheduleSettings("nightly", value)),
   ),

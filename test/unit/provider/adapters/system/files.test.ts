@@ -16,7 +16,6 @@ import { dirname, join } from "node:path";
 import fc from "fast-check";
 import {
   decodeText,
-  encodeText,
   partialFilePath,
   removeAbandonedPartials,
   systemFiles,
@@ -269,40 +268,20 @@ describe("partial files", () => {
   });
 });
 
-const text = "# Köln, 東京\ntalosVersion: 1.13.0\n";
-const wide = (content: string) => Buffer.from(content, "utf16le");
-const stored = {
-  "UTF-8": Buffer.from(text),
-  "UTF-8 with a BOM": Buffer.from(`\ufeff${text}`),
-  "UTF-16 LE": wide(text),
-  "UTF-16 BE": wide(text).swap16(),
-  "UTF-16 LE with a BOM": wide(`\ufeff${text}`),
-  "UTF-16 BE with a BOM": wide(`\ufeff${text}`).swap16(),
-};
+describe("decodeText", () => {
+  const text = "# Köln, 東京\r\ntalosVersion: 1.13.0\r\n";
 
-describe("text encoding", () => {
-  for (const [name, bytes] of Object.entries(stored)) {
-    it(`is detected and preserved: ${name}`, () => {
-      assert.equal(decodeText(bytes), text);
-      assert.deepEqual(Buffer.from(encodeText(text, bytes.subarray(0, 3))), bytes);
+  it("reads UTF-8, with or without a byte order mark", () => {
+    assert.equal(decodeText(Buffer.from(text)), text);
+    assert.equal(decodeText(Buffer.from(`\ufeff${text}`)), text);
+  });
+
+  for (const [name, bytes] of Object.entries({
+    "Latin-1": Buffer.from(text, "latin1"),
+    "UTF-16": Buffer.from(`\ufeff${text}`, "utf16le"),
+    "UTF-16 without a byte order mark": Buffer.from("a: 1", "utf16le"),
+  }))
+    it(`rejects ${name}`, () => {
+      assert.throws(() => decodeText(bytes), /UTF-8/);
     });
-  }
-
-  it("defaults to UTF-8", () => {
-    assert.equal(decodeText(Buffer.alloc(0)), "");
-    assert.equal(decodeText(Buffer.from("a")), "a");
-    assert.equal(encodeText("ab", new Uint8Array()), "ab");
-  });
-
-  it("must be UTF-8 or UTF-16", () => {
-    const others = {
-      "Latin-1": Buffer.from(text, "latin1"),
-      "UTF-32": Buffer.from("fffe00006100000062000000", "hex"),
-      "half a letter": wide(text).subarray(0, 7),
-      "half a letter, swapped": wide(text).swap16().subarray(0, 7),
-      "no text": Buffer.from("ab\0c"),
-    };
-    for (const [name, bytes] of Object.entries(others))
-      assert.throws(() => decodeText(bytes), /neither UTF-8 nor UTF-16: save it as UTF-8/, name);
-  });
 });

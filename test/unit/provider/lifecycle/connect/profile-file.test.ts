@@ -207,20 +207,12 @@ describe("the profile file", () => {
     assert.ok(lstatSync(link).isSymbolicLink());
   });
 
-  it("keeps a Windows encoding", async () => {
-    const withBom = `\ufeff${text.replaceAll("\n", "\r\n")}`;
-    const after = withBom.replace("1.12.0", "1.13.0");
-    const utf16 = (content: string) => Buffer.from(content, "utf16le");
-    for (const [before, expected] of [
-      [utf16(withBom), utf16(after)],
-      [utf16(withBom).swap16(), utf16(after).swap16()],
-      [Buffer.from(withBom), Buffer.from(after)],
-    ] as const) {
-      writeFileSync(profile, before);
-      assert.equal((await readProfileVersions(profile, systemFiles)).talosVersion, "1.12.0");
-      await writeProfileVersions(profile, { talosVersion: "1.13.0" }, disk);
-      assert.deepEqual(readFileSync(profile), expected);
-    }
+  it("may have a byte order mark, and keeps its CRLF line endings", async () => {
+    const windows = text.replaceAll("\n", "\r\n");
+    writeFileSync(profile, `\ufeff${windows}`);
+    assert.equal((await readProfileVersions(profile, systemFiles)).talosVersion, "1.12.0");
+    await writeProfileVersions(profile, { talosVersion: "1.13.0" }, disk);
+    assert.equal(readFileSync(profile, "utf8"), windows.replace("1.12.0", "1.13.0"));
   });
 
   it("must exist and be a file", async () => {

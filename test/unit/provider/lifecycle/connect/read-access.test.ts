@@ -84,7 +84,7 @@ describe("reading credentials", () => {
   const forms: Readonly<Record<string, (text: string) => string>> = {
     base64: (text) => btoa(text),
     "wrapped base64": (text) => btoa(text).replace(/.{1,76}/g, "$&\r\n"),
-    "base64 of UTF-16": (text) => Buffer.from(`\ufeff${text}`, "utf16le").toString("base64"),
+    "base64 with a BOM": (text) => Buffer.from(`\ufeff${text}`).toString("base64"),
     "no-break spaces": (text) => text.replaceAll(" ", "\u00a0"),
     "one context, none selected": (text) => text.replace(/^(?:current-)?context:.*\n/m, ""),
     "a server without a scheme": (text) => text.replace("https://", ""),
