@@ -152,6 +152,7 @@ Why:
   --wxyz … look: … --from, --json, --help, --version
   --from needs a value
   --to is required
+  --from is required
 
 Changed so far: nothing.
 Do next: …

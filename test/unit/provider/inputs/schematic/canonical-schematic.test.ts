@@ -147,12 +147,14 @@ customization:
 });
 
 describe("an invalid schematic", () => {
+  const circular: Record<string, unknown> = {};
+  circular["overlay"] = { options: circular };
   const cases: readonly [string, unknown, RegExp][] = [
-    ["an unknown field", { customisation: {} }, /^customisation .*unknown.* customization\?$/],
+    ["an unknown field", { customisation: {} }, /unknown field customisation.* customization\?$/],
     [
       "a nested unknown field",
       { customization: { systemExtensions: { extensions: [] } } },
-      /^customization\.systemExtensions\.extensions .*unknown/,
+      /^customization\.systemExtensions .*unknown field extensions/,
     ],
     [
       "wrong types",
@@ -196,7 +198,8 @@ describe("an invalid schematic", () => {
     ["a list", [], /^must be a map.* customization$/],
     ["no value at all", undefined, /text or an object/],
     ["a function", () => 1, /text or an object/],
-    ["an anchor", "customization: &a {}\n", /anchor or alias/],
+    ["a circular object", circular, /nested too deeply/],
+    ["an alias", "overlay: &a {}\ncustomization: *a\n", /anchor or alias/],
     ["a tag", "customization: !x {}\n", /tag/],
     ["a control character", "customization: \u0007{}\n", /control character/],
     ["a date among the overlay's options", "overlay: {options: {a: 2001-12-14}}", /must be quoted/],
