@@ -4,12 +4,7 @@ import { join } from "node:path";
 import { format } from "prettier";
 import { allCommands } from "../cli/all-commands";
 import type { Command, Flag } from "../cli/command-line/command";
-import {
-  defaultExitCodes,
-  flagUsage,
-  invocation,
-  usage,
-} from "../cli/command-line/parse-command-line";
+import { defaultExitCodes, flagUsage, invocation, usage } from "../cli/command-line/usage";
 import { argumentGroups } from "./argument-groups";
 import { drawTerminal, wrapLine } from "./demo/draw-terminal";
 import { errorCauses } from "./error-causes";

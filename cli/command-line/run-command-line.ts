@@ -3,6 +3,7 @@ import {
   hasCommands,
   joinMessages,
   mapText,
+  type Message,
   msg,
   redactMessage,
 } from "../../provider/errors/message";
@@ -27,7 +28,8 @@ import type { CommandResult, Command, ParsedArguments } from "./command";
 import { forTerminal } from "./output";
 import { wrapText } from "./wrap";
 import { logProgress, terminalProgress } from "./progress";
-import { invocation, parseCommandLine, type Program } from "./parse-command-line";
+import { parseCommandLine, type Program } from "./parse-command-line";
+import { invocation } from "./usage";
 
 /** Runs the command in `process.argv` and exits with its code. */
 export async function runCommandLine(commands: readonly Command[]): Promise<void> {
@@ -125,60 +127,74 @@ async function dispatch(
     ...program,
     columns: terminal.widths.stdout === undefined ? 80 : terminal.columns,
   });
-  switch (parsed.kind) {
-    case "text":
-      return { exitCode: 0, stdout: parsed.text, stderr: "" };
-    case "no-command":
-      return errorResult(usageError(parsed.validationErrors), terminal);
-    case "command": {
-      const name = parsed.given.texts.get("stack");
-      if (name !== undefined) terminal.target.stack = { name };
-      const { exitCode, stdout, stderr, bytes } = await run(parsed, terminal);
-      if (bytes) return { exitCode, stdout, stderr: redact(stderr), bytes };
-      const { switches } = parsed.given;
-      const isJson = switches.has("json") && stdout !== "";
-      // These formats redact each value. Wrapping or redacting the whole text could remove a closing delimiter.
-      const isEscaped = !isJson && (switches.has("markdown") || switches.has("prometheus"));
-      if (parsed.command.printsScript === true || isEscaped)
-        return { exitCode, stdout, stderr: redact(stderr) };
-      const text = isJson
-        ? `${JSON.stringify(redactJson(stdout))}\n`
-        : wrapText(redact(stdout), terminal.widths.stdout);
-      return { exitCode, stdout: text, stderr: redact(stderr) };
-    }
+  if (parsed.kind === "text") return { exitCode: 0, stdout: parsed.text, stderr: "" };
+  if (parsed.kind === "invalid") {
+    const { command, problem } = parsed;
+    const error = commandLineError([msg`${problem}.`], command);
+    if (command === undefined) return errorResult(error, terminal);
+    const line = { command, given: outputSwitches(args, command) };
+    return formatResult(failureResult(error, line, terminal), line, terminal);
+  }
+  const name = parsed.given.texts.get("stack");
+  if (name !== undefined) terminal.target.stack = { name };
+  return formatResult(await run(parsed, terminal), parsed, terminal);
+}
+
+interface CommandCall {
+  readonly command: Command;
+  readonly given: ParsedArguments;
+}
+
+/** A script that requested JSON or Markdown gets it even for a command line that cannot be parsed. */
+function outputSwitches(args: readonly string[], { flags }: Command): ParsedArguments {
+  const switches = ["json", "markdown"].filter(
+    (name) => name in flags && args.includes(`--${name}`),
+  );
+  return { texts: new Map(), lists: new Map(), switches: new Set(switches), positional: undefined };
+}
+
+function formatResult(
+  { exitCode, stdout, stderr, bytes }: CommandResult,
+  { command, given: { switches } }: CommandCall,
+  terminal: Terminal,
+): CommandResult {
+  if (bytes) return { exitCode, stdout, stderr: redact(stderr), bytes };
+  const isJson = switches.has("json") && stdout !== "";
+  // These formats redact each value. Wrapping or redacting the whole text could remove a closing delimiter.
+  const isEscaped = !isJson && (switches.has("markdown") || switches.has("prometheus"));
+  if (command.printsScript === true || isEscaped)
+    return { exitCode, stdout, stderr: redact(stderr) };
+  const text = isJson
+    ? `${JSON.stringify(redactJson(stdout))}\n`
+    : wrapText(redact(stdout), terminal.widths.stdout);
+  return { exitCode, stdout: text, stderr: redact(stderr) };
+}
+
+async function run(call: CommandCall, terminal: Terminal): Promise<CommandResult> {
+  try {
+    const prepared = await call.command.prepare(call.given, terminal);
+    if (prepared.kind === "invalid") throw usageError(prepared.validationErrors, call.command);
+    return await prepared.run();
+  } catch (error) {
+    return failureResult(error, call, terminal);
   }
 }
 
-async function run(
-  {
-    command,
-    given,
-    validationErrors,
-  }: {
-    readonly command: Command;
-    readonly given: ParsedArguments;
-    readonly validationErrors: readonly ValidationError[];
-  },
+function failureResult(
+  error: unknown,
+  { command, given }: CommandCall,
   terminal: Terminal,
-): Promise<CommandResult> {
-  try {
-    const prepared = await command.prepare(given, terminal);
-    if (prepared.kind === "invalid")
-      throw usageError(mergeErrors(validationErrors, prepared.validationErrors), command);
-    if (validationErrors.length > 0) throw usageError(validationErrors, command);
-    return await prepared.run();
-  } catch (error) {
-    const result = errorResult(error, terminal);
-    if (!given.switches.has("json")) {
-      if (command.failureAsMarkdown === undefined || !given.switches.has("markdown")) return result;
-      // "Changed so far: nothing" is about this command, but would be read as a fact about the upgrade.
-      const message = render(withoutChanges(toUpgradeError(error)), terminal.target.stack);
-      return { ...result, stdout: command.failureAsMarkdown(message, given) };
-    }
-    if (command.failureAsJson === undefined) return result;
-    const json = command.failureAsJson(failureOf(toUpgradeError(error), terminal.target.stack));
-    return { ...result, stdout: `${JSON.stringify(json)}\n` };
+): CommandResult {
+  const result = errorResult(error, terminal);
+  if (!given.switches.has("json")) {
+    if (command.failureAsMarkdown === undefined || !given.switches.has("markdown")) return result;
+    // "Changed so far: nothing" is about this command, but would be read as a fact about the upgrade.
+    const message = render(withoutChanges(toUpgradeError(error)), terminal.target.stack);
+    return { ...result, stdout: command.failureAsMarkdown(message, given) };
   }
+  if (command.failureAsJson === undefined) return result;
+  const json = command.failureAsJson(failureOf(toUpgradeError(error), terminal.target.stack));
+  return { ...result, stdout: `${JSON.stringify(json)}\n` };
 }
 
 function errorResult(error: unknown, { stderr, target }: Terminal): CommandResult {
@@ -198,20 +214,23 @@ function withIndentedValues(error: UpgradeError): UpgradeError {
   return withValues(error, values);
 }
 
-/** A flag with a syntax error looks absent to the command, so the command's own error for it is dropped. */
-function mergeErrors(
-  syntaxErrors: readonly ValidationError[],
-  commandErrors: readonly ValidationError[],
-): readonly ValidationError[] {
-  const named = new Set(syntaxErrors.map(({ property }) => property));
-  return [...syntaxErrors, ...commandErrors.filter(({ property }) => !named.has(property))];
-}
-
-function usageError(validationErrors: readonly ValidationError[], command?: Command): UpgradeError {
+function usageError(validationErrors: readonly ValidationError[], command: Command): UpgradeError {
   if (validationErrors.every(({ isStackSetting }) => isStackSetting))
     return invalidInputsError(validationErrors);
-  const lines = validationErrors.map(({ property, reason }) => msg`  ${property} ${reason}`);
-  const list = joinMessages(lines, "\n");
+  return commandLineError(
+    validationErrors.map(({ property, reason }) => msg`${property} ${reason}`),
+    command,
+  );
+}
+
+function commandLineError(
+  problems: readonly Message[],
+  command: Command | undefined,
+): UpgradeError {
+  const list = joinMessages(
+    problems.map((problem) => msg`  ${problem}`),
+    "\n",
+  );
   const help = [invocation, ...(command === undefined ? [] : [command.name]), "--help"].join(" ");
   return new UpgradeError("COMMAND_LINE_WRONG", { values: { list, help } });
 }

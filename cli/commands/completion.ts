@@ -1,4 +1,5 @@
-import { completionKey, programName } from "../command-line/parse-command-line";
+import { completionKey } from "../command-line/complete";
+import { programName } from "../command-line/usage";
 import type { Command, PreparedCommand } from "../command-line/command";
 
 const shells = ["bash", "zsh"] as const;

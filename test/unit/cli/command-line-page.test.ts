@@ -18,7 +18,7 @@ function wordsOf(line: string): readonly string[] {
 
 const validationErrorsOf = (words: readonly string[]) => {
   const parsed = parseCommandLine(words, program);
-  return parsed.kind === "text" ? [] : parsed.validationErrors;
+  return parsed.kind === "invalid" ? [parsed.problem] : [];
 };
 
 describe("the command-line reference", () => {

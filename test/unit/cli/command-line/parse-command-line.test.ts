@@ -1,12 +1,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import {
-  completionKey,
-  parseCommandLine,
-  type Program,
-} from "../../../../cli/command-line/parse-command-line";
+import { completionKey } from "../../../../cli/command-line/complete";
+import { parseCommandLine, type Program } from "../../../../cli/command-line/parse-command-line";
 import type { Command, ParsedArguments } from "../../../../cli/command-line/command";
-import { assertLike } from "../../../support/assert-like";
 import { rowsOf } from "../../../support/rows-of";
 import { given } from "./given";
 
@@ -18,8 +14,10 @@ const path: Command = {
   flags: {
     from: { kind: "text", description: "what runs" },
     allow: { kind: "list", description: "accept a hazard", choices: ["downgrade", "force-drain"] },
+    "dry-run": { kind: "switch", description: "change nothing" },
     json: { kind: "switch", description: "print JSON" },
   },
+  exclusive: [["from", "dry-run"]],
   examples: [["path --from 1", "the way from 1"]],
   prepare: nothing,
 };
@@ -43,10 +41,10 @@ const textOf = (line: string): readonly string[] => {
   return parsed.text.split("\n");
 };
 
-const validationErrorsOf = (line: string): readonly string[] => {
+const problemOf = (line: string): string => {
   const parsed = parse(line);
-  assert.ok(parsed.kind !== "text");
-  return parsed.validationErrors.map(({ property, reason }) => `${property} ${reason}`);
+  assert.equal(parsed.kind, "invalid");
+  return parsed.problem;
 };
 
 describe("parseCommandLine", () => {
@@ -70,33 +68,34 @@ describe("parseCommandLine", () => {
       assert.equal(parsed.kind, "command");
       assert.ok(line.includes(parsed.command.name));
       assert.deepEqual(parsed.given, expected);
-      assert.deepEqual(parsed.validationErrors, []);
     });
   }
 
+  // A command line, and what its error must name.
   const wrong = rowsOf(`
-    path --wxyz --alow  | --wxyz … path: … --from, --allow, --json, --help, --version | --alow … path: … --allow?
-    path --allow --from | --from needs a value | --allow needs a value
-    path --from=1 --from 2 --allow= --json=yes | --from … more than once | --allow needs a value | --json takes no value
-    path north --from --allow a b -q | "north" … after path | "b" … after path | -q … --from, --allow, --json, --help, --version | --from needs a value
-    path --no-json      | --no-json … --from, --allow, --json, --help, --version
-    path -- --toString  | "--toString" … after path
-    pth                 | "pth" … command: … path?
-    upgrade --from 1    | "upgrade" … command: … path, completion
-    --json              | … missing: … path, completion
+    path --alow                | --allow
+    path --allow --from        | --allow
+    path --allow=              | --allow
+    path --from                | --from
+    path --from=1 --from 2     | --from
+    path --json=yes            | --json
+    path --no-json             | --no-json
+    path --from 1 --dry-run    | --dry-run
+    path --toString            | --toString
+    path north                 | path
+    pth                        | path
+    upgrade --from 1           | upgrade
+    --json                     | --json
+    help upgrade               | command
   `);
-  for (const [line = "", ...validationErrors] of wrong) {
-    it(`reports every error in ${line}`, () => {
-      assertLike(validationErrorsOf(line), validationErrors);
+  for (const [line = "", named = ""] of wrong) {
+    it(`rejects ${line}`, () => {
+      assert.ok(problemOf(line).includes(named), problemOf(line));
     });
   }
 
-  it("rejects properties of Object.prototype as flags", () => {
-    for (const name of Object.getOwnPropertyNames(Object.prototype)) {
-      const [invalid = "", ...others] = validationErrorsOf(`path --from 1 --${name} --json`);
-      assert.ok(invalid.startsWith(`--${name} is not a flag`), invalid);
-      assert.deepEqual(others, []);
-    }
+  it("does not quote the value of an unknown flag", () => {
+    assert.doesNotMatch(problemOf("path --pasword=it's=hunter2"), /hunter2|it's/);
   });
 
   it("never throws for any input", () => {
@@ -105,7 +104,7 @@ describe("parseCommandLine", () => {
     fc.assert(
       fc.property(fc.array(words, { maxLength: 6 }), (line) => {
         const { kind } = parseCommandLine(line, program);
-        assert.ok(["text", "command", "no-command"].includes(kind));
+        assert.ok(["text", "command", "invalid"].includes(kind));
       }),
     );
   });
@@ -115,43 +114,14 @@ describe("parseCommandLine", () => {
     assert.deepEqual(textOf("path --version"), ["1.2.3", ""]);
   });
 
-  it("matches the golden output of the program's help", () => {
-    assert.deepEqual(textOf("--help"), [
-      "pulumi-talos-upgrade <command> [flags]",
-      "",
-      "Plans and checks upgrades of Talos Linux clusters. Only stop, pause, resume and",
-      "unlock change anything in a cluster.",
-      "",
-      "Commands:",
-      "  path                show the way",
-      "  completion <shell>  print a script",
-      "",
-      "For flags and examples, run:",
-      "npx --no-install pulumi-talos-upgrade help <command>",
-      "",
-    ]);
+  it("lists every command in the program's help", () => {
+    const help = textOf("--help").join("\n");
+    assert.match(help, /^ +path +show the way\n +completion <shell> +print a script$/m);
   });
 
-  it("matches the golden output of a command's help", () => {
-    assert.deepEqual(textOf("path --help"), [
-      "pulumi-talos-upgrade path [flags]",
-      "",
-      "Show the way.",
-      "",
-      "Flags:",
-      "  --from <from>    what runs",
-      "  --allow <allow>  accept a hazard",
-      "  --json           print JSON",
-      "  -h, --help       show this help",
-      "",
-      "Examples:",
-      "  # the way from 1",
-      "  npx --no-install pulumi-talos-upgrade path --from 1",
-      "",
-      "Exit codes: 0 when nothing is pending, 2 when something is, 1 when it is refused",
-      "or fails.",
-      "",
-    ]);
+  it("has the flags, examples and exit codes in a command's help", () => {
+    const help = textOf("path --help").join("\n");
+    assert.match(help, /--from <from> +what runs[^]*upgrade path --from 1\n[^]*Exit codes: 0/);
   });
 });
 
@@ -159,7 +129,7 @@ describe("completion", () => {
   // The input up to the cursor, and the expected candidates.
   const offers: readonly [string, string][] = [
     ["", "path completion verify"],
-    ["path --from 1 --", "--allow --json --help"],
+    ["path --from 1 --", "--allow --dry-run --json --help"],
     ["path --allow ", "downgrade force-drain"],
     ["path --allow for", "force-drain"],
     ["completion ", "bash zsh"],

@@ -173,12 +173,10 @@ on 3 control-plane nodes and 2 workers
   });
 
   it("reports all validation errors at once", async () => {
-    const { exitCode, stdout, stderr } = await run(
-      "--from 1.12/1.34.1 --nodes 0 --allow luck,x --no",
-    );
+    const { exitCode, stdout, stderr } = await run("--from 1.12/1.34.1 --nodes 0 --allow luck,x");
     assert.deepEqual([exitCode, stdout], [1, ""]);
     const flags = stderr.split("\n").flatMap((text) => /^ {2}(--\S+)/.exec(text)?.[1] ?? []);
-    assert.deepEqual(flags, ["--no", "--from", "--to", "--nodes", "--allow", "--allow"]);
+    assert.deepEqual(flags, ["--from", "--to", "--nodes", "--allow", "--allow"]);
   });
 
   it("keeps the JSON shape on failure", async () => {

@@ -22,14 +22,12 @@ const run = (...args: readonly string[]) =>
 // The output for a live cluster is tested in plan-on-a-cluster.slow.test.ts.
 describe("plan", () => {
   it("reports all validation errors at once", async () => {
-    const args = ["--talos", "1.13", "--upgrade-type", "all", "--talosconfg", "x", "now"];
+    const args = ["--talos", "1.13", "--upgrade-type", "all"];
     const { exitCode, stdout, stderr } = await run(...args);
     assert.deepEqual({ exitCode, stdout }, { exitCode: 1, stdout: "" });
     assertLike(
       stderr.split("\n").filter((line) => /^ {2}(?!npx)/.test(line)),
       [
-        '  "now" is not expected after plan',
-        "  --talosconfg … plan: … --talosconfig?",
         `  --talos "1.13" … minor … "${bundledPatch("talos", "1.13")}"`,
         '  --upgrade-type must be "k8s", "os" or "both"',
         "  --talosconfig … required … --talosconfig <file> … --stack …",
@@ -61,7 +59,7 @@ describe("plan", () => {
   });
 
   it("prints a comment on failure, with the arguments as text", async () => {
-    for (const args of [["--stack-file", hostile], [hostile]]) {
+    for (const args of [["--stack-file", hostile], [`--${hostile}`]]) {
       const { exitCode, stdout } = await run(...request, ...args, "--markdown");
       assert.equal(exitCode, 1);
       assert.match(stdout, /^### ❌/);

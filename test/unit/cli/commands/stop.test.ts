@@ -13,11 +13,9 @@ const run = (...words: readonly string[]) =>
 
 // What it does to a Lease is tested in test/unit/cli/lease.test.ts and lease-commands.test.ts.
 describe("stop", () => {
-  it("reports all validation errors at once, and requires no versions", async () => {
-    const { exitCode, stdout, stderr } = await run("--talosconfg", "x", "now");
+  it("requires a talosconfig, but no versions", async () => {
+    const { exitCode, stdout, stderr } = await run();
     assert.deepEqual({ exitCode, stdout }, { exitCode: 1, stdout: "" });
-    assert.match(stderr, /"now" is not expected after stop/);
-    assert.match(stderr, /--talosconfg .* stop: .* --talosconfig\?/);
     assert.match(stderr, /--talosconfig is required/);
     assert.doesNotMatch(stderr, /--talos |--kubernetes /);
   });
