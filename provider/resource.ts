@@ -281,8 +281,8 @@ export interface DrainArgs {
    */
   barePods?: pulumi.Input<DrainPolicy>;
   /**
-   * What to do with pods that have emptyDir volumes, whose data is lost: `evict`, `refuse`, or a label selector, as in
-   * `leave`, for the pods to refuse. Default `evict`.
+   * What to do with the data that pods keep on their node. `evict` gives up all of it. `refuse` protects every emptyDir
+   * volume, and a label selector, as in `leave`, those of its pods. Default: only [known data](add-ons.md#local-data) is protected.
    */
   localData?: pulumi.Input<DrainPolicy> | pulumi.Input<string | Labels | LabelSelectorArgs>;
   /**

@@ -154,8 +154,11 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   DRAIN_REFUSED: [
     "The pod has no controller, so nothing would recreate it.",
     [
-      "The pod has an emptyDir volume, and `drain.localData` is `refuse`.",
-      { setting: "drain.localData" },
+      "A pod with [local data](add-ons.md#local-data) has arrived on the node since the preview.",
+      {
+        remedy:
+          'Move the data to a persistent volume, or add "lose-data:<namespace>/<name>" to allow.',
+      },
     ],
   ],
   DRAIN_TIMED_OUT: [

@@ -64,7 +64,7 @@ config:
   #   waitSeconds: 3600     # for storage rebuilds, PDBs that reopen, Jobs and CI runners
   #   interrupt: [CronJob default/report] # running work that is not waited for
   #   barePods: refuse      # pods without a controller: evict or refuse
-  #   localData: evict      # pods with emptyDir volumes: evict or refuse
+  #   localData: refuse     # protect every emptyDir, not only known data; evict gives up all
   #   leave: app=cache      # these pods go down with their node
   #   surge: true           # a Deployment's last replica is replaced before its eviction; or false, or a label selector
   #   taintWaitingNodes: true # evicted pods prefer nodes that are already upgraded

@@ -190,7 +190,7 @@ function protectionsOf<Pod extends PodFacts>(
   const settings = request.drain;
   const outlook = willFinish(addOns, pod) ? "finishing" : "never";
   const isBare = settings.barePods === "refuse" && pod.controller === undefined;
-  const hasData = hasProtectedData(pod, settings);
+  const hasData = hasProtectedData(pod, request);
   const protections: ProtectedPod[] = [];
   if (isBare) protections.push({ kind: "protected", outlook, pod, setting: "drain.barePods" });
   if (hasData) protections.push({ kind: "protected", outlook, pod, setting: "drain.localData" });

@@ -12,6 +12,14 @@ export type VolumeClients = ReadonlyMap<string, ReadonlySet<string>>;
 
 type List = (selection: Omit<ObjectSelection, "apiVersion">) => Promise<readonly Fields[]>;
 
+/** Lists objects of the core API. A missing permission gives an empty list. */
+export function permittedListing(kubernetes: Pick<KubernetesApi, "objects">): List {
+  return async (selection) => {
+    const listing = kubernetes.objects({ apiVersion: "v1", ...selection });
+    return (await unlessPortError(listing, "not-permitted")) ?? [];
+  };
+}
+
 /**
  * Finds the servers and clients among the pods of one node. `volumes`, by claim, saves the requests for them. Throws
  * PortError, but not for a missing permission.
@@ -21,11 +29,7 @@ export async function readVolumeClients(
   pods: readonly PodFacts[],
   volumes?: ReadonlyMap<string, PersistentVolumeFacts>,
 ): Promise<VolumeClients> {
-  const cached = listingOnce(kubernetes);
-  const list: List = async (selection) => {
-    const listing = cached.objects({ apiVersion: "v1", ...selection });
-    return (await unlessPortError(listing, "not-permitted")) ?? [];
-  };
+  const list = permittedListing(listingOnce(kubernetes));
   const mounts = (await Promise.all(pods.map((pod) => readMounts(list, pod, volumes)))).flat();
   const clients = new Map<string, ReadonlySet<string>>();
   if (mounts.length === 0) return clients;
@@ -64,21 +68,24 @@ async function readMounts(
   const hosts = [...volumeHosts];
   for (const name of mountedClaims) {
     const claim = { namespace, name };
-    const host = volumes ? volumes.get(nameOf(claim))?.host : await readHost(list, claim);
+    const host = volumes
+      ? volumes.get(nameOf(claim))?.host
+      : volumeHost(await readVolumeSpec(list, claim));
     if (host !== undefined) hosts.push(host);
   }
   return hosts.map((host) => ({ uid, host }));
 }
 
-async function readHost(
+/** The `spec` of the PersistentVolume that is bound to the claim. */
+export async function readVolumeSpec(
   list: List,
   claimName: Pick<PodFacts, "namespace" | "name">,
-): Promise<string | undefined> {
+): Promise<Fields | undefined> {
   const [claim] = await list({ kind: "PersistentVolumeClaim", ...claimName });
   const volumeName = textIn(fieldsOf(claim?.["spec"])["volumeName"]);
   if (volumeName === undefined) return undefined;
   const [volume] = await list({ kind: "PersistentVolume", name: volumeName });
-  return volumeHost(volume?.["spec"]);
+  return volume && fieldsOf(volume["spec"]);
 }
 
 function selects({ spec }: Fields, { labels }: PodFacts): boolean {

@@ -9,6 +9,10 @@ export const lifetimes = {
     ends: "With the upgrade that installs `<version>`, or its way back",
   },
   cluster: { phrase: "in every upgrade", ends: "When you remove it" },
+  workload: {
+    phrase: "in every upgrade",
+    ends: "When you remove it. The preview warns once the workload is gone",
+  },
   /** The sentence names the version already. */
   running: { phrase: "", ends: "When no node runs `<version>`" },
   installed: { phrase: "", ends: "When no hop installs `<version>`" },
@@ -144,6 +148,12 @@ export const entryKinds = {
     risks: "all pods of that name may go down and stay down",
     lifetime: "way-back",
     afterwards: "The same in a reboot or a change of the image",
+  },
+  "lose-data": {
+    subject: "<namespace>/<name>",
+    permits: (workload) => `give up the local data of ${workload}`,
+    risks: "its pods start without what they had stored on their node",
+    lifetime: "workload",
   },
   "reset-manifest": {
     subject: "<kind>/<namespace>/<name>",

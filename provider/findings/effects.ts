@@ -4,7 +4,7 @@ import { screenColumns } from "./rows";
 
 /** In the order of the table. */
 const effects: Readonly<Record<Effect, { readonly label: string; readonly noun: string }>> = {
-  "loses-data": { label: "Lose emptyDir data", noun: "workload" },
+  "loses-data": { label: "Lose local data", noun: "workload" },
   "down-with-node": { label: "Down until node is back", noun: "workload" },
   "no-room": { label: "No room on other nodes", noun: "workload" },
   down: { label: "Down until restarted", noun: "workload" },

@@ -9,7 +9,6 @@ export type Importance = (typeof importances)[number];
 /** As warnings, these delete data, objects or work, or take an application down for good. */
 const losses: readonly string[] = [
   "application-stopped",
-  "data-in-emptydir",
   "drain-blocked-by-budget",
   "drain-has-many-budgets",
   "drain-has-no-place",

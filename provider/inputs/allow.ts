@@ -32,6 +32,7 @@ const subjectReaders: Readonly<Partial<Record<EntryName, SubjectReader>>> = {
     namespacedName,
     "needs a namespace and a name, as in lose-workload:apps/db",
   ),
+  "lose-data": matching(namespacedName, "needs a namespace and a name, as in lose-data:apps/db"),
   "reset-manifest": matching(
     /^[A-Z]\w*(?:\/[^\s/]+){1,2}$/,
     "needs a kind, any namespace and a name, as in reset-manifest:ConfigMap/kube-system/coredns",

@@ -52,7 +52,7 @@ export function buildRequest(data: Arguments): Omit<Request, Located> {
       timeoutMs: data.drain?.timeoutSeconds ?? defaultDrain.timeoutMs,
       waitMs: data.drain?.waitSeconds ?? defaultDrain.waitMs,
       barePods: data.drain?.barePods ?? defaultDrain.barePods,
-      localData: data.drain?.localData ?? defaultDrain.localData,
+      localData: data.drain?.localData,
       ...(data.drain?.interrupt && { interrupt: data.drain.interrupt }),
       surge: data.drain?.surge === false ? undefined : (data.drain?.surge ?? defaultDrain.surge),
     },

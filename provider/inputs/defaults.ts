@@ -23,14 +23,13 @@ export const defaultLease: LeaseRequest = {
 };
 
 /**
- * An evicted pod without a controller is lost permanently, whereas it would restart after a reboot. emptyDir data is
- * ephemeral by design (Kubernetes, Volumes: emptyDir).
+ * An evicted pod without a controller is lost permanently, whereas it would restart after a reboot.
  */
 export const defaultDrain: DrainRequest = {
   timeoutMs: 5 * minute,
   waitMs: 60 * minute,
   barePods: "refuse",
-  localData: "evict",
+  localData: undefined,
   surge: {},
 };
 

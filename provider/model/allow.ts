@@ -24,6 +24,11 @@ export function lossEntry(workload: string): string {
   return `lose-workload:${workload}`;
 }
 
+/** The entry of `allow` that gives up the local data of the workload `namespace/name`. */
+export function dataLossEntry(workload: string): string {
+  return `lose-data:${workload}`;
+}
+
 /** The entry of `allow` that lets nodes lack this on one Talos version. */
 export function acceptLossEntry(signal: AcceptableLoss, version: Version): string {
   return `accept-loss:${signal}@${version}`;

@@ -60,7 +60,7 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "drain-has-many-budgets": { protects: "PodDisruptionBudgets", ownEntry: "force-drain" },
   "drain-has-no-place": { protects: "PodDisruptionBudgets", ownEntry: "force-drain" },
   "eviction-refused": { protects: "data" },
-  "local-data": { protects: "data" },
+  "local-data": { protects: "data", ownEntry: "lose-data" },
   "pod-cannot-restart": { protects: "data", ownEntry: "lose-workload" },
   "webhook-blocks-upgrade": "overrulable",
 

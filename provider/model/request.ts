@@ -43,8 +43,8 @@ export interface DrainRequest {
   readonly surge: LabelSelector | undefined;
   /** Pods without a controller. */
   readonly barePods: DrainPolicy;
-  /** Pods with emptyDir volumes. A selector refuses the eviction of its pods only. */
-  readonly localData: DrainPolicy | LabelSelector;
+  /** `evict` gives up all local data. Otherwise known data is protected, and so is any emptyDir of the selected pods. */
+  readonly localData: DrainPolicy | LabelSelector | undefined;
 }
 
 /** Timeouts for each kind of step. */

@@ -26,7 +26,7 @@ export function withAllowScope(
   const undone = undoneVersions(moves, last);
   const applies = ({ name, version, isInForce }: AllowEntry): boolean => {
     if (version === undefined) return isInForce;
-    const coversWayBack = entryKinds[name].lifetime === "way-back";
+    const coversWayBack = ["way-back", "workload"].includes(entryKinds[name].lifetime);
     return versions.includes(version) || (coversWayBack && undone.includes(version));
   };
   const allow = request.allow.map((entry) => ({ ...entry, isInForce: applies(entry) }));

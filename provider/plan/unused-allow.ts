@@ -60,7 +60,8 @@ function isUnused(entry: AllowEntry, input: PlannedRequest): boolean {
     return !downgrades.some((each) => coversDowngrade(subject, each));
   }
   if (name === "repair-from") return !hops.some(({ repairs }) => repairs?.includes(subject));
-  if (name === "retry-fallback" || name === "retry-configuration") return false;
+  // Only the preflight checks know whether a workload exists.
+  if (["retry-fallback", "retry-configuration", "lose-data"].includes(name)) return false;
   if (subject !== "") return changes.length === 0;
   return oneTimeHazards.some((hazard) => hazard === name && !mayBeNeeded(hazard, input));
 }

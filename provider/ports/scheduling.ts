@@ -104,6 +104,8 @@ export interface PersistentVolumeFacts {
   readonly driver?: string;
   /** Its server, if it is mounted over NFS, SMB or iSCSI. */
   readonly host?: string;
+  /** Its directory, if it is a hostPath volume. */
+  readonly hostPath?: string;
   /** Present if several nodes can mount it at the same time. */
   readonly isMultiNode?: true;
 }

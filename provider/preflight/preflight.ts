@@ -53,7 +53,7 @@ import {
 } from "./rules/release-coverage";
 import { failClosedWebhooks } from "./rules/webhooks";
 import { announcementsWithoutBackend } from "./rules/load-balancers";
-import { ephemeralData } from "./rules/ephemeral-data";
+import { localData, orphanedConsent } from "./rules/local-data";
 import { drainDuration } from "./rules/drain-duration";
 import { severalJobs, shortWindow } from "./rules/run-limit";
 import { nodesUnderPressure } from "./rules/pressure";
@@ -110,7 +110,8 @@ export const rules: readonly Rule[] = [
   overlappingPdbs,
   failClosedWebhooks,
   refusedPods,
-  ephemeralData,
+  localData,
+  orphanedConsent,
   localVolumes,
   applicationEffects,
   longGracePeriods,

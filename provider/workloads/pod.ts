@@ -12,7 +12,9 @@ export interface PodFacts {
   /** The servers of its network volumes, other than those of claims. Absent if there are none. */
   readonly volumeHosts?: readonly string[];
   /** The emptyDir volumes that its containers mount. Absent if they do not. */
-  readonly emptyDirMounts?: readonly { readonly name: string; readonly path: string }[];
+  readonly emptyDirMounts?: readonly Mount[];
+  /** The directories of its node to which its containers can write. Absent if there are none. */
+  readonly hostPathMounts?: readonly (Mount & { readonly hostPath: string })[];
   readonly createdAt?: number;
   readonly phase: string;
   readonly ready: boolean;
@@ -46,6 +48,14 @@ export interface PodFacts {
   readonly httpProbe?: HttpProbe;
   /** How long its probes must fail until its status shows that. Absent if it has none. */
   readonly probeFailureMs?: number;
+}
+
+export interface Mount {
+  /** The volume's name. */
+  readonly name: string;
+  readonly path: string;
+  /** Where the container mounts other volumes inside this one. Absent if it does not. */
+  readonly nested?: readonly string[];
 }
 
 export interface HttpProbe {
@@ -115,4 +125,9 @@ export function lastStartedAt({ containers }: Pick<PodFacts, "containers">): num
 export function lastRunMsOf({ containers }: PodFacts): number {
   const crashed = containers.filter((container) => container.restartCount > 0);
   return Math.max(0, ...crashed.map(({ lastRunMs = 0 }) => lastRunMs));
+}
+
+/** Whether a path in a container is the directory, or is below it. */
+export function isWithin(path: string, directory: string): boolean {
+  return `${path}/`.startsWith(directory.replace(/\/?$/, "/"));
 }

@@ -36,6 +36,7 @@ import {
 } from "./workloads";
 import { replacementFirst } from "./replacements";
 import { atMostOneApiServerDown } from "./api-servers";
+import { localDataKept } from "./local-data";
 
 /** Every invariant that the checker evaluates. */
 export const invariants: readonly Invariant[] = [
@@ -62,6 +63,7 @@ export const invariants: readonly Invariant[] = [
   oneReplicaStays,
   replacementFirst,
   lastVolumeReplicaStays,
+  localDataKept,
   oneUpgraderAtATime,
   maintenanceWindowsRespected,
   readOnlyRunsChangeNothing,
@@ -90,6 +92,7 @@ const defaults: Required<InvariantOptions> = {
   controlPlaneMayStop: false,
   budgetsMayBreak: false,
   forcedBudgets: [],
+  dataMayGo: [],
   droppedExtensions: [],
   backupMayBeDamaged: false,
   earlierBackupCovers: "nothing",

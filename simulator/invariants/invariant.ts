@@ -17,6 +17,8 @@ export interface InvariantOptions {
   readonly budgetsMayBreak?: boolean;
   /** The same for only these PDBs, as `namespace/name`. Default none. */
   readonly forcedBudgets?: readonly string[];
+  /** The workloads, as `namespace/name`, that may lose the data on their node. Default none. */
+  readonly dataMayGo?: readonly string[] | "all";
   /** The extensions that nodes may lose. Default none. */
   readonly droppedExtensions?: readonly string[];
   /** A corrupted snapshot counts as the backup. Default false. */

@@ -150,7 +150,7 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
       interrupt: undefined,
       surge: drain.surge !== undefined,
       barePods: drain.barePods,
-      localData: drain.localData === "evict" ? "evict" : "refuse",
+      localData: typeof drain.localData === "object" ? "refuse" : drain.localData,
     } satisfies OneForEach<Request["drain"]>,
   }),
   nodePauseMs: ({ nodePauseMs }) => ({ drain: { pauseSeconds: seconds(nodePauseMs) } }),

@@ -182,7 +182,9 @@ function copyWorkload(
     copies.flatMap(({ volumeNodes }) => volumeNodes ?? [undefined]),
   );
   const hasLocalData = (pod: PlacedPodFacts): boolean =>
-    request.drain.localData === "evict" ? pod.hasLocalData : hasProtectedData(pod, request.drain);
+    (request.drain.localData ?? "evict") === "evict"
+      ? pod.hasLocalData
+      : hasProtectedData(pod, request);
   const workload: CopiedWorkload = {
     kind,
     namespace,

@@ -208,6 +208,7 @@ export function persistentVolumeFacts({
     ...(terms && nodes === undefined && { nodeAffinity: terms }),
     ...(spec?.csi && { driver: spec.csi.driver }),
     ...(host !== undefined && { host }),
+    ...(spec?.hostPath && { hostPath: spec.hostPath.path }),
     ...(spec?.accessModes?.some((mode) => mode.endsWith("Many")) && { isMultiNode: true }),
   };
 }

@@ -9,12 +9,14 @@ import type {
 import { claimsOf } from "../../model/kubernetes-objects";
 import { cordonTaint, tolerates } from "../../ports/scheduling";
 import { beforeDetachment } from "./detached-pods";
-import type {
-  ContainerState,
-  ContainerStatus,
-  Controller,
-  HttpProbe,
-  PodFacts,
+import {
+  type ContainerState,
+  type ContainerStatus,
+  type Controller,
+  type HttpProbe,
+  type Mount,
+  type PodFacts,
+  isWithin,
 } from "../../workloads/pod";
 import { volumeHost } from "../../model/volume-hosts";
 
@@ -54,6 +56,7 @@ export function podFacts(pod: V1Pod): PodFacts {
       mountedClaims: unlessEmpty(claims),
       volumeHosts: unlessEmpty(volumes.flatMap((volume) => volumeHost(volume) ?? [])),
       emptyDirMounts: unlessEmpty(emptyDirMounts(pod)),
+      hostPathMounts: unlessEmpty(hostPathMounts(pod)),
       replicaSetUid: replicaSetUid(pod),
       createdAt: timeOf(metadata?.creationTimestamp),
       readyChangedAt: timeOf(ready?.lastTransitionTime),
@@ -73,12 +76,30 @@ function unlessEmpty<Item>(list: readonly Item[]): readonly Item[] | undefined {
   return list.length === 0 ? undefined : list;
 }
 
-function emptyDirMounts({ spec }: V1Pod): NonNullable<PodFacts["emptyDirMounts"]> {
-  const volumes = (spec?.volumes ?? []).filter(({ emptyDir }) => emptyDir !== undefined);
-  return (spec?.containers ?? [])
-    .flatMap(({ volumeMounts }) => volumeMounts ?? [])
-    .filter((mount) => volumes.some(({ name }) => name === mount.name))
-    .map(({ name, mountPath }) => ({ name, path: mountPath }));
+function emptyDirMounts(pod: V1Pod): readonly Mount[] {
+  const volumes = (pod.spec?.volumes ?? []).filter(({ emptyDir }) => emptyDir !== undefined);
+  return volumes.flatMap(({ name }) => writableMounts(pod, name));
+}
+
+function hostPathMounts(pod: V1Pod): NonNullable<PodFacts["hostPathMounts"]> {
+  return (pod.spec?.volumes ?? []).flatMap(({ name, hostPath }) => {
+    if (hostPath === undefined || /Socket|Device/.test(hostPath.type ?? "")) return [];
+    return writableMounts(pod, name).map((mount) => ({ ...mount, hostPath: hostPath.path }));
+  });
+}
+
+function writableMounts({ spec }: V1Pod, name: string): readonly Mount[] {
+  const sidecars = spec?.initContainers?.filter(({ restartPolicy }) => restartPolicy === "Always");
+  return [...(spec?.containers ?? []), ...(sidecars ?? [])].flatMap(({ volumeMounts = [] }) =>
+    volumeMounts
+      .filter((mount) => mount.name === name && mount.readOnly !== true)
+      .map(({ mountPath: path }) => {
+        const nested = volumeMounts
+          .map(({ mountPath }) => mountPath)
+          .filter((other) => other !== path && isWithin(other, path));
+        return { name, path, ...(nested.length > 0 && { nested }) };
+      }),
+  );
 }
 
 function replicaSetUid({ metadata }: V1Pod): string | undefined {

@@ -24,6 +24,8 @@ export interface Scheduler {
   readonly unschedulablePods: (pods: readonly PlacedPodFacts[]) => readonly UnschedulablePod[];
   /** The same, without the pods for which an autoscaler would add a node. */
   readonly strandedPods: (pods: readonly PlacedPodFacts[]) => readonly PlacedPodFacts[];
+  /** Whether the pod's replacement may start on another node. A node that is full now may have room by then. */
+  readonly mayMove: (pod: PlacedPodFacts) => boolean;
   /** Returns a function that places additional pods, one call after another, while the node's pods keep running. */
   readonly startSurge: (node: string) => ScheduleSurge;
 }
@@ -60,6 +62,7 @@ export function createScheduler(input: SchedulerInput): Scheduler {
         .filter(passesAll(drain.rules(pod)))
         .map(({ node }) => node);
     },
+    mayMove: (pod) => scheduleInTurn(cluster, [pod]).every(({ cause }) => cause === "resources"),
     startSurge: (node) => startSurge(cluster, node),
     unschedulablePods: (pods) => scheduleInTurn(cluster, pods),
     strandedPods: (pods) =>

@@ -153,10 +153,13 @@ export const runErrors = {
         : msg`${remedy} Then ${again}`,
   },
   DRAIN_REFUSED: {
-    title: "The drain settings do not allow evicting a pod.",
+    title: "A pod or its data would be lost.",
     why: ({ node = "", pod = "", reason = "" }) => `${pod} on ${node}: ${reason}.`,
-    next: ({ setting = "drain.barePods" }) =>
-      msg`Move the pod. To evict all such pods from now on, and lose their local data: ${configSetCommand(setting, "evict")}. Then ${again}`,
+    next: ({
+      remedy = optionalMessage(
+        msg`Move the pod. To evict and lose all pods without a controller from now on: ${configSetCommand("drain.barePods", "evict")}.`,
+      ),
+    }) => msg`${remedy} Then ${again}`,
   },
   DRAIN_BLOCKED: {
     title: "A PodDisruptionBudget blocks the drain of a node.",

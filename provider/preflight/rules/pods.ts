@@ -6,7 +6,7 @@ import {
   findPrimaryRule,
   willFinish,
 } from "../../add-ons/match";
-import { obstaclesOfKind, type ProtectedPod } from "../../disruption/assess-node";
+import { obstaclesOfKind } from "../../disruption/assess-node";
 import { findRunningWork, type RunningWork } from "../../disruption/running-work";
 import { providedBy } from "../../disruption/shared-services";
 import { configSetCommand } from "../../errors/commands";
@@ -33,7 +33,7 @@ import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
 import { leavesByMigrating } from "../../disruption/migrations";
 
-/** Pods that the drain settings forbid to evict. Those that run to completion are waited for. */
+/** Pods that the drain settings forbid to evict. Those that run to completion are waited for. `localData` refuses for data. */
 export function refusedPods(facts: Facts): readonly Finding[] {
   return assessNodes(facts).flatMap((assessment) => {
     const byCause = groupBy(obstaclesOfKind(assessment, "protected"), ({ outlook, setting }) =>
@@ -48,7 +48,7 @@ export function refusedPods(facts: Facts): readonly Finding[] {
   });
 }
 
-const refusals: Record<"finishing" | ProtectedPod["setting"], (pods: string) => Finding> = {
+const refusals: Record<"finishing" | "drain.barePods", (pods: string) => Finding> = {
   finishing: (pods) => ({
     code: "pod-awaited",
     severity: "note",
@@ -61,13 +61,6 @@ const refusals: Record<"finishing" | ProtectedPod["setting"], (pods: string) => 
     message: `The drain would evict pods that no controller recreates: ${pods}.`,
     summary: "The drain would evict pods that no controller recreates.",
     remedy: msg`Give these pods a controller. To evict and lose all such pods, now and in later upgrades: ${configSetCommand("drain.barePods", "evict")}.`,
-  }),
-  "drain.localData": (pods) => ({
-    code: "local-data",
-    severity: "blocker",
-    message: `The drain would delete the data in emptyDir volumes of ${pods}.`,
-    summary: "The drain would delete data in emptyDir volumes, which drain.localData forbids.",
-    remedy: msg`Move the data to a persistent volume. To lose the emptyDir data of all evicted pods, now and in later upgrades: ${configSetCommand("drain.localData", "evict")}.`,
   }),
 };
 

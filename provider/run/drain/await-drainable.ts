@@ -129,7 +129,12 @@ function delayFor(
   const { waitMs } = request.drain;
   if (obstacle.kind === "protected" && obstacle.outlook === "finishing") {
     const reason = `pod ${nameOf(obstacle.pod)} has not finished`;
-    return { node, reason, limitMs: waitMs, error: refusedError(node, obstacle, waitMs) };
+    return {
+      node,
+      reason,
+      limitMs: waitMs,
+      error: refusedError(node, obstacle, { request, waitedMs: waitMs }),
+    };
   }
   if (obstacle.kind !== "pdb") return undefined;
   const limit = pdbLimit(run, obstacle, phase);

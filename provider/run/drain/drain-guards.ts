@@ -62,7 +62,7 @@ async function drainRefusal(
   const view = { request: settingsOf(drain), nodes, isFailing: drain.isFailing };
   let assessment = await assessLive(kubernetes, { node, pods }, view);
   const refused = obstaclesOfKind(assessment, "protected").find((pod) => pod.outlook === "never");
-  if (refused !== undefined) return refusedError(node, refused);
+  if (refused !== undefined) return refusedError(node, refused, { request: drain });
   if (allows(drain, "force-drain")) return undefined;
   const [overlap] = unforcedObstacles(assessment, "overlapping-pdbs", drain);
   if (overlap !== undefined) return overlapError(node, overlap, drain);

@@ -14,13 +14,14 @@ import { describeDuration, listed, nameOf } from "../../model/text";
 import type { KubernetesNodeFacts, PdbFacts } from "../../ports";
 import { canBeBlockedBy } from "../../ports/inspection";
 import type { PodFacts } from "../../workloads/pod";
-import { type AllowFields, commandToAllow, forceEntry } from "../../model/allow";
+import { type AllowFields, commandToAllow, forceEntry, offerToAllow } from "../../model/allow";
+import { consentFor } from "../../disruption/local-data";
 
 /** DRAIN_REFUSED. `waitedMs` is for a pod that was given time to finish. */
 export function refusedError(
   node: string,
   { pod, setting }: ProtectedPod,
-  waitedMs?: number,
+  { request, waitedMs }: { readonly request: AllowFields; readonly waitedMs?: number },
 ): UpgradeError {
   const loss =
     setting === "drain.barePods"
@@ -30,7 +31,10 @@ export function refusedError(
     waitedMs === undefined
       ? loss
       : `it did not finish within ${describeDuration(waitedMs)}, and ${loss}`;
-  return new UpgradeError("DRAIN_REFUSED", { values: { node, pod: nameOf(pod), reason, setting } });
+  const values = { node, pod: nameOf(pod), reason };
+  if (setting === "drain.barePods") return new UpgradeError("DRAIN_REFUSED", { values });
+  const remedy = msg`drain.localData protects it. ${offerToAllow(request, [consentFor(pod)])}.`;
+  return new UpgradeError("DRAIN_REFUSED", { values: { ...values, remedy } });
 }
 
 export function overlapError(

@@ -31,6 +31,8 @@ import { awaitDetached } from "../workloads/protect-storage";
 import { storeBeforeEviction } from "../workloads/stored-baselines";
 import { readUndrainedPods } from "../workloads/terminated-pods";
 import type { NodeTurn } from "./node-turn";
+import { requireDataConsent, noteAcceptedLosses } from "../drain/local-data";
+import { isPatch } from "../../model/changes/parts";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
 export function checkDrainAllowed(run: RunState, node: string): Promise<void> {
@@ -55,6 +57,8 @@ export async function drainUnlessSingle(turn: NodeTurn): Promise<ReplacedPods> {
   const { run } = turn;
   const node = turn.node.name;
   const { ports } = run;
+  // A pod may have arrived since the check before the cordon.
+  noteAcceptedLosses(run, await requireDataConsent(run, { node, reboots: !isPatch(turn.change) }));
   const request = (): Promise<boolean> => hasSingleNode(ports.kubernetes);
   if (await withRetry(ports, { node, what: "the nodes to be listed", request })) {
     ports.reporter.info(`${node}: is the only node, so its pods shut down with it`, "progress");

@@ -59,6 +59,7 @@ import {
 } from "./return-to-service";
 import { explainFailure, requireNotReverted } from "./reverted";
 import { awaitNodeReady } from "./verify-node";
+import { requireDataConsent } from "../drain/local-data";
 
 /**
  * Upgrades one node, after naming the workloads whose last ready replica runs on it.
@@ -236,6 +237,7 @@ async function check(turn: NodeTurn): Promise<void> {
   if (isInPlace(change)) return;
   await recordBaseline(run, [node.name], { withReplicas: true, isRetry: true, reads });
   await checkDrainAllowed(run, node.name);
+  await requireDataConsent(run, { node: node.name, reboots: !isPatch(change) });
   if (isPatch(change)) return;
   await keepPreviousConfiguration(turn);
   await recordNodeBaseline(run, node);

@@ -23,7 +23,7 @@ import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
 import { expectedStartMs } from "../workloads/start-times";
 import { isPulling, maxBackoffMs } from "./lasting-faults";
-import { type Placement, setTaints, steerPodsAway, whyProtected } from "./move-pods";
+import { type Placement, setTaints, steerPodsAway } from "./move-pods";
 import { isOnItsWay, isTestedByRevert, type PodFault, usualStartMs } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
 
@@ -44,7 +44,7 @@ export interface CounterTest extends Placement {
 
 /** For a pod that cannot be tried elsewhere. Unchanged nodes may run the same template. */
 export function compareSiblings(run: KnownFacts, test: CounterTest): TestResult {
-  const { fault, siblings, steadyMs, targets } = test;
+  const { fault, siblings, steadyMs, targets, protection } = test;
   const unchanged = unchangedNodes(run);
   const now = clusterNow(run);
   const controls = siblings.filter((pod) => isActive(pod) && unchanged.includes(pod.node));
@@ -60,14 +60,13 @@ export function compareSiblings(run: KnownFacts, test: CounterTest): TestResult 
     (pod) => (lastStartedAt(pod) ?? 0) >= failedAt && workingMs(run, pod) >= steadyMs,
   );
   if (witness !== undefined) return works(run, witness);
-  const protection = whyProtected(run.request, fault.pod);
   if (protection !== undefined && targets.length > 0 && !isTestedByRevert(run, fault))
     return { outcome: "untested", detail: protection };
   return { outcome: "needs-rollback", detail: "no unchanged node can start such a pod" };
 }
 
-export function canMove(run: Pick<RunState, "request">, { fault, targets }: CounterTest): boolean {
-  return targets.length > 0 && whyProtected(run.request, fault.pod) === undefined;
+export function canMove({ targets, protection }: Placement): boolean {
+  return targets.length > 0 && protection === undefined;
 }
 
 /**

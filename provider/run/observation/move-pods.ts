@@ -1,9 +1,8 @@
 import { knownAddOns } from "../../add-ons/catalogue";
 import { findPodRule, willFinish } from "../../add-ons/match";
-import { hasProtectedData } from "../../disruption/local-data";
+import { hasProtectedData, describeLosses } from "../../disruption/local-data";
 import { isSelected } from "../../model/kubernetes-objects";
 import { waitingTaint } from "../../model/node";
-import type { Request } from "../../model/request";
 import { listed, nameOf } from "../../model/text";
 import { unlessPortError } from "../../ports";
 import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
@@ -14,6 +13,7 @@ import { evictFailingPod } from "../drain/evict-failing";
 import { removeTaints } from "../cordon/taints";
 import type { RunState } from "../job/run-state";
 import { changingNodes, unchangedNodes } from "../hop/changed-nodes";
+import { readUnacceptedLosses } from "../drain/local-data";
 
 const intervalMs = 2_000;
 
@@ -24,6 +24,8 @@ export interface Placement {
   readonly exposed: readonly string[];
   /** The unchanged nodes that could take the pod. */
   readonly targets: readonly string[];
+  /** Why the pod may not be evicted for a test, as a clause. */
+  readonly protection: string | undefined;
 }
 
 /** @throws UpgradeError CLUSTER_CALL_FAILED. */
@@ -49,17 +51,24 @@ export async function readPlacement(
       (node) => hosts.has(node) || schedulable.has(node),
     ),
     targets: unchangedNodes(run).filter((node) => schedulable.has(node)),
+    protection: await withRetry(run.ports, {
+      node: pod.node,
+      what: "the volumes of its pods to be read",
+      request: () => whyProtected(run, pod),
+    }),
   };
 }
 
-/** Why a drain would not evict the pod right away, as a clause. */
-export function whyProtected(request: Request, pod: PodFacts): string | undefined {
+/** Why a drain would not evict the pod right away, as a clause. Throws PortError. */
+async function whyProtected(run: RunState, pod: PodFacts): Promise<string | undefined> {
+  const { request } = run;
   const addOns = knownAddOns(request);
-  if (hasProtectedData(pod, request.drain)) return "drain.localData protects the pod's data";
+  if (hasProtectedData(pod, request)) return "drain.localData protects the pod's data";
   if (isSelected(request.unevictedPods, pod.labels)) return "drain.leave selects the pod";
   if (willFinish(addOns, pod)) return "the pod has not finished its work";
   if (findPodRule(addOns, pod)?.leavesOnEviction) return "only its operator can move the pod";
-  return undefined;
+  const losses = (await readUnacceptedLosses(run, [pod])).get(pod);
+  return losses && `the pod would lose ${describeLosses(losses)}`;
 }
 
 /** Otherwise the scheduler would prefer the changed nodes, which are emptier and have no taint. */
@@ -76,12 +85,13 @@ export async function steerPodsAway(run: RunState, nodes: readonly string[]): Pr
 
 /** Evicts the pods, so that their replacements start on unchanged nodes. Whatever fails here only leaves a pod down. */
 export async function moveFailingPods(run: RunState, pods: readonly PodFacts[]): Promise<void> {
-  const movable = pods.filter((pod) => whyProtected(run.request, pod) === undefined);
+  const isHandled = async (pod: PodFacts): Promise<boolean> =>
+    (await whyProtected(run, pod)) !== undefined ||
+    (await evictFailingPod(run.ports, pod)).kind === "gone";
   const poll = async (): Promise<PollResult<undefined>> => {
     const remaining: string[] = [];
-    for (const pod of movable)
-      if ((await unlessPortError(evictFailingPod(run.ports, pod)))?.kind !== "gone")
-        remaining.push(nameOf(pod));
+    for (const pod of pods)
+      if ((await unlessPortError(isHandled(pod))) !== true) remaining.push(nameOf(pod));
     if (remaining.length === 0) return { kind: "passed", value: undefined };
     return { kind: "waiting", reason: `${listed(remaining)} remaining` };
   };

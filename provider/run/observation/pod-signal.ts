@@ -132,7 +132,7 @@ function faultFacts(run: KnownFacts, suspect: Suspect): FaultFacts {
     isConfirmed: known !== undefined && isConfirmed(known),
     pointsAtCluster:
       isComponent || failsUnderOldKubelet || run.regressions.ofCluster.has(regression.subject),
-    canMove: canMove(run, test),
+    canMove: canMove(test),
     hasWaited: notBefore.has(regression.subject),
     isTestedByRevert: isTestedByRevert(run, fault),
   };
@@ -421,7 +421,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   // The cause may have ended during the rollback.
   if (suspect !== undefined && (await worksAgain(run, suspect, steadyMs)))
     return report({ withChange: "works" }, `pod ${pod.name} now works with the change`);
-  if (witness === undefined && canMove(run, test)) result = await tryOnUnchangedNode(run, test);
+  if (witness === undefined && canMove(test)) result = await tryOnUnchangedNode(run, test);
   if (result.outcome === "untested" && (await listTemplate(run, subject)).length === 0)
     result = { outcome: "recovers-late", detail: "its pod template was replaced during the test" };
   const followsRevert = result.outcome === "works" && suspect === undefined;

@@ -29,6 +29,7 @@ import { describePrevious } from "../../model/changes/part-traits";
 import { findEtcdObstacle } from "../etcd/minor-rollback";
 import { readPreviousConfiguration } from "../node/resumed-turn";
 import { allows } from "../../model/allow";
+import { announceLosses } from "../drain/local-data";
 
 /** One node's rollback: a reboot without an installer, through the phases of an upgrade. */
 export interface NodeRollback {
@@ -214,6 +215,7 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   turn.cordon = { wasCordoned: true };
   turn.cordon = { wasCordoned: await cordon(run.ports, node.name) };
   await reattachPods(run.ports, node.name);
+  await announceLosses(run, node.name);
   if (isDrained) turn.replaced = await drainUnlessSingle(turn);
   await awaitNodeConditions(turn, "drained");
   if (isDrained) await warnOfRemainingWork(run, node.name);

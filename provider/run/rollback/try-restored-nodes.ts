@@ -54,7 +54,6 @@ async function tryPod(
 ): Promise<TestResult | undefined> {
   const placement = await readPlacement(run, pod, new Set());
   const test = { ...placement, fault: { pod, symptom: "unsteady" as const }, steadyMs };
-  if (!canMove(run, test) || !test.targets.some((node) => restored.includes(node)))
-    return undefined;
+  if (!canMove(test) || !test.targets.some((node) => restored.includes(node))) return undefined;
   return tryOnRestoredNode(run, test, restored);
 }

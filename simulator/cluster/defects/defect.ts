@@ -8,6 +8,12 @@ export type Defect =
   | { readonly kind: "bare-pod"; readonly node: string }
   /** A pod on the node whose PersistentVolume is reachable only from that node. */
   | { readonly kind: "local-volume"; readonly node: string }
+  /** A pod on the node that keeps its only copy of some data in this kind of volume, and can run anywhere. */
+  | {
+      readonly kind: "data-on-node";
+      readonly node: string;
+      readonly volume: "emptyDir" | "hostPath";
+    }
   /** A pod on the node with this termination grace period. */
   | { readonly kind: "long-grace-period"; readonly node: string; readonly seconds: number }
   /** One workload fills every schedulable node, so none of its pods can be rescheduled. */

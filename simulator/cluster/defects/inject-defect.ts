@@ -31,6 +31,7 @@ import {
   injectPinnedPod,
   injectPlugin,
   injectOverlappingPdbs,
+  injectDataOnNode,
 } from "./workload-defects";
 import { trackEndpoints } from "../kubernetes/kube-proxy";
 
@@ -44,6 +45,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "two-budgets": injectOverlappingPdbs,
   "bare-pod": injectBarePod,
   "local-volume": injectLocalVolume,
+  "data-on-node": injectDataOnNode,
   "long-grace-period": injectLongGracePeriod,
   "no-room-elsewhere": injectFullNodes,
   "pinned-to-node": injectPinnedPod,

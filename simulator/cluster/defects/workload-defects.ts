@@ -85,6 +85,23 @@ export function injectLocalVolume(
   return inReverse(clears);
 }
 
+export function injectDataOnNode(
+  sim: SimulatedCluster,
+  { node, volume }: DefectOf<"data-on-node">,
+): ClearDefect {
+  const source = volume === "emptyDir" ? {} : { path: "/var/mnt/dashboards" };
+  return deployOn(
+    sim,
+    node,
+    deployment({
+      name: `dashboards-${node}`,
+      podLabels: { "app.kubernetes.io/name": "grafana" },
+      pod: { volumes: [{ name: "storage", [volume]: source }] },
+      volumeMounts: [{ name: "storage", mountPath: "/var/lib/grafana" }],
+    }),
+  );
+}
+
 export function injectLongGracePeriod(
   sim: SimulatedCluster,
   { node, seconds }: DefectOf<"long-grace-period">,
@@ -163,6 +180,8 @@ export function networkProbe(): KubernetesObject {
 }
 
 interface WorkloadShape {
+  readonly podLabels?: Readonly<Record<string, string>>;
+  readonly volumeMounts?: readonly object[];
   readonly name: string;
   readonly replicas?: number;
   readonly image?: string;
@@ -173,7 +192,7 @@ interface WorkloadShape {
 
 /** A Deployment in namespace `default`, with one replica by default. */
 export function deployment(shape: WorkloadShape): KubernetesObject {
-  const { name, replicas = 1, image = pause, requests, pod } = shape;
+  const { name, replicas = 1, image = pause, requests, pod, podLabels, volumeMounts } = shape;
   const labels = { app: name };
   return {
     apiVersion: "apps/v1",
@@ -183,11 +202,16 @@ export function deployment(shape: WorkloadShape): KubernetesObject {
       replicas,
       selector: { matchLabels: { ...labels } },
       template: {
-        metadata: { labels: { ...labels } },
+        metadata: { labels: { ...labels, ...podLabels } },
         spec: {
           ...pod,
           containers: [
-            { name, image, ...(requests === undefined ? {} : { resources: { requests } }) },
+            {
+              name,
+              image,
+              ...(requests === undefined ? {} : { resources: { requests } }),
+              ...(volumeMounts && { volumeMounts }),
+            },
           ],
         },
       },

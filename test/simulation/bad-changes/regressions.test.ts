@@ -315,33 +315,6 @@ describe("a pod that fails for another reason than the release", () => {
     await assertJob(stack, "done");
   });
 
-  for (const [localData, evictions] of [
-    ["refuse", 0],
-    ["evict", 1],
-  ] as const)
-    it(`is evicted ${evictions} times for a test with drain.localData: ${localData}`, async () => {
-      const stack = await stackWithApplications("1+2", {
-        drain: { localData },
-        workers: { soakSeconds: 1_800 },
-      });
-      let failing: string | undefined;
-      const kill = stack.program("app", {
-        behave: ({ pod }) => (pod.metadata.uid === failing ? crash : {}),
-      });
-      stack.afterHosts("uncordon", 1, () => {
-        stack.add("StatefulSet", "app", 1, { volumes: [{ name: "data", emptyDir: {} }] });
-        stack.clock.after(5 * minuteMs, () => {
-          failing = stack.pods()[0]?.metadata.uid;
-          kill();
-        });
-      });
-      assert.notEqual((await stack.nextJob()).code, "done");
-      assert.equal(
-        stack.logged("evict").filter(({ detail }) => detail === "default/app-0").length,
-        evictions,
-      );
-    });
-
   it("is tried again after the printed restart, once the operator has fixed its node", async () => {
     const stack = await stackWithApplications("1+2");
     let lacksPath = true;

@@ -52,7 +52,7 @@ async function pasteEntry(name: string, obstacle: Obstacle) {
 describe("the entry of allow that we print", () => {
   for (const [name, obstacle] of Object.entries(obstacles)) {
     if (obstacle === undefined) continue;
-    const isLasting = entryKinds[name as EntryName].lifetime === "cluster";
+    const isLasting = ["cluster", "workload"].includes(entryKinds[name as EntryName].lifetime);
 
     it(`${name}: passes its obstacle, ${isLasting ? "also" : "but not"} in the next upgrade`, async () => {
       const { stack, request, entry, undo } = await pasteEntry(name, obstacle);

@@ -122,6 +122,13 @@ export const obstacles: Readonly<Record<EntryName, Obstacle | undefined>> = {
     entry: `force-drain:default/guarded-${worker}@1.13.4`,
     second: inject({ kind: "budget-without-disruptions", node: otherWorker }),
   },
+  "lose-data": {
+    upgrades: talos,
+    arrange: inject({ kind: "data-on-node", node: worker, volume: "emptyDir" }),
+    code: "local-data",
+    entry: `lose-data:default/dashboards-${worker}`,
+    second: inject({ kind: "data-on-node", node: otherWorker, volume: "hostPath" }),
+  },
   "unproven-backup": {
     upgrades: talos,
     arrange: ({ sim }) => armFault(sim, { kind: "talosctl-damages-file" }),

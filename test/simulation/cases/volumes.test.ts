@@ -31,62 +31,6 @@ function stackWith(objects: readonly KubernetesObject[]) {
   return { ...stack, lines };
 }
 
-describe("data in an emptyDir volume", () => {
-  function application(name: string, mountPath: string, source: object): KubernetesObject {
-    const containers = [{ name, image, volumeMounts: [{ name: "storage", mountPath }] }];
-    const pod = {
-      containers,
-      volumes: [
-        { name: "storage", ...source },
-        { name: "other", emptyDir: {} },
-      ],
-    };
-    const labels = { "app.kubernetes.io/name": name };
-    return workloadObject("Deployment", { namespace: "apps", name, image, labels, pod });
-  }
-  const objects = [
-    application("grafana", "/var/lib/grafana/", { emptyDir: {} }),
-    application("prometheus", "/prometheus", { hostPath: { path: "/var/mnt/metrics" } }),
-    application("scratch", "/tmp", { emptyDir: {} }),
-  ];
-  const namedIn = (text: string): readonly string[] => [
-    ...new Set(text.match(/(?<=apps\/)[a-z]+/g)),
-  ];
-
-  it("gets a warning only where an add-on keeps its data there, also with a surge", async () => {
-    const { job, lines } = stackWith(objects);
-    assert.deepEqual(await job({ ...request, drain: { surge: true } }), done);
-    assert.deepEqual(namedIn(lines.filter((line) => line.includes("data-in-emptydir")).join()), [
-      "grafana",
-    ]);
-  });
-
-  it("gets a note where it is only named or mounted like data", async () => {
-    const { job, lines } = stackWith([...objects, application("redis", "/data", { emptyDir: {} })]);
-    assert.deepEqual(await job(request), done);
-    const rows = lines.filter((line) => line.includes("emptydir-deleted"));
-    assert.deepEqual(namedIn(rows.join()), ["redis"]);
-  });
-
-  for (const localData of [
-    "app.kubernetes.io/name=grafana",
-    { "app.kubernetes.io/name": "grafana" },
-  ])
-    it(`is protected only in the pods of ${JSON.stringify(localData)}`, async () => {
-      const { code, text } = await stackWith(objects).job({ ...request, drain: { localData } });
-      assert.deepEqual([code, namedIn(text)], ["local-data", ["grafana"]]);
-      assert.deepEqual(
-        await stackWith(objects.slice(1)).job({ ...request, drain: { localData } }),
-        done,
-      );
-    });
-
-  it("is not left unprotected by a misspelled setting", async () => {
-    const { text } = await stackWith(objects).job({ ...request, drain: { localData: "refused" } });
-    assert.match(text, /drain\.localData/);
-  });
-});
-
 describe("an NFS server on the node of its client", () => {
   const server = { namespace: "nfs", name: "server" };
   const client = { namespace: "apps", name: "wiki" };

@@ -204,6 +204,10 @@ export function invariantOptions(request: Properties): InvariantOptions {
     controlPlaneMayStop: allow.includes("control-plane-downtime"),
     budgetsMayBreak: allow.includes("force-drain"),
     forcedBudgets: allow.flatMap((name) => /^force-drain:(.+)/.exec(name)?.[1] ?? []),
+    dataMayGo:
+      (request["drain"] as Properties | undefined)?.["localData"] === "evict"
+        ? "all"
+        : allow.flatMap((name) => /^lose-data:(.+)/.exec(name)?.[1] ?? []),
     droppedExtensions: droppedExtensions(request),
     backupMayBeDamaged: allow.includes("unproven-backup"),
     retryFallback: allow.flatMap((name) =>

@@ -137,11 +137,14 @@ describe("a refusal by a drain setting", () => {
     ["barePods", "evict", "shop/bare", false],
     ["localData", "refuse", "shop/cache", true],
     ["localData", "refuse", "shop/bare", false],
+    ["localData", "evict", "shop/cache", false],
+    ["localData", undefined, "shop/cache", false],
   ] as const)
-    it(`is ${expected} of ${pods} with ${setting}: ${value}`, () => {
+    it(`is ${expected} of ${pods} with ${setting}: ${value ?? "unset"}`, () => {
       const seen = { ...withPods(), request: { drain: { [setting]: value } } };
-      const text = `It refuses ${pods}. Set drain.${setting}.`;
-      assert.equal(truthsOfFindings["local-data"]?.(seen, { ...reason({}), text }), expected);
+      const text = `It refuses ${pods}. Set drain.${setting}, or allow "lose-data:${pods}".`;
+      const code = setting === "barePods" ? "bare-pod" : "local-data";
+      assert.equal(truthsOfFindings[code]?.(seen, { ...reason({}), text }), expected);
     });
 });
 

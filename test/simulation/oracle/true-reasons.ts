@@ -126,7 +126,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   IMAGE_NOT_PULLED: isCaused,
   WORKERS_FAILED: (seen) => seen.fired.size > 0,
   // Pods.
-  DRAIN_REFUSED: isRefusedBySetting,
+  DRAIN_REFUSED: (seen, reason) => isRefusedBySetting(seen, reason) || wouldLoseData(seen, reason),
   DRAIN_BLOCKED: hasNamedPdb,
   DRAIN_HAS_NO_PLACE: (seen, reason) =>
     hasNamedPdb(seen, reason) &&
@@ -156,7 +156,7 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
     sim.etcd.members.some(({ alarms }) => alarms.length > 0) ||
     (fired.has("etcd-alarm") && history.wasUnhealthy("etcd", startedAt)),
   "bare-pod": isRefusedBySetting,
-  "local-data": isRefusedBySetting,
+  "local-data": wouldLoseData,
   "etcd-member-missing": isEtcdAtFault,
   "etcd-member-lists-differ": isEtcdAtFault,
   "etcd-member-not-started": isEtcdAtFault,
@@ -380,6 +380,27 @@ function isRefusedBySetting(
     .filter(({ metadata }) => names.includes(`${metadata.namespace ?? ""}/${metadata.name}`));
   const applies = setting === "barePods" ? isBare : hasEmptyDir;
   return (drain[setting] ?? "evict") !== "evict" && pods.length > 0 && pods.every(applies);
+}
+
+/** Whether each entry that the text offers is new, and names a workload with a volume on its node that the request protects. */
+function wouldLoseData({ request, history, startedAt }: GroundTruth, { text }: Reason): boolean {
+  const { localData } = (request["drain"] ?? {}) as Properties;
+  const offered = [...text.matchAll(/"lose-data:([^"]+)"/g)]
+    .filter(([entry]) => !JSON.stringify(request["allow"] ?? []).includes(entry))
+    .map(([, workload = ""]) => workload);
+  const pods = history
+    .podsSince(startedAt)
+    .filter((pod) => holdsData(pod) || (localData !== undefined && hasEmptyDir(pod)));
+  const hasPod = (workload: string): boolean =>
+    pods.some(({ metadata }) =>
+      `${metadata.namespace ?? ""}/${metadata.name}`.startsWith(workload),
+    );
+  return localData !== "evict" && offered.length > 0 && offered.every(hasPod);
+}
+
+/** The pods of the defect `data-on-node`, and the databases of kube-prometheus-stack. */
+function holdsData({ metadata }: KubernetesObject): boolean {
+  return /^(?:dashboards|prometheus|alertmanager)-/.test(metadata.name);
 }
 
 function isBare({ metadata }: KubernetesObject): boolean {

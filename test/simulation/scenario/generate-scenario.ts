@@ -16,6 +16,7 @@ import {
   withKubeletDrains,
   withSoakAndLeftPods,
   withSurge,
+  withLocalData,
 } from "./generate-settings";
 import { withRareCases } from "./rare-cases";
 import type { Kill, Scenario } from "./scenario";
@@ -59,7 +60,10 @@ export function generateScenario(seed: number): Scenario {
     withDescribedOperator(withSoakAndLeftPods(withRareCases(scenario, move))),
   );
   const nodes = [...sim.nodes.keys()];
-  const configured = withReboots(withOwner(withKubeletDrains(withSurge(complete)), nodes), nodes);
+  const configured = withReboots(
+    withOwner(withKubeletDrains(withSurge(withLocalData(complete, nodes))), nodes),
+    nodes,
+  );
   // It draws nothing, so that every seed keeps its other settings.
   return seed % 40 === 28 ? withEverythingOverruled(configured) : configured;
 }

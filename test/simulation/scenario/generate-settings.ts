@@ -82,3 +82,11 @@ export function withEverythingOverruled(scenario: Scenario): Scenario {
     request: { ...scenario.request, allow: [...(allow as string[]), ...entries] },
   };
 }
+
+/** Gives one scenario of ten a pod with data on its node. It draws nothing, like `withKubeletDrains`. */
+export function withLocalData(scenario: Scenario, nodes: readonly string[]): Scenario {
+  const volume = (["emptyDir", "hostPath"] as const)[[13, 15].indexOf(scenario.seed % 20)];
+  const node = nodes.at(-1);
+  if (volume === undefined || node === undefined) return scenario;
+  return { ...scenario, defects: [...scenario.defects, { kind: "data-on-node", node, volume }] };
+}

@@ -98,3 +98,9 @@ export function installGuardedApps(sim: SimulatedCluster, count: number): void {
     ]),
   );
 }
+
+/** The entries of `allow` that the home lab's owner has pasted once. */
+export const homeLabConsent = [
+  "lose-data:home-automation/metrics-02",
+  "lose-data:media/metrics-01",
+];

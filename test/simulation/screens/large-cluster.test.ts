@@ -7,10 +7,10 @@ import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { pastedSettings } from "../../support/paste";
 import { withSettings } from "../runner/config-commands";
 import { adoptedStack, rowsOf } from "./adopted-stack";
-import { installGuardedApps, installHomeLab } from "./home-lab";
+import { installGuardedApps, installHomeLab, homeLabConsent } from "./home-lab";
 import { assertRecorded } from "./recorded";
 
-const patch = { talosVersion: "1.13.14" };
+const patch = { talosVersion: "1.13.14", allow: homeLabConsent };
 const minors = { ...patch, talosVersion: "1.14.8", kubernetesVersion: "1.36.8" };
 
 /** What Pulumi's own table, outputs and counts take. */
@@ -49,7 +49,6 @@ describe("the screens of a cluster with 190 workloads", () => {
     assert.ok(rowsOf(preview) + pulumiRows <= 55, preview);
     assert.ok(rowsOf(text, 0) <= 55, text);
     for (const code of [
-      "data-in-emptydir",
       "application-needs-action",
       "etcd-minor-upgrade",
       "stored-configurations",
@@ -57,6 +56,7 @@ describe("the screens of a cluster with 190 workloads", () => {
     ])
       for (const screen of [preview, text]) assert.ok(screen.includes(`(${code})`), screen);
     assert.ok(preview.includes("(backup-unencrypted)"), preview);
+    for (const screen of [preview, text]) assert.match(screen, /Lose local data +2 /);
     assert.match(preview, /starts neither etcd nor the kubelet/);
     for (const screen of [preview, text]) assert.doesNotMatch(screen, /\w ?…/);
   });

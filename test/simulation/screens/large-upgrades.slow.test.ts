@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { addedDuration } from "../../../provider/plan/lines/estimate";
 import { harmOf } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { adoptedStack } from "./adopted-stack";
-import { installHomeLab, installReplicatedStorage } from "./home-lab";
+import { installHomeLab, installReplicatedStorage, homeLabConsent } from "./home-lab";
 
 const upgrades = {
   "a Talos patch": { talosVersion: "1.13.14" },
@@ -17,7 +17,7 @@ const settings = {
   rollbackOnFailure: true,
   drain: { surge: true, kubelets: "minor" },
   timeouts: { runSeconds: 14_400 },
-  allow: ["control-plane-downtime", "etcd-minor-crossing"],
+  allow: ["control-plane-downtime", "etcd-minor-crossing", ...homeLabConsent],
 };
 
 describe("a cluster with 190 workloads and a pinned pod on a replicated volume", () => {

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
-import { likelyDataDirectories } from "../../../../provider/disruption/local-data";
+import { likelyDataDirectories, findDataLosses } from "../../../../provider/disruption/local-data";
+import type { PodFacts } from "../../../../provider/workloads/pod";
+import { buildPodFacts } from "../run/pods";
 
 describe("likelyDataDirectories", () => {
   const mounts = [
@@ -14,11 +16,60 @@ describe("likelyDataDirectories", () => {
     ["socket-dir", "/csi-data", false],
     ["metadata", "/var/info", false],
     ["data", "/var/cache/nginx", false],
+    ["files", "/var/lib/mysql", true],
+    ["files", "/data/db", true],
+    ["tzdata", "/usr/share/zoneinfo", false],
     ["plugins", "/plugins", false],
   ] as const;
   for (const [name, path, isData] of mounts)
     it(`${isData ? "lists" : "skips"} the volume ${name} at ${path}`, () => {
       const directories = likelyDataDirectories({ emptyDirMounts: [{ name, path }] });
       assert.deepEqual(directories, isData ? [path] : []);
+    });
+});
+
+describe("findDataLosses", () => {
+  const statefulSet = { kind: "StatefulSet", name: "db" };
+  const replicaSet = { kind: "ReplicaSet", name: "web" };
+  const labels = { "app.kubernetes.io/name": "grafana" };
+  const emptyDir = (path: string, nested?: string[]) => ({
+    emptyDirMounts: [{ name: "files", path, ...(nested && { nested }) }],
+  });
+  const host = (hostPath: string, path = "/data") => ({
+    hostPathMounts: [{ name: "files", path, hostPath }],
+  });
+  // prettier-ignore
+  const rows: readonly [string, Partial<PodFacts>, lost?: string][] = [
+    ["a StatefulSet's data", { controller: statefulSet, ...emptyDir("/data") }, "emptyDir /data"],
+    ["its temporary files", { controller: statefulSet, ...emptyDir("/tmp") }],
+    ["its pod that has never started", { controller: statefulSet, phase: "Pending", ...emptyDir("/data") }],
+    ["its pod that has failed", { controller: statefulSet, phase: "Failed", ...emptyDir("/data") }],
+    ["a Deployment's cache", emptyDir("/data")],
+    ["a declared directory", { labels, ...emptyDir("/var/lib/grafana/") }, "emptyDir /var/lib/grafana"],
+    ["the same inside an emptyDir", { labels, ...emptyDir("/var/lib") }, "emptyDir /var/lib/grafana"],
+    ["the same with a volume of its own", { labels, ...emptyDir("/var/lib", ["/var/lib/grafana"]) }],
+    ["an emptyDir inside a declared directory", { labels, ...emptyDir("/var/lib/grafana/plugins") }],
+    ["a hostPath that is mounted like data", host("/var/mnt/a"), "hostPath /var/mnt/a"],
+    ["a hostPath that is named like data", host("/var/mnt/data/a", "/srv"), "hostPath /var/mnt/data/a"],
+    ["a hostPath at a declared directory", { labels, ...host("/var/mnt/a", "/var/lib/grafana") }, "hostPath /var/mnt/a"],
+    ["another hostPath", host("/var/mnt/a", "/plugins")],
+    ["a directory of the kubelet", host("/var/lib/kubelet/plugins")],
+    ["a hostPath of a pod that cannot move", { name: "pinned", ...host("/var/mnt/a") }],
+    ["a hostPath of a Job", { controller: { kind: "Job", name: "a" }, runsToCompletion: true, ...host("/var/mnt/a") }],
+    ["a hostPath of an operator's pod", { controller: { kind: "Manager", name: "a", apiVersion: "a.io/v1" }, ...host("/var/mnt/a") }],
+    ["a claim on a hostPath", { mountedClaims: ["on-host"] }, "hostPath /var/mnt/claim"],
+    ["another claim", { mountedClaims: ["network"] }],
+  ];
+  for (const [title, facts, lost] of rows)
+    it(`${lost === undefined ? "skips" : "finds"} ${title}`, () => {
+      const losses = findDataLosses(buildPodFacts({ controller: replicaSet, ...facts }), {
+        request: {},
+        hostPathOf: (claim) => (claim.endsWith("/on-host") ? "/var/mnt/claim" : undefined),
+        mayMove: ({ name }) => name !== "pinned",
+      });
+      assert.deepEqual(
+        losses.map(({ kind, path }) => `${kind} ${path}`),
+        lost === undefined ? [] : [lost],
+      );
     });
 });

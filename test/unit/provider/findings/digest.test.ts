@@ -41,7 +41,7 @@ function textOf({ decisions, effects, notes, rest }: Digest): string {
     .trim();
 }
 
-const losses = [...many(60, "data-in-emptydir", "warning"), ...many(9, "job-killed", "warning")];
+const losses = [...many(60, "application-stopped", "warning"), ...many(9, "job-killed", "warning")];
 const actions = many(30, "application-needs-action", "note");
 
 const anySentence = fc
@@ -86,7 +86,7 @@ describe("digestFindings", () => {
     const entries = digest.decisions
       .slice(0, 3)
       .map(({ remedy }) => /"(.*)-0"/.exec(render(remedy))?.[1]);
-    assert.deepEqual(entries, ["data-in-emptydir", "job-killed", "application-needs-action"]);
+    assert.deepEqual(entries, ["application-stopped", "job-killed", "application-needs-action"]);
     assert.ok(digest.isShortened);
   });
 

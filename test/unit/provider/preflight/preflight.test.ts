@@ -81,7 +81,7 @@ describe("runPreflight", () => {
         const pod = withPod("scratch", { hasLocalData: true });
         return { ...pod(cluster), request: { ...cluster.request, drain } };
       },
-      `blocker local-data ${worker}`,
+      "blocker local-data",
     ],
     [
       "a read-only role",
@@ -275,6 +275,8 @@ const cases: readonly (readonly [Defect, ...string[]])[] = [
   ],
   [{ kind: "two-budgets", node: worker }, `blocker drain-has-many-budgets ${worker}`],
   [{ kind: "bare-pod", node: worker }, `blocker bare-pod ${worker}`],
+  [{ kind: "data-on-node", node: worker, volume: "emptyDir" }, "blocker local-data"],
+  [{ kind: "data-on-node", node: worker, volume: "hostPath" }, "blocker local-data"],
   [{ kind: "local-volume", node: worker }, `warning local-volume ${worker}`],
   [
     { kind: "long-grace-period", node: worker, seconds: 7_200 },

@@ -194,15 +194,12 @@ describe("rule refused-pods", () => {
     buildPlacedPod("scratch", { hasLocalData: true }),
   ];
 
-  it("names what each setting refuses", () => {
+  it("names the pods without a controller", () => {
     const drain = { ...defaultDrain, localData: "refuse" } as const;
     const findings = refusedPods(buildFacts({ pods, request: buildRequest({ drain }) }));
     assertLike(
       findings.map(({ code, message }) => [code, message]),
-      [
-        ["bare-pod", "…: default/bare."],
-        ["local-data", "… emptyDir volumes of default/scratch."],
-      ],
+      [["bare-pod", "…: default/bare."]],
     );
   });
 

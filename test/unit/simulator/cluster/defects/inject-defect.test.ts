@@ -85,6 +85,10 @@ const sights: Readonly<Record<SeenHere, (view: View) => Promise<unknown>>> = {
     const pod = await podOf(view, `local-data-${node}`);
     return [await view.kubernetesInspection.persistentVolumes(), pod?.node, pod?.claims];
   },
+  "data-on-node": async (view) => {
+    const pod = await podOf(view, `dashboards-${node}`);
+    return pod ? [pod.node, pod.emptyDirMounts?.length, pod.hostPathMounts?.length] : [];
+  },
   "long-grace-period": async (view) =>
     (await pods(view))
       .filter(({ gracePeriodSeconds }) => gracePeriodSeconds > 30)
@@ -239,6 +243,8 @@ const sightings: readonly Sighting[] = [
     [[{ name: localData, claim, nodes: [node] }], node, [localData]],
     [[], undefined, undefined],
   ],
+  [{ kind: "data-on-node", node, volume: "emptyDir" }, [node, 1, undefined]],
+  [{ kind: "data-on-node", node, volume: "hostPath" }, [node, undefined, 1]],
   [{ kind: "long-grace-period", node, seconds: 900 }, [[node, 900]]],
   [{ kind: "no-room-elsewhere" }, [], [node, other]],
   [{ kind: "pinned-to-node", node }, [[node, { "kubernetes.io/hostname": node }]]],
