@@ -13,10 +13,9 @@ import type {
 import { programError } from "./errors/program-error";
 import { argumentsWith } from "./inputs/argument-traits";
 import { splitNames } from "./model/text";
-import { unreadSafetySettings, warnOfIgnoredSettings } from "./settings";
+import { settingsUse, unreadSafetySettings } from "./settings";
 import { argumentOrigins } from "./settings/argument-origins";
 import { configurationOwner } from "./settings/configuration-owner";
-import { namespaceOf } from "./settings/settings-namespace";
 import { secretInputs } from "./settings/secret-arguments";
 import { shell } from "./shell";
 
@@ -660,6 +659,7 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
 
   constructor(name: string, args: TalosClusterVersionArgs, opts?: pulumi.CustomResourceOptions) {
     assertEngine();
+    const use = settingsUse(args);
     const { clientConfiguration, endpoints, ...request } = args;
     const generated =
       clientConfiguration && request.talosconfig === undefined
@@ -671,6 +671,7 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
       {
         ...outputPlaceholders,
         ...secretInputs(args),
+        __settingsUse: use,
         __unreadSettings: unreadSafetySettings(args),
         ...markSecrets({
           ...request,
@@ -690,7 +691,7 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
         __run: {
           isPreview: pulumi.runtime.isDryRun(),
           organization: readOrganization(),
-          namespace: namespaceOf(args),
+          namespace: use.namespaces.find((each) => each !== pulumi.getProject()),
           owner: configurationOwner(clientConfiguration !== undefined),
         },
       },
@@ -707,7 +708,6 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
       "Talos",
     );
     if (pulumi.runtime.isDryRun()) this.nodes = this.nodes.apply(unknownIfArgument);
-    warnOfIgnoredSettings(name, args);
   }
 }
 

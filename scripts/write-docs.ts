@@ -245,9 +245,9 @@ const settings = `## Stack settings
 - In every path, \`~/\` is the home directory.
 - A talosconfig or kubeconfig may be base64-encoded.
 
-If your program reads settings one by one, a preview warns about those that it does not read.
+A preview compares the settings with the arguments that the resource receives, and warns of those that have no effect.
 
-A safety setting that the program does not read, for example under another project's prefix, stops an upgrade with \`SETTING_NOT_READ\`. These are ${safetyArguments.map((name) => `\`${name}\``).join(", ")}. So does any argument that is outside \`config:\` in a stack file or in \`Pulumi.yaml\`, or that is set both with and without the project's prefix. A rollback still runs. If a safety setting is meant for something else, list its full key: \`stackSettings({ own: ["app:nodes"] })\`.`;
+A safety setting that the program does not read, for example under another project's prefix, stops an upgrade with \`SETTING_NOT_READ\`. These are ${safetyArguments.map((name) => `\`${name}\``).join(", ")}. So does any argument that is outside \`config:\` in a stack file or in \`Pulumi.yaml\`, or that is set both with and without the project's prefix. A rollback still runs. There is only a warning where the program may use the setting for something else: if it reads its settings one by one, and for \`nodes\` and \`nodeSelector\`, unless they are in a foreign namespace that also sets a version. If a safety setting is meant for something else, list its full key: \`stackSettings({ own: ["app:nodes"] })\`.`;
 
 /** The page docs/arguments.md: all arguments and outputs, from their doc comments. */
 function argumentsPage(): string {

@@ -22,9 +22,10 @@ import { groupBy } from "../../provider/model/text";
 import { parseVersion, type Version } from "../../provider/model/version";
 import type { Files } from "../../provider/ports";
 import type { ExportStack, ReadUpdates } from "../../provider/ports/stacks";
-import { findProject, nearestProjectFile, readStackSettings } from "../plan/stack-file";
+import { nearestProjectFile, readStackSettings } from "../plan/stack-file";
 import { stackFilePath } from "../versions/write-stack-file";
 import { noSignals, readSignals, type StoredSignals } from "./stored-signals";
+import { findNamespace } from "../plan/settings-namespace";
 
 /** A cluster in `status --all-stacks`, or a stack without one. Versions are those in the state. */
 export interface StackRow extends StoredSignals {
@@ -61,7 +62,9 @@ export async function readAllStacks(sources: StackSources): Promise<readonly Sta
   const names = listed.toSorted(new Intl.Collator("en", { numeric: true }).compare);
   const backend = cachedBackend(sources);
   const states = await readStacks(names, backend.state);
-  const files = await readStacks(names, (stack) => readStackFile(stack, project, sources.files));
+  const files = await readStacks(names, (stack) =>
+    readStackFile(stack, states.get(stack), project, sources.files),
+  );
   const entries = names.flatMap((stack) => entriesOf(stack, states.get(stack), files.get(stack)));
   const aliases = aliasesOf(names);
   const now = sources.now();
@@ -163,8 +166,6 @@ function aliasesOf(names: readonly string[]): Aliases {
 
 interface Project {
   readonly name: string;
-  /** The namespace of the settings, if the program names one. */
-  readonly namespace: string | undefined;
   readonly fileOf: (stack: string) => string;
 }
 
@@ -178,10 +179,8 @@ async function readProject({ directory, files }: StackSources): Promise<Project>
   }
   const read = fromYaml(found.text, maxFileLength, (yaml) => yamlValue(yaml));
   const fields = fieldsOf(read.kind === "value" ? read.value : undefined);
-  const project = await findProject(found.path, files).catch(() => undefined);
   return {
     name: textIn(fields["name"]) ?? "",
-    namespace: project?.program?.namespace,
     fileOf: (stack) => stackFilePath(stack, found.path, fields),
   };
 }
@@ -194,6 +193,7 @@ interface StackFile {
 
 async function readStackFile(
   stack: string,
+  state: StackState | undefined,
   project: Project,
   files: StackSources["files"],
 ): Promise<StackFile> {
@@ -203,7 +203,9 @@ async function readStackFile(
     const text = await files.readText(path);
     // A program that sets its arguments in code has a file without settings, or none.
     if (text === undefined || !/^config:\s/m.test(text)) return { settings: {} };
-    const read = readStackSettings(text, project.name, project.namespace);
+    const clusters = state?.kind === "clusters" ? state.clusters : [];
+    const namespace = findNamespace({ own: {}, inherited: {} }, clusters);
+    const read = readStackSettings(text, project.name, namespace);
     if (read.kind === "unusable") return { settings: {}, problem: `${name}: ${read.problem}` };
     const plain = [...read.settings].flatMap(([key, setting]) =>
       setting.kind === "plain" ? [[key, setting.value] as const] : [],

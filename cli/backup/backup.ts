@@ -13,7 +13,6 @@ import type {
 } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { leaseFlags, withoutArguments } from "../lease";
-import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { CommandRequest } from "../plan/plan-request";
 import type { ClusterToBackUp, BackupAccess } from "./open-cluster";
 import { backupSubjectOf } from "../../provider/backup/subject";
@@ -157,11 +156,6 @@ async function takeOnDemand(
   { request, stack: effective }: CommandRequest,
   { progress, target: { stack } }: Terminal,
 ): Promise<TakenBackup> {
-  if (effective?.isEncryptionUnknown === true && request.backupStorage.encryption === undefined) {
-    const problem = "its program may encrypt backups, but the arguments that it sets are not known";
-    const values = { path: effective.name, problem, cause: "encryption" };
-    throw new UpgradeError("STACK_FILE_UNUSABLE", { values });
-  }
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { openStackCluster } = await import("../plan/stored-cluster.js");
   const { takeOne } = await import("./take-now.js");

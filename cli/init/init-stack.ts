@@ -43,8 +43,8 @@ export async function prepareInit(
   }
   const project = await findProject(stack.path, systemFiles);
   const settings = plainSettings(stack, project);
-  const namespace = project.program?.namespace;
-  const prefix = namespace === undefined ? "" : `${namespace}:`;
+  const { namespace = project.name } = stack;
+  const prefix = namespace === project.name ? "" : `${namespace}:`;
   const options = { ...search, ...withoutArguments(), isSetUp: true };
   const read = await readRequestFrom(stack, given, options);
   if (read.kind === "invalid") return read;
@@ -70,8 +70,11 @@ async function assertStackCluster({ request, stack }: CommandRequest): Promise<v
   cluster.close();
 }
 
-function plainSettings({ text }: StackSource, project: Project): ReadonlyMap<string, unknown> {
-  const read = readStackSettings(text, project.name, project.program?.namespace);
+function plainSettings(
+  { text, namespace }: StackSource,
+  project: Project,
+): ReadonlyMap<string, unknown> {
+  const read = readStackSettings(text, project.name, namespace);
   const entries = read.kind === "settings" ? [...read.settings] : [];
   return new Map(entries.map(([name, each]) => [name, each.kind === "plain" && each.value]));
 }

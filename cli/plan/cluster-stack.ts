@@ -3,7 +3,7 @@ import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { fieldsOf, textIn } from "../../provider/model/fields";
 import { outputAt } from "../../provider/model/output-path";
 import type { CredentialSource } from "../../provider/model/request";
-import { readSetting } from "../../provider/settings/program-sources";
+import { readSetting } from "../../provider/settings/read-setting";
 import { type PulumiOptions, readStackOutputs } from "./run-pulumi";
 import type { StackSetting } from "./stack-file";
 

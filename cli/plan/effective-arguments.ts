@@ -1,13 +1,13 @@
 import { rememberSecrets } from "../../provider/errors/redact";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { type Fields, listOf, textIn } from "../../provider/model/fields";
-import { passAllSettingsAdvice } from "../../provider/settings/program-sources";
 import { rememberPulumiSecrets } from "../../provider/settings/pulumi-secrets";
+import { readSettingsUse, type SettingsUse } from "../../provider/settings/settings-use";
 import {
+  describeIgnoredSettings,
   describeMisplaced,
-  describeUnprefixed,
   describeUnreadSettings,
-  findUnreadSafetySettings,
+  findUnreadSettings,
 } from "../../provider/settings/unread-settings";
 import type { ParsedArguments } from "../command-line/command";
 import { resolveClusterStack } from "./cluster-stack";
@@ -21,12 +21,14 @@ import {
 } from "./program-arguments";
 import { hasCiphertext, readClusters } from "./read-clusters";
 import {
+  dependsOnPackage,
   findProject,
+  isArgumentSetting,
+  isMisspelt,
   readStackSettings,
   stackArguments,
   type StackArguments,
   type StackSetting,
-  useOf,
 } from "./stack-file";
 import { expectedUids } from "./stored-cluster";
 
@@ -50,9 +52,7 @@ export interface EffectiveArguments extends StackArguments {
   readonly setByProgram: readonly string[];
   /** The UIDs of the stack's clusters. Empty if it accepts any. */
   readonly clusterUids: readonly string[];
-  /** The program may encrypt backups, and the state cannot show whether it does. */
-  readonly isEncryptionUnknown: boolean;
-  /** Neither the program, the settings nor the state have to do with this package. */
+  /** Neither the dependencies, the settings nor the state have to do with this package. */
   readonly isUnrelated: boolean;
 }
 
@@ -70,17 +70,17 @@ interface StackQuery {
  */
 export async function readEffectiveArguments(query: StackQuery): Promise<EffectiveArguments> {
   const { source, given } = query;
-  const current = await readCurrentSettings(query);
   const { clusters = [] } = source;
   const [cluster] = clusters.length === 1 ? clusters : [];
   const inputs = cluster === undefined ? {} : latestInputs(cluster);
+  const current = await readCurrentSettings(query, readSettingsUse(inputs["__settingsUse"]));
   const { names, uncertain } = findProgramArguments(inputs, current);
   const hasVersions = ["talosVersion", "kubernetesVersion"].some((name) =>
     current.settings.has(name),
   );
-  const isUnrelated = clusters.length === 0 && current.program === undefined && !hasVersions;
+  const isUnrelated = clusters.length === 0 && !current.hasPackage && !hasVersions;
   if (!isUnrelated) logUnknownArguments(uncertain, query);
-  if (source.clusters === undefined && current.program !== undefined)
+  if (source.clusters === undefined && current.hasPackage)
     query.options.progress?.line(
       "--stack-file reads no state, so the stack's cluster and the arguments that its program sets are not known. To use them, pass --stack.",
     );
@@ -104,39 +104,52 @@ export async function readEffectiveArguments(query: StackQuery): Promise<Effecti
       [allow, given.lists.get("allow")],
       [read.given["talosVersion"], read.given["kubernetesVersion"]],
     ),
-    isEncryptionUnknown: cluster === undefined && current.program?.mayEncrypt === true,
     isUnrelated,
   };
 }
 
 interface ProjectSettings extends CurrentSettings {
   readonly project: string;
+  readonly hasPackage: boolean;
+  /** Of the last update. */
+  readonly use: SettingsUse | undefined;
   /** Of the program. */
   readonly directory: string;
   /** The values of all namespaces. */
   readonly all: ReadonlyMap<string, unknown>;
 }
 
-async function readCurrentSettings({ source, options }: StackQuery): Promise<ProjectSettings> {
-  const { name: project, directory, program } = await findProject(source.path, options.files);
-  const read = readStackSettings(source.text, project, program?.namespace);
+async function readCurrentSettings(
+  { source, options }: StackQuery,
+  use: SettingsUse | undefined,
+): Promise<ProjectSettings> {
+  const project = await findProject(source.path, options.files);
+  const read = readStackSettings(source.text, project.name, source.namespace);
   if (read.kind === "unusable") {
     const values = { path: source.name, problem: read.problem, cause: "content" };
     throw new UpgradeError("STACK_FILE_UNUSABLE", { values });
   }
   const { namespace, all } = read;
   const written = new Map([...projectDefaults(source, namespace), ...read.settings]);
-  const ignored = [...written.keys()].filter(
-    (name) => isWanted(name, options) && useOf(name, program) === "none",
+  const settings = new Map(
+    [...written].filter(([name]) => isArgumentSetting(`${namespace}:${name}`, use)),
   );
-  if (ignored.length > 0)
+  // Without an update to judge by, such a name may as well be a setting of the program itself.
+  const misspelt = [...written.keys()].filter((name) => !settings.has(name) && isMisspelt(name));
+  if (use === undefined && options.settings === undefined && misspelt.length > 0)
     options.progress?.line(
-      `Ignoring settings that the program of ${source.name} does not read: ${ignored.join(", ")}. ${passAllSettingsAdvice}`,
+      `Ignoring settings that are not arguments, and may be misspelt: ${misspelt.join(", ")}.`,
     );
-  const used = [...written].filter(
-    ([name]) => name === "clusterStackOutputs" || useOf(name, program) === "argument",
-  );
-  return { project, directory, program, namespace, all, settings: new Map(used) };
+  const hasPackage = await dependsOnPackage(project, options.files);
+  return {
+    project: project.name,
+    directory: project.directory,
+    hasPackage,
+    use,
+    namespace,
+    all,
+    settings,
+  };
 }
 
 /** The settings in Pulumi.yaml. `pulumi config` includes them, but a stack's file does not. */
@@ -239,16 +252,29 @@ async function resolveCredentials(
 
 /** Logs the settings that would refuse an upgrade because they have no effect, and returns their hidden inputs. */
 function findIneffectiveSettings(
-  { project, program, all }: ProjectSettings,
+  { project, namespace, use, all }: ProjectSettings,
   { given }: StackArguments,
   { source, options }: StackQuery,
 ): Fields {
   // A command that reads only some settings plans nothing.
   const checked = options.settings === undefined ? all : new Map<string, unknown>();
-  const sources = { project, readSources: () => program };
-  const unread = findUnreadSafetySettings(checked, { ...sources, clusters: [given] });
-  const unprefixed = describeUnprefixed([...checked.keys()], sources);
-  if (unprefixed !== undefined) options.progress?.line(unprefixed);
+  const program = {
+    project,
+    namespaces: use?.namespaces ?? (namespace === project ? [] : [namespace]),
+    own: use?.own ?? [],
+    clusters: [given],
+  };
+  // An argument that the command cannot read, or that a flag replaces, has still reached the cluster.
+  const others = [...checked].filter(
+    ([key]) =>
+      !(
+        key.startsWith(`${namespace}:`) &&
+        isArgumentSetting(key, use) &&
+        given[key.slice(namespace.length + 1)] === undefined
+      ),
+  );
+  const { refused: unread, ignored } = findUnreadSettings(new Map(others), program);
+  if (ignored.length > 0) options.progress?.line(describeIgnoredSettings(ignored, program));
   const misplaced = source.written?.misplaced ?? [];
   if (unread.length > 0) options.progress?.line(describeUnreadSettings(unread));
   for (const problem of misplaced) options.progress?.line(describeMisplaced(problem));

@@ -17,7 +17,8 @@ import type { CommandProgress } from "../command-line/progress";
 import type { CommandTarget } from "../command-line/terminal";
 import { readClusters } from "./read-clusters";
 import { readStackConfig, selectedStackName } from "./run-pulumi";
-import { type Arguments, findProject, nearestProjectFile } from "./stack-file";
+import { findNamespace } from "./settings-namespace";
+import { type Arguments, nearestProjectFile } from "./stack-file";
 
 /** Where a command looks for its stack. */
 export interface StackSearch {
@@ -46,6 +47,8 @@ export interface StackSource {
   /** True if no flag named it. */
   readonly isSelected: boolean;
   readonly written?: StackFiles;
+  /** The namespace from which the program takes its arguments, if that is known. */
+  readonly namespace?: string | undefined;
   /** The clusters in its state, with encrypted secrets. Undefined for `--stack-file`, which runs no pulumi. */
   readonly clusters?: readonly StoredCluster[];
 }
@@ -67,8 +70,8 @@ export async function findStack(
   const path = join(directory, "Pulumi.yaml");
   if (stack !== undefined) {
     const { text, secrets, clusters } = await readConfigAndState(stack, search);
-    const written = await enterStack({ stack, secrets }, search);
-    return { name: stack, path, text, isSelected: false, written, clusters };
+    const entered = await enterStack({ stack, secrets, clusters }, search);
+    return { name: stack, path, text, isSelected: false, ...entered, clusters };
   }
   if (namesOwnCluster(given, search)) return undefined;
   const project = await nearestProjectFile(directory, files).catch(() => undefined);
@@ -78,9 +81,9 @@ export async function findStack(
       readConfigAndState(undefined, search),
       selectedStackName(search),
     ]);
-    const written = await enterStack({ stack: name ?? "", secrets }, search);
+    const entered = await enterStack({ stack: name ?? "", secrets, clusters }, search);
     progress?.line(`Using the selected stack${name === undefined ? "" : ` ${name}`}.`);
-    return { name: name ?? "the stack", path, text, isSelected: true, written, clusters };
+    return { name: name ?? "the stack", path, text, isSelected: true, ...entered, clusters };
   } catch (error) {
     if (await isWithoutStack(error, dirname(project.path), files)) return undefined;
     throw error;
@@ -95,25 +98,27 @@ async function readConfigAndState(stack: string | undefined, search: StackSearch
   return { ...(await config), clusters: await clusters };
 }
 
-/**
- * Registers the stack's secrets for redaction, and its name and settings for the commands in advice. Returns its
- * files.
- */
+interface FoundStack extends Pick<StackSource, "clusters"> {
+  readonly stack: string;
+  readonly file?: string;
+  readonly secrets?: readonly NamedSecret[];
+}
+
+/** Registers the stack's secrets for redaction, and its name and settings for the commands in advice. */
 async function enterStack(
-  { stack, file, secrets = [] }: { stack: string; file?: string; secrets?: readonly NamedSecret[] },
+  { stack, file, secrets = [], clusters }: FoundStack,
   { directory, files, target }: StackSearch,
-): Promise<StackFiles> {
+): Promise<Pick<StackSource, "written" | "namespace">> {
   const project = await nearestProjectFile(directory, files).catch(() => undefined);
   const written = await readStackFiles(
     { directory: project && dirname(project.path), stack },
     files,
   );
   rememberPulumiSecrets(secrets, written);
-  if (stack !== "" && target !== undefined) {
-    const found = project && (await findProject(project.path, files).catch(() => undefined));
-    target.stack = { name: stack, file, ...writtenSettings(written, found?.program?.namespace) };
-  }
-  return written;
+  const namespace = findNamespace(written, clusters);
+  if (stack !== "" && target !== undefined)
+    target.stack = { name: stack, file, ...writtenSettings(written, namespace) };
+  return { written, namespace };
 }
 
 /** A command line that is complete without a stack must not move to another cluster when someone selects one. */
@@ -153,8 +158,8 @@ async function readStackFile(
   if (text === undefined) throw unusable(name, "there is no such file");
   rememberSecrets(text);
   const stack = /^Pulumi\.(.+)\.ya?ml$/.exec(basename(path))?.[1] ?? "";
-  const written = await enterStack({ stack, file }, { directory: dirname(path), files, target });
-  return { name, path, text, isSelected: false, written };
+  const entered = await enterStack({ stack, file }, { directory: dirname(path), files, target });
+  return { name, path, text, isSelected: false, ...entered };
 }
 
 function unusable(path: string, problem: string, cause?: unknown): UpgradeError {

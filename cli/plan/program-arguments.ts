@@ -1,17 +1,15 @@
 import type { StoredCluster } from "../../provider/gate/stack-state";
 import { argumentTraits } from "../../provider/inputs/argument-traits";
 import { type Fields, fieldsOf, isFields } from "../../provider/model/fields";
-import type { ProgramSources } from "../../provider/settings/program-sources";
 import { parseStructure } from "../../provider/settings/stack-files";
 import { isCiphertext } from "./read-clusters";
-import { accessSettings, type StackSetting, useOf } from "./stack-file";
+import { accessSettings, type StackSetting } from "./stack-file";
 
 /** A stack as it is now, which may differ from its last update. */
 export interface CurrentSettings {
   readonly namespace: string;
   /** Those that the program may pass on as arguments. */
   readonly settings: ReadonlyMap<string, StackSetting>;
-  readonly program: ProgramSources | undefined;
 }
 
 interface ProgramArguments {
@@ -62,15 +60,11 @@ export function isFromClusterStack(name: string, inputs: Fields): boolean {
   return fieldsOf(source)["kind"] === "stack";
 }
 
-function isSetByProgram(name: string, origins: Fields, current: CurrentSettings): boolean {
-  const { namespace, settings, program } = current;
+function isSetByProgram(name: string, origins: Fields, { namespace }: CurrentSettings): boolean {
   // `check` replaces profileSchematic with the ID, and adds the versions of a profile, which is read again.
   const origin = name === "schematicId" && !(name in origins) ? "profileSchematic" : name;
   const keys = origins[origin];
-  if (!Array.isArray(keys)) return false;
-  // The program reads the setting, and only has a default for it or changes its form.
-  if (isVersion(name) && settings.has(name) && program?.names(name) === true) return false;
-  return !keys.includes(`${namespace}:${origin}`) || useOf(origin, program) !== "argument";
+  return Array.isArray(keys) && !keys.includes(`${namespace}:${origin}`);
 }
 
 /** Releases before 0.6.0 stored no origins. Their state supplies what selects the cluster and protects its backups. */

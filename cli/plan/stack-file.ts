@@ -2,12 +2,9 @@ import { dirname, isAbsolute, join, resolve } from "node:path";
 import { z } from "zod";
 import { argumentNames } from "../../provider/inputs/arguments-schema";
 import { argumentsOfComponent, suggestArgument } from "../../provider/inputs/schema-errors";
-import { isFields } from "../../provider/model/fields";
-import {
-  type ProgramSources,
-  readProgramSources,
-  readSetting,
-} from "../../provider/settings/program-sources";
+import { fieldsOf, isFields, parseJson } from "../../provider/model/fields";
+import { readSetting } from "../../provider/settings/read-setting";
+import type { SettingsUse } from "../../provider/settings/settings-use";
 import {
   fromYaml,
   maxFileLength,
@@ -22,22 +19,24 @@ import type { ValidationError } from "../../provider/inputs/validation-error";
 import { resolvePath } from "../../provider/model/home-directory";
 import { invisibleInYamlSyntax, trimInvisible } from "../../provider/model/invisible-characters";
 
-/** How the Pulumi program uses a setting: as an argument of the resource, for its own purposes, or not at all. */
-type Use = "argument" | "own" | "none";
-
 /** Settings for cluster access. Commands need them even if the program gets its credentials elsewhere. */
 export const accessSettings: readonly string[] = ["talosconfig", "talosconfigPath", "clusterStack"];
 
-/** A name close to that of an argument is treated as a misspelt argument, unless the program reads it itself. */
-export function useOf(name: string, program: ProgramSources | undefined): Use {
-  const isArgument = [...(argumentNames[""] ?? []), ...argumentsOfComponent].includes(name);
-  const isRead = program?.names(name) === true;
-  const takesAll = program?.takesAll === true;
-  const isMisspelt = suggestArgument(name) !== undefined;
-  const isOwn = isMisspelt ? isRead && !takesAll : isRead || !takesAll;
-  if (program?.owns(name) === true || (!isArgument && isOwn)) return "own";
-  const isTaken = program === undefined || takesAll || isRead || accessSettings.includes(name);
-  return isTaken ? "argument" : "none";
+/**
+ * Whether the program passes on the setting `<namespace>:<name>`, judging by its last update. If it passes on the whole
+ * namespace, a misspelt name counts too, so that a command reports it as a preview would.
+ */
+export function isArgumentSetting(key: string, use: SettingsUse | undefined): boolean {
+  const [namespace = "", name = ""] = key.split(":");
+  if (use?.own.includes(key) === true) return false;
+  if ([...accessSettings, ...argumentsOfComponent].includes(name)) return true;
+  if (argumentNames[""]?.includes(name) === true) return use?.unused.includes(key) !== true;
+  return use?.namespaces.includes(namespace) === true && isMisspelt(name);
+}
+
+/** Whether the name is close to that of an argument, or is a path within one, such as `after.stacks`. */
+export function isMisspelt(name: string): boolean {
+  return suggestArgument(name.replace(/\..*/, "")) !== undefined;
 }
 
 /** The Pulumi project that a stack belongs to. */
@@ -46,8 +45,6 @@ export interface Project {
   readonly name: string;
   /** Absolute path of the program's directory, against which relative paths in settings are resolved. */
   readonly directory: string;
-  /** Undefined if the program does not use this package directly. */
-  readonly program: ProgramSources | undefined;
 }
 
 const schema = z.object({ name: z.string(), main: z.string().optional() });
@@ -68,7 +65,17 @@ export async function findProject(
   if (!project.success) throw unusable(found.path, "it is not a Pulumi project: it has no name");
   const { name, main } = project.data;
   const directory = programDirectory(dirname(found.path), main);
-  return { name, directory, program: readProgramSources(directory) };
+  return { name, directory };
+}
+
+/** Whether the project has installed this package. */
+export async function dependsOnPackage(
+  { directory }: Project,
+  files: Pick<Files, "readText">,
+): Promise<boolean> {
+  const text = await files.readText(join(directory, "package.json")).catch(() => undefined);
+  const { dependencies, devDependencies } = fieldsOf(parseJson(text ?? ""));
+  return [dependencies, devDependencies].some((each) => "pulumi-talos-upgrade" in fieldsOf(each));
 }
 
 interface ProjectFile {
@@ -195,7 +202,7 @@ type StackSettings =
   | { readonly kind: "unusable"; readonly problem: string };
 
 /**
- * Parses Pulumi.<stack>.yaml. Returns the settings in the namespace that the program names, or else in the one that sets the
+ * Parses Pulumi.<stack>.yaml. Returns the settings in the namespace `named`, or else in the one that sets the
  * versions, preferably the project's. They are keyed by name. Scalars stay strings, so that 1.30 does not become 1.3. A key without a namespace belongs to
  * the project (pulumi v3.259.0 sdk/go/common/workspace/loaders.go).
  */

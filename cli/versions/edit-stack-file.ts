@@ -112,7 +112,8 @@ function chooseKey(
     keys.filter((key) => names.includes(nameOf(key)));
   const found = named(versionSettings);
   const own = found.filter((key) => namespaceOf(key) === project);
-  const chosen = own.length > 0 ? own : found;
+  // Unless the namespace is known, the project's versions may be those with which it creates its machines.
+  const chosen = namespace === project && own.length > 0 ? own : found;
   const [sibling] = chosen;
   if (sibling === undefined) {
     const access = named(accessSettings).map(namespaceOf);

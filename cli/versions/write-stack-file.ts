@@ -13,7 +13,6 @@ import {
   type Project,
   readStackSettings,
   type StackSetting,
-  useOf,
 } from "../plan/stack-file";
 import {
   type StackVersions,
@@ -34,6 +33,8 @@ export interface StackTarget {
   readonly directory: string;
 }
 
+interface StackProject extends Project, Pick<StackSource, "namespace"> {}
+
 export interface Written {
   /** Relative to the working directory. */
   readonly file: string;
@@ -50,7 +51,7 @@ export async function writeStackVersions(
   versions: StackVersions,
 ): Promise<Written> {
   const { source, isFile, directory, setByProgram = [] } = target;
-  const project = await findProject(source.path, systemFiles);
+  const project = { ...(await findProject(source.path, systemFiles)), namespace: source.namespace };
   const projectFile = await nearestProjectFile(dirname(source.path), systemFiles);
   const projectFields = fieldsIn(projectFile?.text ?? "");
   const path = isFile
@@ -64,12 +65,10 @@ export async function writeStackVersions(
   try {
     const text = await systemFiles.readText(path);
     if (text === undefined) throw refuse("there is no such file");
-    const { program } = project;
-    const edited = withStackVersions(text, project.name, versions, program?.namespace);
+    const edited = withStackVersions(text, project.name, versions, source.namespace);
     if (edited.kind === "refused") throw refuse(edited.problem);
     for (const name of versionSettings.filter((each) => versions[each] !== undefined)) {
-      const isReplaced = setByProgram.includes(name) || program?.replaces(name) === true;
-      if (useOf(name, program) !== "argument" || isReplaced)
+      if (setByProgram.includes(name))
         throw refuse(`the program does not take ${name} from the stack's settings`);
       const origin = otherOrigin(name, { ...target, text, project, projectFields });
       if (origin !== undefined) throw refuse(`${name} ${origin}`);
@@ -86,7 +85,11 @@ export async function writeStackVersions(
   }
 }
 
-function previousVersions(text: string, project: Project, versions: StackVersions): StackVersions {
+function previousVersions(
+  text: string,
+  project: StackProject,
+  versions: StackVersions,
+): StackVersions {
   const entries = versionSettings.flatMap((name) => {
     const setting = versions[name] === undefined ? undefined : settingIn(text, project, name);
     const version = setting?.kind === "plain" ? parseVersion(String(setting.value)) : undefined;
@@ -130,7 +133,7 @@ export function stackFilePath(stack: string, projectPath: string, project: Field
 interface Origins extends StackTarget {
   /** Of the stack's file. */
   readonly text: string;
-  readonly project: Project;
+  readonly project: StackProject;
   /** The contents of Pulumi.yaml. */
   readonly projectFields: Fields;
 }
@@ -140,7 +143,7 @@ function otherOrigin(name: VersionSetting, origins: Origins): string | undefined
   const { source, isFile, profile, text, project, projectFields } = origins;
   const inFile = settingIn(text, project, name);
   if (inFile !== undefined) return undefined;
-  const namespace = project.program?.namespace ?? project.name;
+  const namespace = project.namespace ?? project.name;
   const isSetting = (key: string): boolean =>
     namespace === project.name ? key.split(":").at(-1) === name : key === `${namespace}:${name}`;
   if (Object.keys(fieldsOf(projectFields["config"])).some(isSetting))
@@ -153,8 +156,8 @@ function otherOrigin(name: VersionSetting, origins: Origins): string | undefined
     : undefined;
 }
 
-function settingIn(text: string, project: Project, name: string): StackSetting | undefined {
-  const read = readStackSettings(text, project.name, project.program?.namespace);
+function settingIn(text: string, project: StackProject, name: string): StackSetting | undefined {
+  const read = readStackSettings(text, project.name, project.namespace);
   return read.kind === "settings" ? read.settings.get(name) : undefined;
 }
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import * as pulumi from "@pulumi/pulumi";
 import { argumentTraits } from "../inputs/argument-traits";
-import { readSetting } from "./program-sources";
+import { readSetting } from "./read-setting";
 
 /**
  * The hidden input `__origins`: for each argument that is set, the keys of the settings with its name and value. The
@@ -26,8 +26,11 @@ function matchingKeys(name: string, argument: unknown): pulumi.Input<readonly st
   return pulumi.unsecret(keys);
 }
 
-/** A setting is text, which the program may have read as a number or a boolean. */
+/** A setting is text, which the program may have read as a number or a boolean, or as a version with or without `v`. */
 function isSame(argument: unknown, setting: unknown): boolean {
-  const isScalar = typeof argument === "number" || typeof argument === "boolean";
-  return isDeepStrictEqual(isScalar ? String(argument) : argument, setting);
+  if (typeof argument === "number" || typeof argument === "boolean")
+    return String(argument) === setting;
+  if (typeof argument !== "string" || typeof setting !== "string")
+    return isDeepStrictEqual(argument, setting);
+  return argument.replace(/^v(?=\d)/, "") === setting.replace(/^v(?=\d)/, "");
 }

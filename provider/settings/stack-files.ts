@@ -73,7 +73,7 @@ function findMisplaced({ name, fields }: YamlFile, projectName: string): readonl
   ];
 }
 
-/** The cluster's settings, for commands that edit them. They are in the namespace that the program names, or else in the one that has the versions. */
+/** The cluster's settings, for commands that edit them. They are in the namespace `named`, or else in the one that has the versions. */
 export function writtenSettings(
   { projectName, own, inherited }: StackFiles,
   named?: string,

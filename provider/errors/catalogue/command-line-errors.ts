@@ -20,8 +20,6 @@ export const commandLineErrors = {
         return "Log in to Pulumi, set PULUMI_CONFIG_PASSPHRASE if the stack has a passphrase, and run the command again.";
       if (cause === "cluster-stack")
         return "Check that pulumi stack output --show-secrets works for that stack without prompts and has the talosconfig, or name its output in clusterStackOutputs.talosconfig. Or pass --talosconfig <file>.";
-      if (cause === "encryption")
-        return "Pass --stack with a stack that has one cluster and has been updated once, or set backup.encryption in the stack. For an unencrypted backup, pass --talosconfig and no stack.";
       if (cause === "all-stacks")
         return "Run the command in a Pulumi project, where pulumi stack ls works without prompts (pulumi login).";
       if (cause === "content") return "Correct the file, or pass the settings as flags.";

@@ -40,7 +40,7 @@ export const inputsErrors = {
     next: ({ key = optional("<prefix>:<name>"), misplaced = optional() }) =>
       misplaced !== ""
         ? "Set it once in that file, indented under the existing config: line."
-        : `Give it the same prefix as talosVersion, in Pulumi.<stack>.yaml or Pulumi.yaml. A TypeScript program must also pass it on, as stackSettings does. If it is meant for something else, read it in the program by its name, or in TypeScript list it: stackSettings({ own: ["${key}"] }).`,
+        : `Give it the same prefix as talosVersion, in Pulumi.<stack>.yaml or Pulumi.yaml. A TypeScript program must also pass it on, as stackSettings does. If it is meant for something else, rename it, or in TypeScript list it: stackSettings({ own: ["${key}"] }).`,
   },
   PROFILE_UNUSABLE: {
     title: "The cluster profile cannot be used.",

@@ -29,7 +29,7 @@ describe("EtcdBackupSchedule", function () {
 
   it("registers nothing if an argument is invalid", async () => {
     const registered = recordResources();
-    const wrong = { ...minimalArguments, schedule: "never" };
+    const wrong = { ...minimalArguments, schedule: "" };
     assert.throws(() => new EtcdBackupSchedule("nightly", wrong), /schedule/);
     await pulumi.runtime.disconnect();
     assert.deepEqual(registered, []);

@@ -161,9 +161,6 @@ describe("TalosClusterVersion", () => {
   it("reports a safety setting that no cluster receives", async () => {
     const after = { stacks: ["canary"], soak: "7d" };
     pulumi.runtime.setAllConfig({ "pasted:after": JSON.stringify(after) });
-    // The sources of this repository name every setting.
-    const directory = process.cwd();
-    process.chdir(join(projectRoot(), "docs"));
     try {
       assert.deepEqual((await make({})).inputs["__unreadSettings"], ["pasted:after"]);
       registered.length = 0;
@@ -171,7 +168,6 @@ describe("TalosClusterVersion", () => {
       await valueOf(new TalosClusterVersion("production", { after }).urn);
       assert.equal((await canary).inputs["__unreadSettings"], undefined);
     } finally {
-      process.chdir(directory);
       pulumi.runtime.setAllConfig({});
     }
   });
@@ -182,6 +178,7 @@ describe("TalosClusterVersion", () => {
       "__origins",
       "__provider",
       "__run",
+      "__settingsUse",
       "__urn",
       "context",
     ]);

@@ -76,9 +76,8 @@ describe("plan", () => {
     writeFileSync(join(directory, "Pulumi.yaml"), "name: cluster\n");
     writeFileSync(
       join(directory, "Pulumi.dev.yaml"),
-      "config:\n  cluster:after.stacks: [canary]\n",
+      "config:\n  cluster:after: { stack: canary }\n",
     );
-    writeFileSync(join(directory, "index.js"), "new TalosClusterVersion('c', stackSettings());");
     const { stderr } = await run(
       ...request,
       "--talosconfig",
@@ -86,7 +85,7 @@ describe("plan", () => {
       "--stack-file",
       "Pulumi.dev.yaml",
     );
-    assert.match(stderr, /Pulumi\.dev\.yaml: after\.stacks [^]*INPUTS_WRONG/);
+    assert.match(stderr, /Pulumi\.dev\.yaml: after\b[^]*INPUTS_WRONG/);
   });
 
   it("never prints the contents of a talosconfig", async () => {

@@ -16,8 +16,6 @@ interface Stack {
   readonly settings?: Fields;
   readonly resources?: readonly Fields[];
   readonly pending?: Fields;
-  /** Further source text of the program. */
-  readonly code?: string;
   readonly flags?: Readonly<Record<string, string>>;
   /** Its secrets cannot be decrypted. */
   readonly isLocked?: boolean;
@@ -64,7 +62,9 @@ async function resolve(stack: Stack, projectConfig: Fields = {}): Promise<Effect
     pulumi: fakePulumi(stack),
     "Pulumi.yaml": JSON.stringify({ name: "infra", config: projectConfig }),
     "Pulumi.prod.yaml": JSON.stringify({ config: stack.settings ?? {} }),
-    "index.js": `require("pulumi-talos-upgrade").stackSettings(); ${stack.code ?? ""}`,
+    "package.json": JSON.stringify({
+      dependencies: { "pulumi-talos-upgrade": "file:package.tgz" },
+    }),
   };
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(directory, name), text, { mode: 0o700 });
@@ -92,10 +92,9 @@ const cases: Readonly<Record<string, Stack & { readonly expected: Fields }>> = {
     isLocked: true,
     expected: { talosVersion: "1.13.4" },
   },
-  "an edited version that the program transforms": {
-    settings: { talosVersion: "1.13.4" },
-    code: 'const version = "v" + config.require("talosVersion");',
-    resources: stored({ talosVersion: "v1.13.0" }),
+  "a setting that the program keeps for itself": {
+    settings: { talosVersion: "1.13.4", nodes: ["machine-1"] },
+    resources: [{ inputs: { ...inputsOf({}), __settingsUse: { unused: ["infra:nodes"] } } }],
     expected: { talosVersion: "1.13.4" },
   },
   "a version that came from a profile": {
@@ -190,18 +189,6 @@ describe("readEffectiveArguments", () => {
     await resolve({ resources: stored({ factory: secret(value), __secrets: secrets }) });
     assert.ok(!redact(value).includes(value));
   });
-
-  const code = "const backup = { encryption };";
-  for (const [title, stack, expected] of [
-    ["before the first update", { code }, true],
-    ["for a stack file", { code, flags: stackFile }, true],
-    ["with several clusters", { code, resources: [{}, {}] }, true],
-    ["after an update", { code, resources: stored({}) }, false],
-    ["in a program without any", {}, false],
-  ] as const)
-    it(`counts encryption as ${expected ? "unknown" : "known"} ${title}`, async () => {
-      assert.equal((await resolve(stack)).isEncryptionUnknown, expected);
-    });
 
   for (const [allow, expected] of [
     ["downgrade", ["uid"]],

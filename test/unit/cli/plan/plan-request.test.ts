@@ -144,7 +144,6 @@ config:
 config:
   cluster:talosVersion: 1.13
   cluster:talosconfig: { secure: v1:abc }
-  cluster:drains: { timeoutSeconds: 60 }
   cluster:workers: { parallel: 0 }
 `);
     const texts = { ...stackFile, kubernetes: "latest", "upgrade-type": "all" };
@@ -155,7 +154,6 @@ config:
       '--upgrade-type … "k8s", "os" or "both"',
       'stacks/Pulumi.dev.yaml: workers.parallel … positive integer … "1%" … "100%"',
       '--allow … control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, small-boot-partition … retry-fallback:<node name> … "downgrade"?',
-      'stacks/Pulumi.dev.yaml: drains … "drain"?',
     ]);
   });
 
@@ -193,27 +191,18 @@ config:
     assert.doesNotMatch(redact(JSON.stringify(request)), /stack-one|stack-two/);
   });
 
-  it("ignores settings that the program does not read, with a notice", async () => {
-    const directory = tempDirectory();
-    const program = 'import "pulumi-talos-upgrade"; config.get("talosVersion"); get("domain");';
-    writeFileSync(join(directory, "index.ts"), program);
+  it("ignores settings that are no arguments, with a notice of those that may be misspelt", async () => {
     const lines: string[] = [];
     const read = await readRequest(given({ texts: { ...stackFile, kubernetes: "1.35.1" } }), {
-      directory,
+      directory: "/project",
       files: memoryFiles({
-        [join(directory, "Pulumi.yaml")]: "name: cluster",
-        [join(directory, "stacks/Pulumi.dev.yaml")]:
-          `${stack}  cluster:domain: example.org\n  cluster:worker: {}\n`,
+        "/project/Pulumi.yaml": "name: cluster",
+        "/project/stacks/Pulumi.dev.yaml": `${stack}  cluster:domain: example.org\n  cluster:worker: {}\n`,
       }),
       progress: { line: (line) => lines.push(line) },
     });
-    rmSync(directory, { recursive: true });
     assert.equal(read.kind, "request");
-    assert.deepEqual(
-      [read.request.talosVersion, read.request.drain.timeoutMs],
-      ["1.12.0", 300_000],
-    );
-    assert.match(lines.join("\n"), /^Ignoring settings .*: kubernetesVersion, drain, worker\. /);
+    assert.deepEqual(lines.join().match(/\b(?:domain|worker)\b/g), ["worker"]);
   });
 
   it("finds a talosconfig where talosctl does, unless a flag or a stack names one", async () => {

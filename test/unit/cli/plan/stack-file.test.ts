@@ -1,53 +1,37 @@
 import assert from "node:assert/strict";
 import {
   findProject,
+  isArgumentSetting,
   readStackSettings,
   stackArguments,
   type StackSetting,
-  useOf,
 } from "../../../../cli/plan/stack-file";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { assertLike } from "../../../support/assert-like";
 import { memoryFiles } from "./memory-files";
 
-/** Classifies some settings for a program that mentions "domain", "drain" and "worker". */
-function usesIn(program: { takesAll: boolean; own?: string } | undefined): Record<string, string> {
-  const names = (setting: string) => ["domain", "drain", "worker"].includes(setting);
-  const sources = program && {
-    ...program,
-    names,
-    owns: (setting: string) => setting === program.own,
-    replaces: () => false,
-    mayEncrypt: false,
-    reads: () => false,
-  };
-  const settings = ["drain", "timeouts", "talosconfigPath", "domain", "region", "worker", "drains"];
-  return Object.fromEntries(settings.map((name) => [name, useOf(name, sources)]));
-}
-
-describe("useOf", () => {
-  const access = { talosconfigPath: "argument" };
-
-  it("treats near misses as misspelt arguments if the program is unknown", () => {
-    const near = { worker: "argument", drains: "argument" };
-    const own = { domain: "own", region: "own" };
-    const expected = { drain: "argument", timeouts: "argument", ...access, ...near, ...own };
-    assert.deepEqual(usesIn(undefined), expected);
-  });
-
-  it("separates the program's own settings from those it never reads", () => {
-    const never = { timeouts: "none", drains: "none" };
-    const own = { domain: "own", region: "own", worker: "own" };
-    const expected = { drain: "argument", ...access, ...never, ...own };
-    assert.deepEqual(usesIn({ takesAll: false }), expected);
-  });
-
-  it("recognises the own settings of a program that passes on all others", () => {
-    const misspelt = { region: "argument", drains: "argument", worker: "argument" };
-    const own = { drain: "own", domain: "own" };
-    const expected = { timeouts: "argument", ...access, ...misspelt, ...own };
-    assert.deepEqual(usesIn({ takesAll: true, own: "drain" }), expected);
-  });
+describe("isArgumentSetting", () => {
+  const names = ["drain", "nodes", "talosconfigPath", "domain", "worker", "drains", "after.stacks"];
+  const unused = ["infra:nodes", "infra:talosconfigPath"];
+  for (const [title, use, expected] of [
+    ["an unknown program", undefined, "drain nodes talosconfigPath"],
+    [
+      "a program that reads them one by one",
+      { namespaces: [], own: [], unused },
+      "drain talosconfigPath",
+    ],
+    [
+      "a program that passes on all but its own",
+      { namespaces: ["infra"], own: ["infra:nodes", "infra:worker"], unused },
+      "drain talosconfigPath drains after.stacks",
+    ],
+  ] as const)
+    it(`selects the settings of ${title}`, () => {
+      assert.equal(
+        names.filter((name) => isArgumentSetting(`infra:${name}`, use)).join(" "),
+        expected,
+      );
+    });
 });
 
 describe("findProject", () => {
@@ -69,12 +53,10 @@ describe("findProject", () => {
     assert.deepEqual(await find(texts), {
       name: "near",
       directory: "/srv/cluster",
-      program: undefined,
     });
     assert.deepEqual(await find({ "/srv/Pulumi.yml": "name: far\nruntime: nodejs" }), {
       name: "far",
       directory: "/srv",
-      program: undefined,
     });
   });
 

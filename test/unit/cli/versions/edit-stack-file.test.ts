@@ -26,10 +26,6 @@ describe("setting the versions in a stack file", () => {
       "config:\n  c:kubernetesVersion: '1.35.2'\n",
       "config:\n  c:kubernetesVersion: '1.37.4'\n  c:talosVersion: \"1.14.8\"\n",
     ],
-    "the project's namespace and another": [
-      "config:\n  c:talosVersion: 1.1.1\n  p:talosVersion: 1.1.1\n  kubernetesVersion: 1.1.1\n",
-      "config:\n  c:talosVersion: 1.1.1\n  p:talosVersion: 1.14.8\n  kubernetesVersion: 1.37.4\n",
-    ],
     "invalid and empty versions": [
       "config:\n  talosVersion: 1.10\n  kubernetesVersion: # k\n",
       'config:\n  talosVersion: 1.14.8\n  kubernetesVersion: "1.37.4" # k\n',
@@ -63,6 +59,7 @@ describe("setting the versions in a stack file", () => {
     ["a: &c { talosVersion: 1.13.2 }\nconfig:\n  <<: *c\n", /merge key/],
     ["config:\n  talosVersion: 1.13.2\n  p:talosVersion: 1.13.2\n", /several candidates/],
     ["config:\n  a:talosVersion: 1.13.2\n  b:kubernetesVersion: 1.35.2\n", /several candidates/],
+    ["config:\n  c:talosVersion: 1.13.2\n  p:talosVersion: 1.13.2\n", /several candidates/],
     ["config:\n  c:talosconfigPath: t\n", /namespace c/],
     ["config:\n  talosVersion: |\n    1.13.2\n", /plain or quoted/],
     ["config:\n  talosVersion: !env TALOS\n", /plain or quoted/],

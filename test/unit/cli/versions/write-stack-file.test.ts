@@ -58,12 +58,12 @@ describe("writing the versions of a stack", () => {
     assert.equal(fs.readFileSync(at("stacks/Pulumi.dev.yml"), "utf8"), after);
   });
 
-  it("writes into the namespace that the program names, and keeps the program's own versions", async () => {
-    put("index.ts", 'import "pulumi-talos-upgrade"; stackSettings({ namespace: "upgrade" });');
+  it("writes into the namespace of the stack, and keeps the program's own versions", async () => {
     const withUpgrade = (text: string) =>
       before + text.replace("config:\r\n", "").replaceAll("p:", "upgrade:");
     put("Pulumi.dev.yaml", withUpgrade(before));
-    await writeStackVersions(named(withUpgrade(before)), versions);
+    const target = named(withUpgrade(before));
+    await writeStackVersions({ ...target, source: { ...target.source, namespace: "upgrade" } }, versions);
     assert.equal(fs.readFileSync(at("Pulumi.dev.yaml"), "utf8"), withUpgrade(after));
   });
 
@@ -83,17 +83,6 @@ describe("writing the versions of a stack", () => {
     assert.match(wrote, /1\.15\.1 → 1\.14\.8.*1\.35\.2 → 1\.37\.4/);
     assert.equal(warnings.length, 1);
     assert.match(warnings.join(), /talosVersion/);
-  });
-
-  it("writes a version that the program sets only for an override or an export", async () => {
-    put("Pulumi.dev.yaml", before);
-    put(
-      "index.ts",
-      `import "pulumi-talos-upgrade";
-      const cluster = up({ ...stackSettings(), overrides: [{ nodes: ["a"], talosVersion: "1.13.2" }] })
-      export const { nodes, talosVersion } = cluster`,
-    );
-    assert.equal((await writeStackVersions(named(before), versions)).changed, true);
   });
 
   const partial = "environment: [base]\nconfig:\n  p:talosVersion: 1.13.2\n";
@@ -122,23 +111,7 @@ describe("writing the versions of a stack", () => {
         return named(before);
       },
     ],
-    [
-      /program .*not take talosVersion/,
-      () => {
-        put("index.ts", 'import "pulumi-talos-upgrade"; up({ talosVersion: "1.13.2" });');
-        return named(partial);
-      },
-    ],
-    [
-      /program .*not take kubernetesVersion/,
-      () => {
-        put(
-          "index.ts",
-          'import "pulumi-talos-upgrade"; up({ ...stackSettings(), lease: { name: "a" }, kubernetesVersion });',
-        );
-        return named(partial);
-      },
-    ],
+    [/program .*not take talosVersion/, () => ({ ...named(partial), setByProgram: ["talosVersion"] })],
     [
       /read-only/,
       () => {

@@ -1,60 +1,70 @@
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { readProgramSources } from "../../../../provider/settings/program-sources";
-import {
-  describeUnprefixed,
-  findUnreadSafetySettings,
-} from "../../../../provider/settings/unread-settings";
-import { tempDirectory } from "../../../support/temp-directory";
+import { findUnreadSettings } from "../../../../provider/settings/unread-settings";
 
 const gate = '{"stacks":["canary"],"soak":"7d"}';
-const template = 'new ClusterUpgrade("cluster", stackSettings())';
-const ownNamespace = 'stackSettings({ namespace: "talos" })';
 const version = "1.13.0";
 
 interface Case {
-  /** Undefined if a library creates the resource. */
-  readonly source: string | undefined;
+  /** Those that the program passes on whole. The project is `infra`. */
+  readonly namespaces: readonly string[];
+  readonly own?: readonly string[];
   readonly settings: Readonly<Record<string, string | undefined>>;
   readonly given?: Readonly<Record<string, unknown>>;
-  readonly unread: readonly string[];
+  readonly refused?: readonly string[];
+  readonly ignored?: readonly string[];
 }
 
 const cases: Readonly<Record<string, Case>> = {
-  "reports valid safety settings of another project, also secret ones": {
-    source: template,
+  "refuses valid safety settings of another project, also secret ones": {
+    namespaces: ["infra"],
     settings: {
       "cluster:after": gate,
       "clusters:maintenanceWindows": '[{"start":"22:00","end":"23:00"}]',
       "clusters:healthChecks": undefined,
     },
-    unread: ["cluster:after", "clusters:maintenanceWindows", "clusters:healthChecks"],
+    refused: ["cluster:after", "clusters:maintenanceWindows", "clusters:healthChecks"],
   },
-  "reports a snippet that was pasted with its versions, next to another value": {
-    source: template,
-    settings: { "clusters:talosVersion": version, "clusters:nodes": "w-1" },
-    given: { nodes: ["w-2"] },
-    unread: ["clusters:nodes"],
+  "refuses a snippet that was pasted with its versions, next to another value": {
+    namespaces: ["infra"],
+    settings: { "clusters:talosVersion": version, "clusters:nodes": "w-1", "infra:nodes": "w-2" },
+    given: { nodes: "w-2", talosVersion: version },
+    refused: ["clusters:nodes"],
   },
-  "reports the project's prefix if the program reads another": {
-    source: ownNamespace,
-    settings: { "talos:talosVersion": version, "talos:nodes": "w-1", "infra:after": gate },
-    unread: ["infra:after"],
+  "refuses a safety setting without the program's prefix, and warns of others": {
+    namespaces: ["upgrade"],
+    settings: { "infra:after": gate, "infra:onUnreachable": "fail", "infra:region": "eu" },
+    refused: ["infra:after"],
+    ignored: ["infra:onUnreachable"],
   },
-  "reports what a program leaves out when it reads settings one by one": {
-    source: 'new pulumi.Config().get("nodes")',
-    settings: { "infra:nodes": "w-1", "infra:after": gate, "clusters:nodes": "w-2" },
-    unread: ["infra:after", "clusters:nodes"],
+  "refuses another prefix if the program reads settings one by one": {
+    namespaces: [],
+    settings: { "clusters:after": gate },
+    refused: ["clusters:after"],
   },
-  "reports another prefix if a library creates the resource": {
-    source: undefined,
-    settings: { "infra:nodes": "w-1", "clusters:after": gate, "policy:nodeSelector": "a=b" },
-    given: { nodeSelector: "a=b,c=d" },
-    unread: ["clusters:after"],
+  "warns of what such a program leaves out": {
+    namespaces: [],
+    settings: { "infra:after": gate, "infra:nodes": "w-1", "infra:talosconfigPath": "file" },
+    given: { nodes: ["w-1"] },
+    ignored: ["infra:after"],
+  },
+  "only warns of names that a program may use for its machines or workloads": {
+    namespaces: ["upgrade"],
+    settings: { "infra:nodes": '["w-1"]', "app:nodeSelector": "a=b" },
+    ignored: ["infra:nodes", "app:nodeSelector"],
+  },
+  "warns of a newer version without the prefix, but not of an older one": {
+    namespaces: ["upgrade"],
+    settings: {
+      "upgrade:talosVersion": version,
+      "upgrade:kubernetesVersion": "1.35.1",
+      "infra:talosVersion": "1.12.0",
+      "infra:kubernetesVersion": "1.35.2",
+    },
+    given: { talosVersion: version, kubernetesVersion: "1.35.1" },
+    ignored: ["infra:kubernetesVersion"],
   },
   "accepts other settings, other types and values that restrict nothing": {
-    source: template,
+    namespaces: ["infra"],
     settings: {
       "aws:profile": "p",
       "eks:nodes": "3",
@@ -62,60 +72,34 @@ const cases: Readonly<Record<string, Case>> = {
       "app:hooks": '{"onPush":"x"}',
       "clusters:overrides": "[]",
     },
-    unread: [],
   },
-  "accepts one namespace for each cluster": {
-    source: "for (const namespace of names) stackSettings({ namespace })",
-    settings: { "a:talosVersion": version, "a:after": gate, "b:talosVersion": version },
-    unread: [],
+  "accepts the namespace of a cluster that is created later": {
+    namespaces: ["a"],
+    settings: { "a:talosVersion": version, "b:talosVersion": version, "b:after": gate },
   },
-  "accepts namespaces and keys that the program uses": {
-    source:
-      'stackSettings({ own: ["db:nodes"] }); new Config("app"); new Config(ring).get("after")',
-    settings: { "db:nodes": "w-1", "app:nodeSelector": "a=b", "late:after": gate },
-    unread: [],
+  "accepts the program's own keys": {
+    namespaces: ["infra"],
+    own: ["db:after"],
+    settings: { "db:after": "migration" },
   },
   "accepts a copy of the argument": {
-    source: template,
+    namespaces: ["infra"],
     settings: { "clusters:after": gate },
     given: { after: JSON.parse(gate) },
-    unread: [],
+  },
+  "accepts a setting from which the program may have computed the argument": {
+    namespaces: ["infra"],
+    settings: { "rings:after": "canary" },
+    given: { after: { stacks: ["canary"], soak: "1d" } },
   },
 };
 
-describe("findUnreadSafetySettings", () => {
-  const directory = tempDirectory();
-
-  for (const [title, { source, settings, given = {}, unread }] of Object.entries(cases))
+describe("findUnreadSettings", () => {
+  for (const [title, each] of Object.entries(cases))
     it(title, () => {
-      const text = source === undefined ? "" : `require("pulumi-talos-upgrade"); ${source}`;
-      writeFileSync(join(directory, "index.js"), text);
-      const found = findUnreadSafetySettings(new Map(Object.entries(settings)), {
-        project: "infra",
-        readSources: () => readProgramSources(directory),
-        clusters: [given],
-      });
-      assert.deepEqual(found, unread);
-    });
-});
-
-describe("describeUnprefixed", () => {
-  for (const [title, source, key, isReported] of [
-    ["an argument without the program's prefix", ownNamespace, "infra:talosVersion", true],
-    ["one with the prefix", ownNamespace, "talos:talosVersion", false],
-    [
-      "one that the program reads itself",
-      `${ownNamespace}; config.get("lease")`,
-      "infra:lease",
-      false,
-    ],
-    ["a setting that is no argument", ownNamespace, "infra:region", false],
-    ["a program without a prefix", template, "infra:talosVersion", false],
-  ] as const)
-    it(`${isReported ? "reports" : "accepts"} ${title}`, () => {
-      const directory = tempDirectory();
-      writeFileSync(join(directory, "index.js"), `require("pulumi-talos-upgrade"); ${source}`);
-      const program = { project: "infra", readSources: () => readProgramSources(directory) };
-      assert.equal(describeUnprefixed([key], program) !== undefined, isReported);
+      const { namespaces, own = [], settings, given = {}, refused = [], ignored = [] } = each;
+      const program = { project: "infra", namespaces, own, clusters: [given] };
+      const found = findUnreadSettings(new Map(Object.entries(settings)), program);
+      assert.deepEqual(found, { refused, ignored });
     });
 });
