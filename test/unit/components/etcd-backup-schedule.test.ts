@@ -29,8 +29,8 @@ describe("EtcdBackupSchedule", function () {
 
   it("registers nothing if an argument is invalid", async () => {
     const registered = recordResources();
-    const wrong = { ...minimalArguments, schedule: "" };
-    assert.throws(() => new EtcdBackupSchedule("nightly", wrong), /schedule/);
+    const wrong = { ...minimalArguments, timeZone: "Mars/Olympus" };
+    assert.throws(() => new EtcdBackupSchedule("nightly", wrong), /timeZone/);
     await pulumi.runtime.disconnect();
     assert.deepEqual(registered, []);
   });

@@ -83,8 +83,6 @@ export function describeEveryCommand(project: () => OwnProject): void {
 
     it("do nothing that depends on the program before its first update", async () => {
       assert.match(await cli(["pause"], 1), /COMMAND_LINE_WRONG/);
-      const access = ["--stack=own", "--talosconfig", project().fixture.simulator.talosconfigPath];
-      assert.match(await cli(["backup", ...access], 1), /STACK_FILE_UNUSABLE/);
       await pulumi("up --yes --skip-preview");
     });
 

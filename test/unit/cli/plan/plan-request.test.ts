@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withoutArguments } from "../../../../cli/lease";
 import { readRequest } from "../../../../cli/plan/plan-request";

@@ -63,7 +63,10 @@ describe("writing the versions of a stack", () => {
       before + text.replace("config:\r\n", "").replaceAll("p:", "upgrade:");
     put("Pulumi.dev.yaml", withUpgrade(before));
     const target = named(withUpgrade(before));
-    await writeStackVersions({ ...target, source: { ...target.source, namespace: "upgrade" } }, versions);
+    await writeStackVersions(
+      { ...target, source: { ...target.source, namespace: "upgrade" } },
+      versions,
+    );
     assert.equal(fs.readFileSync(at("Pulumi.dev.yaml"), "utf8"), withUpgrade(after));
   });
 
@@ -111,7 +114,10 @@ describe("writing the versions of a stack", () => {
         return named(before);
       },
     ],
-    [/program .*not take talosVersion/, () => ({ ...named(partial), setByProgram: ["talosVersion"] })],
+    [
+      /program .*not take talosVersion/,
+      () => ({ ...named(partial), setByProgram: ["talosVersion"] }),
+    ],
     [
       /read-only/,
       () => {
