@@ -61,10 +61,15 @@ export function describeFree(key: LeaseKey): string {
 const { talosconfig, context, kubeconfig } = argumentFlags;
 
 /** The flags that select the cluster. */
-export const leaseFlags: Readonly<Record<string, Flag>> = {
+/** For a command that needs only the Talos API. */
+export const talosFlags: Readonly<Record<string, Flag>> = {
   ...stackFlags,
   ...(talosconfig && { talosconfig }),
   ...(context && { context }),
+};
+
+export const leaseFlags: Readonly<Record<string, Flag>> = {
+  ...talosFlags,
   ...(kubeconfig && { kubeconfig }),
 };
 

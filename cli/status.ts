@@ -15,7 +15,8 @@ import {
   printable,
 } from "../provider/model/text";
 import { describeFailures } from "./backup/list-backups";
-import { storesOf } from "../provider/model/backup-settings";
+import { findBackups } from "../provider/backup/archive/find-backups";
+import { oldBackupFindings } from "../provider/backup/archive/old-backups";
 import { readState, type UpgradeState } from "../provider/state/read-state";
 import { choosePatches, type PatchDependencies } from "../provider/lifecycle/engine/choose-patches";
 import { pendingLines } from "../provider/state/unresolved";
@@ -28,11 +29,7 @@ import type { Finding, Planned, Refusal } from "../provider/model/plan";
 import { describeHold, findHolds, type Hold } from "../provider/plan/held-nodes";
 import type { Request } from "../provider/model/request";
 import type { LeaseFacts } from "../provider/ports/leases";
-import {
-  type Listing,
-  listStored,
-  type LocatedBackup,
-} from "../provider/backup/archive/read-backups";
+import type { Listing, LocatedBackup } from "../provider/backup/archive/read-backups";
 import { describeLease } from "./describe-lease";
 import { isHeld } from "./lease";
 import { explainPause } from "./pause";
@@ -229,7 +226,7 @@ export interface Status {
   readonly pending: readonly string[];
   /** Empty unless `withPreflight` has found any. */
   readonly blockers: readonly Finding[];
-  /** Credentials that need renewal, and what runs have left in the cluster. */
+  /** Credentials that need renewal, what runs have left in the cluster, and old backups. */
   readonly warnings: readonly Finding[];
   /** The cause of the last failure, and the next step. */
   readonly lastFailure?: LastFailure | undefined;
@@ -240,7 +237,7 @@ export interface Status {
   readonly gate?: Gate | undefined;
   /** The newest of this cluster. */
   readonly backup: LocatedBackup | undefined;
-  /** Stores and manifests that cannot be read: a newer one may lie there. */
+  /** Stores and manifests that cannot be read: a newer one may be there. */
   readonly unread: readonly Listing[];
 }
 
@@ -271,6 +268,10 @@ export async function readStatus(
       ? []
       : await unlessPortError(readLeftovers(kubernetes, snapshot.nodes));
     const job = { request, snapshot, planned, unresolved };
+    const { clusterUid } = snapshot;
+    const identity = { uid: clusterUid, talosAuthority: cluster.talosAuthority };
+    const found = await findBackups(dependencies, { request, cluster: identity });
+    const isRunUnfinished = isHeld(lease) || state.unfinished.length + state.unread.length > 0;
     return {
       snapshot,
       lastFailure: isRunning ? undefined : await readLastFailure(job, kubernetes),
@@ -282,6 +283,7 @@ export async function readStatus(
       warnings: [
         ...(await checkCredentials({ request, cluster, snapshot }, dependencies)),
         ...(leftovers ?? []),
+        ...(await oldBackupFindings({ request, clusterUid, found, isRunUnfinished }, files)),
       ],
       held: hasVersions ? findHolds(snapshot, request) : [],
       installations: state.installations,
@@ -289,7 +291,8 @@ export async function readStatus(
       gate:
         planned &&
         (await readGate({ request, snapshot, plan: planned.plan, unresolved }, dependencies)),
-      ...(await newestBackup(request, snapshot, dependencies)),
+      backup: found.backups[0],
+      unread: found.unread,
     };
   } finally {
     cluster.close();
@@ -315,17 +318,4 @@ async function planOffline(
 ): Promise<Planned> {
   const { matrix } = await choosePatches(live, { ...dependencies, images: undefined });
   return planUpgrade({ ...live, matrix }, dependencies.files);
-}
-
-async function newestBackup(
-  { backupDirectory: directory, backupStorage: storage }: Request,
-  { clusterUid }: ClusterSnapshot,
-  { backupStores }: Pick<Dependencies, "backupStores">,
-): Promise<Pick<Status, "backup" | "unread">> {
-  const listings = await listStored(backupStores, storesOf({ directory, storage }));
-  const [backup] = listings
-    .flatMap((listing) => (listing.kind === "listed" ? listing.backups : []))
-    .filter(({ manifest }) => manifest.cluster.uid === clusterUid)
-    .toSorted((left, right) => right.manifest.takenAt - left.manifest.takenAt);
-  return { backup, unread: listings.filter(({ kind }) => kind === "failed") };
 }

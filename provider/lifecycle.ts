@@ -37,6 +37,7 @@ import {
   readEnvironment,
   readMirrors,
   readPace,
+  readUserDirectories,
 } from "./adapters/system/environment";
 import { systemFiles } from "./adapters/system/files";
 import { systemExternal } from "./adapters/system/external";
@@ -144,6 +145,7 @@ function readInputContext(): InputContext {
     environment: variables,
     programDirectory,
     projectDirectory: findProjectDirectory(programDirectory),
+    userDirectories: readUserDirectories(),
     temporaryDirectories: readTemporaryDirectories().flatMap(realPathOf),
   };
 }

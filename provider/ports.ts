@@ -471,6 +471,8 @@ export interface Files {
   readText(path: string, maxBytes?: number): Promise<string | undefined>;
   /** Atomic: temporary name, then rename. */
   writeText(path: string, text: string, mode: number): Promise<void>;
+  /** Atomic, like `writeText`, but keeps a file that exists. Returns whether it created one. */
+  createText(path: string, text: string, mode: number): Promise<boolean>;
   makeDirectory(path: string, mode: number): Promise<void>;
   size(path: string): Promise<number | undefined>;
   readBytes(path: string, offset: number, length: number): Promise<Uint8Array>;

@@ -92,8 +92,8 @@ export interface RetentionArgs {
 /** Where the pre-upgrade etcd backup is stored, and how thoroughly it is verified. */
 export interface BackupArgs {
   /**
-   * Backup directory, absolute or relative to the program's directory. It contains every Secret of the cluster and
-   * has mode 0700. Default: `talos-backups` next to the program, ignored by git. In CI (when `CI`,
+   * Backup directory, absolute or relative to the program's directory. It has mode 0700. Default:
+   * `pulumi-talos-upgrade/backups` in `$XDG_STATE_HOME` or `~/.local/state`. In CI (when `CI`,
    * `PULUMI_CI_SYSTEM`, `TF_BUILD` or a similar variable is set), an upgrade needs this or `stores`; a preview does not.
    * Unwritable and ephemeral directories, such as /tmp, dist or an emptyDir volume, are rejected. With
    * `main: dist/index.js` in Pulumi.yaml, relative paths start at `dist`.
@@ -113,7 +113,10 @@ export interface BackupArgs {
   stores?: pulumi.Input<pulumi.Input<FolderStoreArgs | S3StoreArgs | ModuleStoreArgs>[]>;
   /** How many of the stores must have the backup before the first change. Default: all. */
   storesRequired?: pulumi.Input<number>;
-  /** Default: no encryption. Without encryption, machine configurations are not uploaded to remote stores. */
+  /**
+   * Your own keys, instead of the default ones: a key derived from the cluster's secrets, and one that is generated in
+   * `~/.config/pulumi-talos-upgrade`. CI jobs and pods generate none, so there a directory store needs this.
+   */
   encryption?: pulumi.Input<BackupEncryptionArgs>;
   /**
    * Reuse a verified backup that is younger than this and has the same cluster, versions and verification level.

@@ -27,6 +27,7 @@ const defaultJobs = 4;
 const compiledSettings = [
   "--no-config",
   "--require=./dist/test/support/seeded.js",
+  "--require=./dist/test/support/private-home.js",
   "--reporter=./dist/test/support/summary-reporter.js",
   "--timeout=30m",
   "--exit",

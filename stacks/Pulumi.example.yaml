@@ -24,9 +24,9 @@ config:
   # pulumi-talos-upgrade:context: production
   # pulumi-talos-upgrade:kubeconfigPath: kubeconfig # default: the admin kubeconfig from Talos
 
-  # Where the etcd backup is stored; see docs/backups.md. Default: talos-backups next to the program, except in CI.
+  # Where the etcd backup is stored; see docs/backups.md. Default: in ~/.local/state, except in CI.
   # pulumi-talos-upgrade:backup:
-  #   directory: talos-backups
+  #   directory: /mnt/backups
   #   proof: read           # checksum, read or restore
   #   stores:               # default: only the directory
   #     - kind: s3

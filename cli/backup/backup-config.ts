@@ -3,6 +3,8 @@ import type { Request } from "../../provider/model/request";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import type { Files } from "../../provider/ports";
 import { readInCluster } from "../../provider/lifecycle/connect/read-access";
+import { readUserDirectories } from "../../provider/adapters/system/environment";
+import { takingNoBackup } from "../../provider/inputs/backup-directory";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { anyVersions } from "../lease";
 import { rememberSecrets } from "../../provider/errors/redact";
@@ -69,9 +71,10 @@ export async function readBackupConfig(
       .filter((name) => values[name] !== undefined)
       .map((name) => [name, resolveIfPath(name, values[name], dirname(absolutePath))]),
   );
+  const userDirectories = readUserDirectories();
   const parsed = parseRequest(
     { ...anyVersions, ...given, ...kubeconfig },
-    { environment: {}, programDirectory: dirname(absolutePath), temporaryDirectories: [] },
+    takingNoBackup({ programDirectory: dirname(absolutePath), userDirectories }),
   );
   const requestErrors = parsed.kind === "invalid" ? parsed.validationErrors : [];
   const validationErrors = [...unknown, ...access, ...nameErrors, ...requestErrors].map(

@@ -2,7 +2,7 @@ import type { ValidationError } from "../../provider/inputs/validation-error";
 import type { Request } from "../../provider/model/request";
 import type { BackupState } from "../../provider/model/state";
 import { indentContinuation } from "../../provider/model/text";
-import { readEnvironment } from "../../provider/adapters/system/environment";
+import { readEnvironment, readUserDirectories } from "../../provider/adapters/system/environment";
 import { systemFiles } from "../../provider/adapters/system/files";
 import type {
   CommandResult,
@@ -34,7 +34,8 @@ export const backupCommand: Command = {
     },
     directory: {
       kind: "text",
-      description: "backup directory; default: the stack's backup.directory, or talos-backups",
+      description:
+        "backup directory; default: the stack's backup.directory, or the user's state directory",
     },
     level: {
       kind: "text",
@@ -45,7 +46,7 @@ export const backupCommand: Command = {
   },
   examples: [
     ["backup", "with the settings of the selected stack"],
-    ["backup --talosconfig talosconfig --directory talos-backups", "into a directory"],
+    ["backup --talosconfig talosconfig --directory /mnt/backups", "into a directory"],
     ["backup --stack prod --level restore", "verify it by restoring it"],
     ["backup --config backup.yaml", "in an unattended job"],
   ],
@@ -101,7 +102,8 @@ async function validateDirectoryFlag(
   { texts }: ParsedArguments,
   { directory }: Terminal,
 ): Promise<readonly ValidationError[]> {
-  const { validateBackup } = await import("../../provider/inputs/backup-directory.js");
+  const { takingNoBackup, validateBackup } =
+    await import("../../provider/inputs/backup-directory.js");
   const { findProject } = await import("../plan/stack-file.js");
   const stackFile = texts.get("stack-file");
   const program =
@@ -110,7 +112,7 @@ async function validateDirectoryFlag(
       : await findProject(resolvePath(directory, stackFile), systemFiles);
   const validationErrors = validateBackup(
     { directory: resolvePath(directory, path) },
-    { environment: {}, programDirectory: program.directory, temporaryDirectories: [] },
+    takingNoBackup({ programDirectory: program.directory, userDirectories: readUserDirectories() }),
   );
   return validationErrors.map(({ reason }) => ({ property: "--directory", reason }));
 }

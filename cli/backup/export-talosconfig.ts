@@ -10,17 +10,15 @@ import type {
   PreparedCommand,
 } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
-import { leaseFlags, withoutArguments } from "../lease";
+import { talosFlags, withoutArguments } from "../lease";
 import { outputFlag, validateOutput } from "./output-file";
-
-const { kubeconfig: _kubeconfig, ...accessFlags } = leaseFlags;
 
 /** Gives talosctl the credentials that a stack keeps as a secret. The recovery script starts with it. */
 export const exportTalosconfigCommand: Command = {
   name: "export-talosconfig",
   summary: "write the stack's talosconfig to a file, for talosctl",
   flags: {
-    ...accessFlags,
+    ...talosFlags,
     output: outputFlag,
     "ca-fingerprint": {
       kind: "text",

@@ -1,17 +1,19 @@
-import type { Identities } from "../../provider/backup/ports";
 import { messageOf } from "../../provider/errors/message-of";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { resolvePath } from "../../provider/model/home-directory";
 import type { Files } from "../../provider/ports";
 import type { Flag, ParsedArguments } from "../command-line/command";
 
+export const identityFlag: Flag = {
+  kind: "text",
+  value: "file",
+  description:
+    "age identity file, secrets.yaml or control-plane machine configuration; default: your key file, then the cluster's nodes",
+};
+
 /** Secrets are passed as files, because other users of the machine can see the command line. */
 export const identityFlags: Readonly<Record<string, Flag>> = {
-  identity: {
-    kind: "text",
-    value: "file",
-    description: "age identity file, for an encrypted backup",
-  },
+  identity: identityFlag,
   "passphrase-file": {
     kind: "text",
     value: "file",
@@ -19,11 +21,17 @@ export const identityFlags: Readonly<Record<string, Flag>> = {
   },
 };
 
-/** Reads the identity and passphrase files. BACKUP_UNREADABLE omits the path, which may be the secret itself. */
-export async function readIdentities(
+/** The content of the files of `--identity` and `--passphrase-file`. Secret. */
+export interface GivenKeys {
+  readonly identity: string | undefined;
+  readonly passphrase: string | undefined;
+}
+
+/** BACKUP_UNREADABLE omits the path, which may be the secret itself. */
+export async function readGivenKeys(
   { texts }: ParsedArguments,
   { directory, files }: { readonly directory: string; readonly files: Pick<Files, "readText"> },
-): Promise<Identities | undefined> {
+): Promise<GivenKeys> {
   const read = async (flag: string): Promise<string | undefined> => {
     const given = texts.get(flag);
     if (given === undefined) return undefined;
@@ -34,10 +42,8 @@ export async function readIdentities(
     if (text === undefined) throw unreadableFlag(flag, "it does not exist");
     return text;
   };
-  const identities = await read("identity");
-  const passphrase = (await read("passphrase-file"))?.split(/\r?\n/, 1)[0];
-  if (identities === undefined && passphrase === undefined) return undefined;
-  return { identities: identities ?? "", passphrase };
+  const identity = await read("identity");
+  return { identity, passphrase: (await read("passphrase-file"))?.split(/\r?\n/, 1)[0] };
 }
 
 function unreadableFlag(flag: string, reason: string, cause?: unknown): UpgradeError {

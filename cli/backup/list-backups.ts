@@ -5,17 +5,20 @@ import type {
   ParsedArguments,
   PreparedCommand,
 } from "../command-line/command";
-import { leaseFlags } from "../lease";
+import { leaseFlags, withoutArguments } from "../lease";
 import type { Terminal } from "../command-line/terminal";
 import { bucketAccess, bucketFlags, parseStore } from "./restore/location";
 import { readStackStores } from "./stack-stores";
 import type { StoreSetting } from "../../provider/model/backup-settings";
-import { printable } from "../../provider/model/text";
+import { counted, printable } from "../../provider/model/text";
+import type { Request } from "../../provider/model/request";
+import { describeUnread } from "../../provider/backup/archive/find-backups";
 import type { Listing, LocatedBackup } from "../../provider/backup/archive/read-backups";
+import type { StackSource } from "../plan/find-stack";
 
 export const listBackupsCommand: Command = {
   name: "list-backups",
-  summary: "list the backups in a directory, a bucket, or all stores of a stack",
+  summary: "list the backups in a directory, a bucket, or those of a stack's cluster",
   positional: {
     name: "store",
     isOptional: true,
@@ -27,8 +30,8 @@ export const listBackupsCommand: Command = {
     json: { kind: "switch", description: "print JSON on one line" },
   },
   examples: [
-    ["list-backups", "in the stores of the selected stack"],
-    ["list-backups talos-backups", "in a directory"],
+    ["list-backups", "those of the selected stack, in all its stores"],
+    ["list-backups /mnt/backups", "in a directory"],
     ["list-backups s3://backups/prod --json", "in a bucket, as JSON"],
   ],
   exitCodes: "0 if every store was read, 1 otherwise.",
@@ -43,7 +46,7 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
   const store = parseStore(positional, { directory, ...bucketAccess(given) });
   if (store === undefined)
     return invalid("is not a backup location: pass a directory or s3://bucket/prefix");
-  return { kind: "ready", run: () => execute(given, [store]) };
+  return { kind: "ready", run: () => listOneStore(given, store) };
 }
 
 function invalid(reason: string): PreparedCommand {
@@ -58,16 +61,60 @@ async function prepareForStack(
   if (read === undefined)
     return invalid("is missing: pass a directory, s3://bucket/prefix, or --stack");
   if (read.kind === "invalid") return read;
-  return { kind: "ready", run: () => execute(given, read.stores) };
+  return { kind: "ready", run: () => listStackBackups(given, read, terminal) };
 }
 
-async function execute(
-  { switches }: ParsedArguments,
-  stores: readonly StoreSetting[],
+async function listOneStore(given: ParsedArguments, store: StoreSetting): Promise<CommandResult> {
+  const { dependencies } = await import("../../provider/lifecycle.js");
+  const { listStore } = await import("../../provider/backup/archive/read-backups.js");
+  return resultOf(given, await listStore(dependencies.backupStores, store));
+}
+
+interface Stack {
+  readonly request: Request;
+  readonly source: StackSource;
+}
+
+/** All stacks of a user share the default directory, so other clusters' backups are only counted. */
+async function listStackBackups(
+  given: ParsedArguments,
+  { request, source }: Stack,
+  terminal: Terminal,
 ): Promise<CommandResult> {
   const { dependencies } = await import("../../provider/lifecycle.js");
-  const { listStored } = await import("../../provider/backup/archive/read-backups.js");
-  const listings = await listStored(dependencies.backupStores, stores);
+  const { findBackups } = await import("../../provider/backup/archive/find-backups.js");
+  const uid = request.storedClusterUid;
+  const talosAuthority = await readAuthority(source, given, terminal);
+  const cluster = (uid ?? talosAuthority) === undefined ? undefined : { uid, talosAuthority };
+  const { listings, foreign } = await findBackups(dependencies, { request, cluster });
+  const result = resultOf(given, listings);
+  if (foreign === 0) return result;
+  const hidden = `Not shown: ${counted(foreign, "backup")} of other clusters, or from before a rotation of the Talos CA. To see all, pass the directory or bucket.\n`;
+  return { ...result, stderr: `${result.stderr}${hidden}` };
+}
+
+/** Undefined if the stack's talosconfig cannot be read, which must not hide its backups. Contacts no cluster. */
+async function readAuthority(
+  source: StackSource,
+  given: ParsedArguments,
+  terminal: Terminal,
+): Promise<string | undefined> {
+  const { dependencies } = await import("../../provider/lifecycle.js");
+  const { readRequestFrom } = await import("../plan/plan-request.js");
+  const { readTalosconfig } = await import("../../provider/lifecycle/connect/read-access.js");
+  const { authorityOf } = await import("../../provider/adapters/talos/credentials.js");
+  try {
+    const options = { ...terminal, files: dependencies.files, ...withoutArguments() };
+    // A stack that is not merely selected never falls back to talosctl's default talosconfig.
+    const read = await readRequestFrom({ ...source, isSelected: false }, given, options);
+    if (read.kind === "invalid") return undefined;
+    return authorityOf((await readTalosconfig(read.request, dependencies)).access);
+  } catch {
+    return undefined;
+  }
+}
+
+function resultOf({ switches }: ParsedArguments, listings: readonly Listing[]): CommandResult {
   const exitCode = listings.some(({ kind }) => kind === "failed") ? 1 : 0;
   const stderr = describeFailures(listings);
   if (switches.has("json"))
@@ -136,7 +183,7 @@ function describeBackup(
   const { cluster, versions, takenAt, etcd, proof, encryption } = manifest;
   const { highestVersions: highest = versions, upgrade } = manifest;
   const occasion = upgrade === undefined ? "" : `, ${occasions[upgrade]}`;
-  const encrypted = encryption === "none" ? "" : ", encrypted";
+  const encrypted = encryption === "none" ? ", NOT encrypted" : ", encrypted";
   const missing = isComplete ? "" : ", INCOMPLETE: files are missing or truncated";
   return `${timeText(takenAt)} ${nameOf(cluster)}, Talos ${range(versions.talos, highest.talos)}, Kubernetes ${range(versions.kubernetes, highest.kubernetes)}${occasion}, revision ${String(etcd.revision)}, verification level ${proof}${encrypted}, ${String(size)} bytes${missing}: ${snapshotLocation}`;
 }
@@ -154,16 +201,9 @@ function range(lowest: string, highest: string): string {
 export function describeFailures(listings: readonly Listing[]): string {
   return listings
     .flatMap((listing) =>
-      listing.kind === "failed"
-        ? [`${printable(`${listing.place} cannot be read: ${bareReason(listing)}`)}.\n`]
-        : [],
+      listing.kind === "failed" ? [`${printable(describeUnread(listing))}.\n`] : [],
     )
     .join("");
-}
-
-/** Strips the location and the final period, which a store's message may already contain. */
-function bareReason({ place, reason }: { place: string; reason: string }): string {
-  return reason.replace(`${place}: `, "").replace(/\.$/, "");
 }
 
 export function listingsAsJson(listings: readonly Listing[]): ListingAsJson {

@@ -7,8 +7,8 @@ import type {
   PreparedCommand,
 } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
-import { stackFlags } from "../plan/stack-flags";
-import { identityFlags, readIdentities } from "./identities";
+import { talosFlags } from "../lease";
+import { identityFlags } from "./identities";
 import { outputFlag, validateOutput } from "./output-file";
 import {
   type BackupLocation,
@@ -31,7 +31,7 @@ export const readBackupCommand: Command = {
     description: "file of a backup: a path, s3://bucket/key, or https://…",
   },
   flags: {
-    ...stackFlags,
+    ...talosFlags,
     ...identityFlags,
     ...bucketFlags,
     raw: { kind: "switch", description: "do not decrypt it" },
@@ -64,19 +64,20 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
 
 async function execute(
   given: ParsedArguments,
-  { directory }: Terminal,
+  terminal: Terminal,
   { location, bucket }: { readonly location: BackupLocation; readonly bucket: BucketAccess },
 ): Promise<CommandResult> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { readBackupFile } = await import("./restore/read-file.js");
+  const { keySourcesOf } = await import("./key-sources.js");
   const { files } = dependencies;
-  const identities = await readIdentities(given, { directory, files });
+  const keys = await keySourcesOf(given, terminal, dependencies);
   const isRaw = given.switches.has("raw");
-  const content = readBackupFile(dependencies, { location, bucket, identities, isRaw });
+  const content = readBackupFile(dependencies, { location, bucket, keys, isRaw });
   const output = given.texts.get("output");
   if (output === undefined)
     return { exitCode: 0, stdout: "", stderr: "", bytes: await readWhole(content, location) };
-  await files.writeStream(resolvePath(directory, output), content, 0o600);
+  await files.writeStream(resolvePath(terminal.directory, output), content, 0o600);
   return { exitCode: 0, stdout: "", stderr: "" };
 }
 

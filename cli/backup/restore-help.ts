@@ -11,7 +11,7 @@ import type {
 } from "../command-line/command";
 import { noProgress } from "../command-line/progress";
 import type { Terminal } from "../command-line/terminal";
-import { leaseFlags, withoutArguments } from "../lease";
+import { talosFlags, withoutArguments } from "../lease";
 import {
   type BackupLocation,
   bucketAccess,
@@ -20,10 +20,9 @@ import {
   snapshotPositional,
   textOf,
 } from "./restore/location";
+import { identityFlag } from "./identities";
 import type { CliInvocation } from "./restore/recovery-script";
 import { resolvePath } from "../../provider/model/home-directory";
-
-const { kubeconfig: _kubeconfig, ...accessFlags } = leaseFlags;
 
 /** A stack whose name pulumi did not report has a description instead. */
 const stackName = /^[\w./-]+$/;
@@ -35,12 +34,8 @@ export const restoreHelpCommand: Command = {
   summary: "print the commands that restore etcd from a snapshot",
   positional: snapshotPositional,
   flags: {
-    ...accessFlags,
-    identity: {
-      kind: "text",
-      value: "file",
-      description: "age identity file, for an encrypted snapshot; default identity.txt",
-    },
+    ...talosFlags,
+    identity: identityFlag,
     ...bucketFlags,
     "other-cluster": {
       kind: "switch",
@@ -48,11 +43,11 @@ export const restoreHelpCommand: Command = {
     },
   },
   examples: [
-    ["restore-help talos-backups/demo.snapshot --talosconfig talosconfig", "from a local snapshot"],
     [
-      "restore-help s3://backups/demo.snapshot.age --stack prod",
-      "from an encrypted snapshot in a bucket",
+      "restore-help /mnt/backups/demo.snapshot.age --talosconfig talosconfig",
+      "from a local snapshot",
     ],
+    ["restore-help s3://backups/demo.snapshot.age --stack prod", "from a bucket"],
   ],
   exitCodes: "0 if the script was printed, 1 if not.",
   prepare,
@@ -75,7 +70,7 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
   }
   const { location } = located;
   const { request } = read;
-  const selection = new Map([...given.texts].filter(([flag]) => flag in accessFlags));
+  const selection = new Map([...given.texts].filter(([flag]) => flag in talosFlags));
   // The script may run with another stack selected, or another TALOSCONFIG.
   if (stack?.isSelected && stackName.test(stack.name)) selection.set("stack", stack.name);
   if (request.talosconfig.kind === "path") {
@@ -131,6 +126,8 @@ async function execute(given: ParsedArguments, wanted: ScriptRequest): Promise<C
   const { bucketOfStack, findRecoveryNodes, inspectSnapshot, originOf } =
     await import("./restore/recovery.js");
   const { describeOrigin, recoveryScript } = await import("./restore/recovery-script.js");
+  const { chooseRecoveryKey } = await import("./restore/recovery-key.js");
+  const { readKeyFile, readKeyFromNodes } = await import("./key-sources.js");
   await requireFile(dependencies.files, location);
   const { stores } = request.backupStorage;
   const bucket = bucketOfStack(location, bucketAccess(given), stores);
@@ -145,8 +142,19 @@ async function execute(given: ParsedArguments, wanted: ScriptRequest): Promise<C
       const values = { place: textOf(location), reason: origin.reason };
       throw new UpgradeError("BACKUP_FOREIGN", { values });
     }
+    const { encryption, warning } = await chooseRecoveryKey(dependencies, {
+      ...snapshot,
+      location,
+      bucket,
+      isIdentityGiven: given.texts.has("identity"),
+      keys: {
+        readKeyFile: () => readKeyFile(dependencies.files),
+        readClusterKey: () => readKeyFromNodes({ talos, endpoints }, dependencies.clock),
+      },
+    });
     const stdout = recoveryScript({
       ...snapshot,
+      encryption,
       origin,
       cluster: name,
       location,
@@ -156,7 +164,8 @@ async function execute(given: ParsedArguments, wanted: ScriptRequest): Promise<C
       cli: cliInvocation(wanted, name),
     });
     // On stderr, so that it is visible when stdout is redirected to a file.
-    const stderr = origin.kind === "same" ? "" : `${describeOrigin(origin)}\n`;
+    const notes = [origin.kind === "same" ? [] : describeOrigin(origin), warning ?? []].flat();
+    const stderr = notes.map((note) => `${note}\n`).join("");
     return { exitCode: 0, stdout, stderr };
   } finally {
     talos.close();

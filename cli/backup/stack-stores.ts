@@ -4,10 +4,17 @@ import { anyVersions } from "../lease";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { systemFiles } from "../../provider/adapters/system/files";
 import { type StoreSetting, storesOf } from "../../provider/model/backup-settings";
+import type { Request } from "../../provider/model/request";
+import type { StackSource } from "../plan/find-stack";
 import type { BackupLocation } from "./restore/location";
 
 type StackStores =
-  | { readonly kind: "stores"; readonly stores: readonly StoreSetting[] }
+  | {
+      readonly kind: "stores";
+      readonly stores: readonly StoreSetting[];
+      readonly request: Request;
+      readonly source: StackSource;
+    }
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
 /** Returns the backup stores of the given or selected stack, or undefined without one. Throws STACK_FILE_UNUSABLE. */
@@ -30,7 +37,12 @@ export async function readStackStores(
   const read = await readRequestFrom(source, given, lookup);
   if (read.kind === "invalid") return read;
   const { backupDirectory: directory, backupStorage: storage } = read.request;
-  return { kind: "stores", stores: storesOf({ directory, storage }) };
+  return {
+    kind: "stores",
+    stores: storesOf({ directory, storage }),
+    request: read.request,
+    source,
+  };
 }
 
 /** The stack only supplies a bucket's endpoint and region, so a selected stack that cannot be read is skipped. */

@@ -1,5 +1,6 @@
-import type { Message } from "../../provider/errors/message";
+import { type Message, msg } from "../../provider/errors/message";
 import { render } from "../../provider/errors/render";
+import { renderScreen } from "../../provider/errors/screen";
 import type { BackupState } from "../../provider/model/state";
 import type { Dependencies } from "../../provider/lifecycle/connect/dependencies";
 import type { Request } from "../../provider/model/request";
@@ -11,6 +12,9 @@ import {
   removeFailedSnapshots,
   removeLeftovers,
 } from "../../provider/backup/archive/clear-unfinished";
+import { findBackups } from "../../provider/backup/archive/find-backups";
+import { oldBackupFindings } from "../../provider/backup/archive/old-backups";
+import { type KeyMachine, provideUserKey } from "../../provider/backup/user-key";
 import { takeBackup } from "../../provider/backup/snapshot/take-backup";
 import { retainBackups } from "../../provider/backup/archive/retain-backups";
 import type { ClusterToBackUp } from "./open-cluster";
@@ -22,10 +26,10 @@ export interface TakenBackup {
   readonly messages: readonly string[];
 }
 
-export interface BackupDependencies extends Pick<
-  Dependencies,
-  "clock" | "files" | "backupStores" | "restorations" | "toolVersion" | "withTalosctl" | "stack"
-> {
+export interface BackupDependencies
+  extends
+    KeyMachine,
+    Pick<Dependencies, "clock" | "restorations" | "toolVersion" | "withTalosctl" | "stack"> {
   readonly open: (request: Request) => Promise<ClusterToBackUp>;
   /** Receives progress and warnings immediately, even if the backup fails. */
   readonly progress: Pick<CommandProgress, "line" | "status">;
@@ -36,15 +40,18 @@ export interface BackupDependencies extends Pick<
  * the cluster and of finding talosctl.
  */
 export function takeOne(request: Request, dependencies: BackupDependencies): Promise<TakenBackup> {
-  return take(request, dependencies, () => Promise.resolve());
+  return take(request, dependencies, { isKeyOptional: false, afterBackup: reportOldBackups });
 }
 
-/** Takes a backup, then applies the retention policy. */
+/**
+ * Takes a backup, then applies the retention policy. A CronJob from before keys were required has none, and must not
+ * stop backing up when its image changes.
+ */
 export function takeAndRetain(
   request: Request,
   dependencies: BackupDependencies,
 ): Promise<TakenBackup> {
-  return take(request, dependencies, retain);
+  return take(request, dependencies, { isKeyOptional: true, afterBackup: retain });
 }
 
 /** Runs after a successful backup. */
@@ -65,13 +72,17 @@ interface BackupContext {
 async function take(
   request: Request,
   dependencies: BackupDependencies,
-  afterBackup: AfterBackup,
+  {
+    isKeyOptional,
+    afterBackup,
+  }: { readonly isKeyOptional: boolean; readonly afterBackup: AfterBackup },
 ): Promise<TakenBackup> {
   const messages: string[] = [];
   const reporter = {
     emit: eventLines(dependencies.progress.status),
     info: (line: Message): void => void messages.push(render(line, dependencies.stack)),
-    warn: (line: Message): void => dependencies.progress.line(render(line, dependencies.stack)),
+    warn: (line: Message): void =>
+      dependencies.progress.line(renderScreen(line, dependencies.stack)),
   };
   const cluster = await dependencies.open(request);
   try {
@@ -87,7 +98,8 @@ async function take(
         needed,
       },
     );
-    const backup = await backUp(context, dependencies);
+    await provideUserKey(request, dependencies, reporter);
+    const backup = await backUp({ ...context, isKeyOptional }, dependencies);
     await afterBackup({ ...context, backup }, dependencies);
     return { backup, messages };
   } finally {
@@ -96,7 +108,13 @@ async function take(
 }
 
 function backUp(
-  { request, cluster, subject, reporter }: BackupContext,
+  {
+    request,
+    cluster,
+    subject,
+    reporter,
+    isKeyOptional,
+  }: BackupContext & { readonly isKeyOptional: boolean },
   dependencies: BackupDependencies,
 ): Promise<BackupState> {
   const { clock, files, backupStores, restorations, toolVersion } = dependencies;
@@ -117,12 +135,26 @@ function backUp(
         deadlineMs: request.timeouts.backupMs,
         proof: request.backupVerification,
         storage: request.backupStorage,
+        isKeyOptional,
         tool: toolVersion,
         restorations,
         countObjects: () => cluster.kubernetes.objectCounts(),
       },
     ),
   );
+}
+
+async function reportOldBackups(
+  { request, cluster, subject: { clusterUid }, reporter }: BackupContext,
+  dependencies: BackupDependencies,
+): Promise<void> {
+  const { files } = dependencies;
+  const identity = { uid: clusterUid, talosAuthority: cluster.talosAuthority };
+  const found = await findBackups(dependencies, { request, cluster: identity });
+  const runs = await readRecords({ request, cluster, files }).runsOn(clusterUid);
+  const isRunUnfinished = runs.unfinished.length > 0 || runs.unread.length > 0;
+  const findings = await oldBackupFindings({ request, clusterUid, found, isRunUnfinished }, files);
+  for (const { message, remedy } of findings) reporter.warn(msg`${message} ${remedy}`);
 }
 
 async function retain(

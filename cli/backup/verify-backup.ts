@@ -6,7 +6,7 @@ import type {
   PreparedCommand,
 } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
-import { stackFlags } from "../plan/stack-flags";
+import { talosFlags } from "../lease";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { printable } from "../../provider/model/text";
 import { type VerificationLevel, verificationLevels } from "../../provider/model/backup-settings";
@@ -19,7 +19,7 @@ import {
   snapshotPositional,
 } from "./restore/location";
 import type { Verification } from "./restore/verify-snapshot";
-import { identityFlags, readIdentities } from "./identities";
+import { identityFlags } from "./identities";
 import { readBucketStores } from "./stack-stores";
 
 const defaultLevel: VerificationLevel = "read";
@@ -29,7 +29,7 @@ export const verifyBackupCommand: Command = {
   summary: "verify a snapshot and check that it matches its manifest",
   positional: snapshotPositional,
   flags: {
-    ...stackFlags,
+    ...talosFlags,
     level: {
       kind: "text",
       description: `verification level: ${verificationLevels.join(", ")}; default ${defaultLevel}`,
@@ -40,7 +40,7 @@ export const verifyBackupCommand: Command = {
     json: { kind: "switch", description: "print JSON on one line" },
   },
   examples: [
-    ["verify-backup talos-backups/demo.snapshot", "read every key"],
+    ["verify-backup /mnt/backups/demo.snapshot.age", "read every key"],
     [
       "verify-backup s3://backups/demo.snapshot.age --identity identity.txt --level restore",
       "restore it into a temporary etcd",
@@ -77,7 +77,7 @@ function levelError(levelText: string): ValidationError {
 
 async function execute(
   given: ParsedArguments,
-  { directory }: Terminal,
+  terminal: Terminal,
   wanted: {
     readonly location: BackupLocation;
     readonly level: VerificationLevel;
@@ -90,9 +90,10 @@ async function execute(
     await import("../../provider/adapters/system/temporary-directory.js");
   const { verifySnapshot } = await import("./restore/verify-snapshot.js");
   const { UpgradeError } = await import("../../provider/errors/upgrade-error.js");
-  const identities = await readIdentities(given, { directory, files: dependencies.files });
+  const { keySourcesOf } = await import("./key-sources.js");
+  const keys = await keySourcesOf(given, terminal, dependencies);
   const verification = await withTemporaryDirectory(({ path: scratch }) =>
-    verifySnapshot(dependencies, { ...wanted, identities, scratch }),
+    verifySnapshot(dependencies, { ...wanted, keys, scratch }),
   );
   const { place, problems } = verification;
   if (given.switches.has("json")) {

@@ -28,6 +28,7 @@ import {
 import type { StackSource } from "../plan/find-stack";
 import { allowEntries, allowedSubjects } from "../../provider/model/allow";
 import { openScreen } from "../../provider/errors/screen";
+import { clusterDirectoryOf } from "../../provider/report/cluster-files";
 
 /** Plans an upgrade of a live cluster, like `pulumi preview`. Read-only. */
 export const planCommand: Command = {
@@ -130,7 +131,7 @@ async function review(
   const { paceOf } = await import("../../provider/plan/lines/estimate.js");
   const { planAsMarkdown } = await import("../plan/plan-markdown.js");
   const { snapshot, matrix } = preview;
-  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
+  const location = clusterDirectoryOf(request, snapshot.clusterUid);
   const pace = paceOf({ snapshot, request, durations: await readDurations(location, systemFiles) });
   const advisories = matrix?.advisories ?? [];
   return planAsMarkdown(view, { stack, target, nodes: snapshot.nodes, pace, advisories });

@@ -5,6 +5,7 @@ import { renderScreen } from "../../provider/errors/screen";
 import { parseJson } from "../../provider/model/fields";
 import { resolvePath } from "../../provider/model/home-directory";
 import { printable } from "../../provider/model/text";
+import { directoriesOf } from "../../provider/report/cluster-files";
 import { FileError } from "../../provider/ports/file-error";
 import { describeLimit, fileLimits } from "../../provider/ports/file-limits";
 import { systemFiles } from "../../provider/adapters/system/files";
@@ -83,8 +84,8 @@ interface Lookup {
   /** What to say if there is none. */
   readonly whyNone: string;
   readonly stack?: Pick<StackIdentity, "name" | "project"> | undefined;
-  /** The backup directory, which may also hold rehearsals. */
-  readonly directory?: string;
+  /** The backup directories, which may also hold rehearsals. */
+  readonly directories?: readonly string[];
   readonly source?: StackSource | undefined;
 }
 
@@ -129,11 +130,12 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
   const read = await readRequestFrom(source, given, search);
   if (read.kind === "invalid")
     return { kind: "invalid", validationErrors: [...sinceErrors, ...read.validationErrors] };
+  const { backupDirectory, previousBackupDirectory } = read.request;
   const backups =
     directoryFlag === undefined
-      ? read.request.backupDirectory
-      : resolvePath(directory, directoryFlag);
-  return ready(() => findInDirectory({ directory: backups, source }, given, terminal));
+      ? { directory: backupDirectory, previousDirectory: previousBackupDirectory }
+      : { directory: resolvePath(directory, directoryFlag) };
+  return ready(() => findInDirectory({ ...backups, source }, given, terminal));
 }
 
 /** NaN if invalid. A time without a zone would depend on the machine, and one in milliseconds would hide every run. */
@@ -143,8 +145,14 @@ function readTime(text: string | undefined): number | undefined {
   return /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)$/.test(text) ? Date.parse(text) : NaN;
 }
 
+interface ReportSearch {
+  readonly directory: string;
+  readonly previousDirectory?: string | undefined;
+  readonly source?: StackSource | undefined;
+}
+
 async function findInDirectory(
-  { directory, source }: { readonly directory: string; readonly source?: StackSource | undefined },
+  { directory, previousDirectory, source }: ReportSearch,
   given: ParsedArguments,
   terminal: Terminal,
 ): Promise<Lookup> {
@@ -158,10 +166,20 @@ async function findInDirectory(
   }
   const stack = wanted.kind === "stack" ? wanted.stack : undefined;
   const isInProject = wanted.kind === "stack" && isInside(wanted.projectDirectory, directory);
-  const found = await findReports({ directory, stack, isInProject }, systemFiles);
+  const found = await findReports(
+    { directory, previousDirectory, stack, isInProject },
+    systemFiles,
+  );
   const ofStack = stack === undefined ? "" : ` of stack ${stack.name}`;
   const whyNone = msg`There is no report${ofStack} in ${directory}.\nIf it was upgraded on another machine, run: ${pulumiCommand("stack", "export", "--file", "state.json")}\nThen run: npx --no-install pulumi-talos-upgrade report state.json`;
-  return { found, whyNone: renderScreen(whyNone, terminal.target.stack), stack, directory, source };
+  const directories = directoriesOf({ directory, previousDirectory });
+  return {
+    found,
+    whyNone: renderScreen(whyNone, terminal.target.stack),
+    stack,
+    directories,
+    source,
+  };
 }
 
 function isInside(parent: string, directory: string): boolean {
@@ -211,7 +229,7 @@ async function show(
     return { ...refused(lookup.problem), stdout };
   }
   const { rehearsalOf, withoutStaleAdvice } = await import("../../provider/report/report.js");
-  const { directory, stack, whyNone } = lookup;
+  const { directories = [], stack, whyNone } = lookup;
   // Reports written by 0.2.0 store the full error of every run.
   const found = lookup.found.map(({ report, path }) => ({
     report: { ...report, runs: withoutStaleAdvice(report.runs) },
@@ -239,8 +257,10 @@ async function show(
   if (newest === undefined)
     return refused(found.length === 0 ? whyNone : "No upgrade has run since the time in --since.");
   const { report } = newest;
-  const rehearsal =
-    directory === undefined ? undefined : await rehearsalOf(report, directory, systemFiles);
+  const rehearsals = await Promise.all(
+    directories.map((directory) => rehearsalOf(report, directory, systemFiles)),
+  );
+  const rehearsal = rehearsals.find((each) => each !== undefined);
   return {
     ...(await renderReport({ report, rehearsal }, given, terminal)),
     stderr: noteOn(others),

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { readUserDirectories } from "../../provider/adapters/system/environment";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { applyProfile } from "../../provider/lifecycle/connect/profile-file";
@@ -12,6 +13,7 @@ import {
 import { findStack, type StackSource } from "./find-stack";
 import { flagArguments, flagOf } from "./flag-arguments";
 import { accessSettings, type Arguments, nearestProjectFile } from "./stack-file";
+import { storedUidOf } from "./stored-cluster";
 import { storedRebootOf } from "./stored-reboot";
 
 /** What a command works on. */
@@ -65,6 +67,7 @@ export async function readRequestFrom(
   const parsed = parseRequest(raw, {
     environment: {},
     programDirectory: stack?.programDirectory ?? options.directory,
+    userDirectories: readUserDirectories(),
     temporaryDirectories: [],
     stack: options.target?.stack,
   });
@@ -78,10 +81,12 @@ export async function readRequestFrom(
   if (parsed.kind !== "request" || validationErrors.length > 0)
     return { kind: "invalid", validationErrors };
   await noteDefaultTalosconfig(fallback, options);
-  const { rebootRequest: value } = parsed.request;
-  if (value === undefined) return { ...parsed, given: raw, stack };
+  const storedClusterUid = storedUidOf(source, given);
+  const request = { ...parsed.request, ...(storedClusterUid && { storedClusterUid }) };
+  const { rebootRequest: value } = request;
+  if (value === undefined) return { ...parsed, request, given: raw, stack };
   const storedReboot = storedRebootOf(source?.clusters, value, options);
-  return { ...parsed, request: { ...parsed.request, storedReboot }, given: raw, stack };
+  return { ...parsed, request: { ...request, storedReboot }, given: raw, stack };
 }
 
 function namesCluster({ given, validationErrors }: EffectiveArguments): boolean {

@@ -12,6 +12,7 @@ import { calibrate } from "./calibrate";
 import { type ClusterCopy, readCopy } from "./cluster-copy";
 import { probeExternal } from "./probe-external";
 import type { Preflight } from "./verdict";
+import { clusterDirectoryOf } from "../../provider/report/cluster-files";
 
 /** The settings of the upgrade, parsed and as the user wrote them. */
 export interface Settings {
@@ -35,8 +36,8 @@ export async function readCluster(
   const preview = await previewUpgrade(request, dependencies);
   const { snapshot, planned, findings } = preview;
   const { clusterUid } = snapshot;
-  const directory = request.backupDirectory;
-  const durations = await readDurations({ directory, clusterUid }, dependencies.files);
+  const location = clusterDirectoryOf(request, clusterUid);
+  const durations = await readDurations(location, dependencies.files);
   const windowMinutes = firstWindow(request.maintenanceWindows, timeOfDay(dependencies.clock));
   const preflight: Preflight = {
     refusals: planned.kind === "refused" ? planned.refusals : [],
@@ -53,7 +54,7 @@ export async function readCluster(
   const { copy, tried } = await inspect(preview, settings, dependencies);
   const calibrated = await calibrate(copy, {
     durations: paceOf({ snapshot, request, durations }).durations,
-    report: await newestReport(directory, dependencies.files, clusterUid).catch(() => undefined),
+    report: await newestReport(location, dependencies.files).catch(() => undefined),
   });
   return {
     clusterUid,

@@ -32,6 +32,8 @@ export function stackInState(state: unknown): StackIdentity | undefined {
 
 interface Search {
   readonly directory: string;
+  /** The previous default directory, which is next to the stack's program. */
+  readonly previousDirectory?: string | undefined;
   /** Undefined to accept the reports of every stack. */
   readonly stack: StackIdentity | undefined;
   /** Whether the directory is inside the stack's project, so that no other project is expected to write there. */
@@ -46,6 +48,14 @@ export async function findReports(
   const found: FoundReport[] = [];
   for await (const { path, report } of reportFiles(search.directory, files))
     if (report !== undefined && matches(report, search)) found.push({ report, path });
+  if (search.previousDirectory !== undefined) {
+    const previous = {
+      directory: search.previousDirectory,
+      stack: search.stack,
+      isInProject: true,
+    };
+    found.push(...(await findReports(previous, files)));
+  }
   found.push(...(search.stack?.reports ?? []).map((report) => ({ report, path: undefined })));
   return newestOfEachCluster(found);
 }

@@ -1,4 +1,5 @@
 import { closestName, type ValidationError } from "../../provider/inputs/validation-error";
+import { inMemoryContext } from "../../provider/inputs/backup-directory";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import type { VersionHistory } from "../../provider/model/gate";
 import { resolvePath } from "../../provider/model/home-directory";
@@ -97,7 +98,7 @@ function readHypothetical(
       factory: texts.get("factory"),
       upgradeType: texts.get("upgrade-type"),
     },
-    { environment: {}, programDirectory: directory, temporaryDirectories: [] },
+    { ...inMemoryContext, programDirectory: directory },
   );
   const sizeReason = `${JSON.stringify(nodes)} is not a cluster size: with --from, use control-plane nodes plus workers, such as 3+2`;
   const validationErrors = [

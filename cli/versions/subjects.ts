@@ -23,6 +23,7 @@ import type { VersionHistory } from "../../provider/model/gate";
 import { findFailedVersions } from "../../provider/state/failed-versions";
 import { type Subject, type Survey, surveyVersions } from "./survey";
 import { planUpgrade } from "../../provider/lifecycle/engine/plan-upgrade";
+import { clusterDirectoryOf } from "../../provider/report/cluster-files";
 
 interface ReleaseSources {
   readonly files: Pick<Files, "readText">;
@@ -93,7 +94,7 @@ export async function surveyCluster(
       clusterFactories(snapshot, request, matrix.talos.at(-1)?.latest ?? "");
     const [releases, durations] = await Promise.all([
       readReleases(request.supportMatrix, factories, dependencies),
-      readDurations({ directory: request.backupDirectory, clusterUid: snapshot.clusterUid }, files),
+      readDurations(clusterDirectoryOf(request, snapshot.clusterUid), files),
     ]);
     const { matrix } = releases;
     // A factory that did not respond is not waited for again.

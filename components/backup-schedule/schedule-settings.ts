@@ -50,8 +50,8 @@ export interface EtcdBackupScheduleArgs {
   credentialsSecret?: string;
   /** Annotations for the Kubernetes ServiceAccount, such as `eks.amazonaws.com/role-arn`. Default: none. */
   serviceAccountAnnotations?: Record<string, string>;
-  /** age public keys (`age1…`). Default: no encryption. */
-  recipients?: string[];
+  /** age public keys (`age1…`). Required, because the job's role cannot read the cluster's key. */
+  recipients: string[];
   /** Default: keep every backup. */
   retention?: { newest?: number; days?: number; perVersionPair?: boolean };
   /**
@@ -100,6 +100,9 @@ const deadline = z
   .min(60, "must be 60 seconds or more")
   .max(86_400, "must be 86400 seconds (a day) or less");
 
+const missingRecipients =
+  'is required, because backups contain every Secret. Create a key with age-keygen, keep a copy of it, and pass its public key: recipients: ["age1…"]. A CronJob that is already deployed keeps running until then';
+
 const shape = z.strictObject({
   // The API server validates it.
   schedule: text,
@@ -118,7 +121,7 @@ const shape = z.strictObject({
     })
     .min(1, "must list at least one bucket"),
   storesRequired: z.unknown().optional(),
-  recipients: z.unknown().optional(),
+  recipients: z.unknown().refine((given) => given !== undefined, missingRecipients),
   retention: z.unknown().optional(),
   lease: z
     .strictObject(
@@ -185,7 +188,7 @@ function isObject(args: unknown): boolean {
 /** The mount point of the pod's working volume. */
 export const workingDirectory = "/var/lib/pulumi-talos-upgrade";
 
-function backupOf(args: EtcdBackupScheduleArgs): Record<string, unknown> {
+function backupOf(args: Partial<EtcdBackupScheduleArgs>): Record<string, unknown> {
   const { stores, storesRequired, recipients, retention, proof = "checksum" } = args;
   // The other schema reports missing stores.
   const buckets = Array.isArray(stores) && stores.length > 0 ? { stores: stores.map(asStore) } : {};

@@ -7,7 +7,7 @@ import { readBackups, type StoredBackup, warnOfUnread } from "./archive/read-bac
 import { retainBackups } from "./archive/retain-backups";
 import type { BackupManifest } from "./manifest";
 import { withStore } from "./ports";
-import { recipientsFingerprint } from "./encryption/encrypt";
+import { expectedFingerprint } from "./encryption/encrypt";
 import {
   type BackupStorage,
   nameOf,
@@ -41,7 +41,7 @@ export async function ensureBackup(
   return backup;
 }
 
-type ReusePorts = Pick<BackupPorts, "backupStores" | "clock" | "reporter">;
+type ReusePorts = Pick<BackupPorts, "files" | "backupStores" | "clock" | "reporter">;
 
 type ReuseOptions = Pick<
   BackupOptions,
@@ -97,9 +97,11 @@ export async function findReusableBackup(
 ): Promise<RecentBackup | undefined> {
   const { storage } = options;
   if (storage.maxAgeMs === undefined) return undefined;
+  const fingerprint = await expectedFingerprint(ports, storage);
   const found = new Map<string, RecentBackup>();
   for (const setting of storesOf(options)) {
     for (const { base, manifest } of await completeIn(ports, setting, options)) {
+      if (manifest.sealedTo !== fingerprint) continue;
       if (!isReusable(manifest, options, timeOfDay(ports.clock))) continue;
       const known = found.get(base)?.stores ?? [];
       found.set(base, { base, manifest, stores: [...known, setting] });
@@ -114,21 +116,19 @@ export async function findReusableBackup(
 async function completeIn(
   { backupStores, reporter }: ReusePorts,
   setting: StoreSetting,
-  { subject, talosAuthority, storage: { encryption } }: ReuseOptions,
+  { subject, talosAuthority }: ReuseOptions,
 ): Promise<readonly StoredBackup[]> {
   try {
     return await withStore(backupStores, setting, async (store) => {
-      // Machine configurations never leave this machine unencrypted.
-      const saved =
-        store.isRemote && encryption === undefined ? [] : [...subject.nodes, ...subject.unread];
-      const expected = saved.filter((node) => node.role !== "worker" || "staged" in node);
+      const expected = [...subject.nodes, ...subject.unread].filter(
+        (node) => node.role !== "worker" || "staged" in node,
+      );
       const cluster = { uid: subject.clusterUid, talosAuthority };
       const backups = await readBackups(store, cluster, warnOfUnread(reporter, store));
       return backups.filter(
-        ({ isComplete, manifest: { machineConfigurations, sealedTo } }) =>
+        ({ isComplete, manifest: { machineConfigurations } }) =>
           isComplete &&
-          expected.every(({ name }) => machineConfigurations.some(({ node }) => node === name)) &&
-          sealedTo === recipientsFingerprint(encryption),
+          expected.every(({ name }) => machineConfigurations.some(({ node }) => node === name)),
       );
     });
   } catch (error) {
@@ -148,8 +148,7 @@ function isReusable(
     age < (storage.maxAgeMs ?? 0) &&
     manifest.versions.talos === versions.talos &&
     manifest.versions.kubernetes === versions.kubernetes &&
-    verificationLevels.indexOf(manifest.proof) >= verificationLevels.indexOf(proof) &&
-    manifest.encryption === (storage.encryption === undefined ? "none" : "age")
+    verificationLevels.indexOf(manifest.proof) >= verificationLevels.indexOf(proof)
   );
 }
 

@@ -89,7 +89,7 @@ const schema = z.object({
   etcd: z.object({ revision: count, keys: count.optional() }),
   proof: z.enum(verificationLevels),
   encryption: z.enum(["none", "age"]),
-  /** See `recipientsFingerprint`. Undefined if not encrypted. */
+  /** See `expectedFingerprint`. Undefined if not encrypted. */
   sealedTo: hash.optional(),
   /** `plain` describes it before it was encrypted. */
   snapshot: file.extend({ plain: z.object({ size: count, sha256: hash }) }),

@@ -27,8 +27,8 @@ export type Removal =
 export interface BackupStore {
   /** A directory or a URL, without credentials. */
   readonly place: string;
-  /** Whether it is outside this machine. Remote stores receive machine configurations only if they are encrypted. */
-  readonly isRemote: boolean;
+  /** Ignored: every store receives the same encrypted files. */
+  readonly isRemote?: boolean;
   /** Path or URL of a file. */
   placeOf(name: string): string;
   /** Writes, reads back and removes a small file. */
@@ -126,6 +126,14 @@ export interface Identities {
 /** An encryption or decryption failure. The message contains no secrets. */
 export class EncryptionError extends Error {
   override readonly name = "EncryptionError";
+
+  /** `isOtherKey`: the identities are at fault rather than the file, so others may decrypt it. */
+  constructor(
+    message: string,
+    readonly isOtherKey = false,
+  ) {
+    super(message);
+  }
 }
 
 /** Content whose length is known before it is read. */
@@ -140,6 +148,12 @@ export interface SizedContent {
 export interface Cipher {
   /** Throws EncryptionError for an invalid recipient. */
   assertRecipients(to: Recipients): void;
+  /** A new, random identity: `AGE-SECRET-KEY-1…`. */
+  generateIdentity(): Promise<string>;
+  /** The identity whose private key is these 32 bytes. */
+  identityFrom(key: Uint8Array): string;
+  /** The recipients of the text of an identity file. Rejects with EncryptionError for an invalid line. */
+  recipientsOf(identities: string): Promise<readonly string[]>;
   /** Rejects with EncryptionError before reading any content. */
   encrypt(content: SizedContent, to: Recipients): Promise<SizedContent>;
   /**

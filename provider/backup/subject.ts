@@ -84,3 +84,8 @@ function nodeNamed(member: string, unread: BackupSubject["unread"]): string | un
 function hostIn(name: string): string {
   return name.toLowerCase().replace(/\..*$/s, "");
 }
+
+/** The nodes that have the cluster's key. */
+export function controlPlaneAddresses({ nodes }: Pick<BackupSubject, "nodes">): readonly string[] {
+  return nodes.flatMap(({ role, address }) => (role === "controlplane" ? address : []));
+}

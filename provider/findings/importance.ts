@@ -38,13 +38,8 @@ const requiredActions: readonly string[] = [
   "stored-configurations",
 ];
 
-/** As notes, these still announce an accepted loss, that of the way back, exposed data, or a node that may not start. */
-const risks: readonly string[] = [
-  "allow-in-force",
-  "backup-unencrypted",
-  "no-rollback",
-  "time-sync-uses-nts",
-];
+/** As notes, these still announce an accepted loss, that of the way back, or a node that may not start. */
+const risks: readonly string[] = ["allow-in-force", "no-rollback", "time-sync-uses-nts"];
 
 /** Most previews have some of these notes, whatever the release changes. */
 const routineNotes: readonly string[] = [

@@ -2,6 +2,7 @@ import { z } from "zod";
 import { flag, path, seconds, text, integerInRange } from "./fields";
 import {
   type BackupStorage,
+  keyPathIn,
   verificationLevels,
   type S3Setting,
   type StoreSetting,
@@ -165,7 +166,7 @@ export type StoreArguments = z.output<typeof store>;
 /** Applies defaults. Relative paths are resolved against the program's directory. */
 export function backupStorageOf(
   given: BackupArguments | undefined,
-  { programDirectory }: Pick<InputContext, "programDirectory">,
+  { programDirectory, userDirectories }: Pick<InputContext, "programDirectory" | "userDirectories">,
 ): BackupStorage {
   const { encryption, retention } = given ?? {};
   const stores = (given?.stores ?? []).map((store) => settingOf(store, programDirectory));
@@ -178,6 +179,7 @@ export function backupStorageOf(
       passphrasePath:
         encryption.passphrasePath && resolvePath(programDirectory, encryption.passphrasePath),
     },
+    keyPath: keyPathIn(userDirectories),
     maxAgeMs: given?.maxAgeSeconds,
     retention: retention && {
       newest: retention.newest,

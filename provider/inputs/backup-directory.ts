@@ -2,11 +2,10 @@ import { isAbsolute, join, relative, sep } from "node:path";
 import { configSetCommand } from "../errors/commands";
 import { type Message, msg } from "../errors/message";
 import type { CurrentStack } from "../errors/render";
-import { defaultBackupDirectory } from "./defaults";
 import type { ValidationError } from "./validation-error";
 import { path } from "./fields";
 import { listOf } from "../model/fields";
-import { resolvePath } from "../model/home-directory";
+import { resolvePath, type UserDirectories } from "../model/home-directory";
 
 /** The environment in which arguments are validated. */
 export interface InputContext {
@@ -15,6 +14,7 @@ export interface InputContext {
   readonly programDirectory: string;
   /** The directory of Pulumi.yaml, whose `main` may point to a subdirectory. Defaults to the program's directory. */
   readonly projectDirectory?: string | undefined;
+  readonly userDirectories: UserDirectories;
   /** Directories that the system cleans up, with symbolic links resolved. See `temporaryDirectoriesOf`. */
   readonly temporaryDirectories: readonly string[];
   /** The settings as they are written, to explain one that does not reach the program. */
@@ -22,13 +22,30 @@ export interface InputContext {
 }
 
 /** A context that accepts any backup directory, for calls that take no backup. */
-export function takingNoBackup({ programDirectory }: InputContext): InputContext {
-  return { environment: {}, programDirectory, temporaryDirectories: [] };
+export function takingNoBackup({
+  programDirectory,
+  userDirectories,
+}: Pick<InputContext, "programDirectory" | "userDirectories">): InputContext {
+  return { environment: {}, programDirectory, userDirectories, temporaryDirectories: [] };
 }
 
-/** The absolute path of the backup directory. */
+/** The context of a simulated run, whose files are all in memory. */
+export const inMemoryContext: InputContext = takingNoBackup({
+  programDirectory: "/memory/program",
+  userDirectories: { state: "/memory/state", configuration: "/memory/config" },
+});
+
+/** The absolute path of the backup directory. The default is outside the project, which `git clean -fdx` would empty. */
 export function backupDirectory(given: string | undefined, context: InputContext): string {
-  return resolvePath(context.programDirectory, given ?? defaultBackupDirectory);
+  if (given === undefined) return join(context.userDirectories.state, "backups");
+  return resolvePath(context.programDirectory, given);
+}
+
+const directoryName = "talos-backups";
+
+/** The default backup directory up to 0.10.0. */
+export function previousBackupDirectory({ programDirectory }: InputContext): string {
+  return join(programDirectory, directoryName);
 }
 
 /** Validates the backup directory, explicit or default, and the directory stores. Checks only their paths. */
@@ -88,10 +105,10 @@ function locationProblem(
 ): Message | undefined {
   const temporary = context.temporaryDirectories.find((root) => isWithin(directory, root));
   if (temporary !== undefined) {
-    return msg`${directory} is in ${temporary}, which the system cleans up; use a persistent directory (for example: ${configSetCommand(property, `~/${defaultBackupDirectory}`)})`;
+    return msg`${directory} is in ${temporary}, which the system cleans up; use a persistent directory (for example: ${configSetCommand(property, `~/${directoryName}`)})`;
   }
   if (isWithin(context.programDirectory, directory)) {
-    return `${directory} contains the program itself, and git ignores every file in the backup directory; use a dedicated directory, such as "${defaultBackupDirectory}"`;
+    return `${directory} contains the program itself, and git ignores every file in the backup directory; use a dedicated directory, such as "~/${directoryName}"`;
   }
   return undefined;
 }
@@ -107,7 +124,7 @@ function buildProblem(
   const built = join(projectDirectory, ...names.slice(0, end));
   const isBuilt = end > 0 && (built.endsWith("node_modules") || isWithin(programDirectory, built));
   if (!isBuilt) return undefined;
-  const better = relative(programDirectory, join(projectDirectory, defaultBackupDirectory));
+  const better = `~/${directoryName}`;
   return msg`${directory} is in ${built}, which the next clean build removes; move the existing backups to ${better} and run: ${configSetCommand("backup.directory", better)}`;
 }
 

@@ -36,7 +36,7 @@ export const defaultDrain: DrainRequest = {
 /** The default of `after.soak`: long enough for weekly jobs and a weekend to run on the new versions. */
 export const defaultStackSoakMs = 7 * 24 * 60 * minute;
 
-/** Only in the backup directory, unencrypted, and never deleted. */
+/** Only in the backup directory, and never deleted. */
 export const defaultBackupStorage: Request["backupStorage"] = {
   stores: [],
   required: 1,
@@ -49,6 +49,3 @@ export const defaultBackupStorage: Request["backupStorage"] = {
 export const defaultBackupVerification: Request["backupVerification"] = "read";
 
 export const defaultUpgradeType: Request["upgradeType"] = "both";
-
-/** Relative to the Pulumi program, so that it lasts as long as the stack's own files. */
-export const defaultBackupDirectory = "talos-backups";

@@ -6,7 +6,12 @@ import type { Request } from "../model/request";
 import { afterOf } from "./after";
 import { argumentNames, argumentsSchema, coerceArguments } from "./arguments-schema";
 import { schemaErrors } from "./schema-errors";
-import { backupDirectory, validateBackup, type InputContext } from "./backup-directory";
+import {
+  backupDirectory,
+  previousBackupDirectory,
+  validateBackup,
+  type InputContext,
+} from "./backup-directory";
 import { backupStorageOf } from "./backup-arguments";
 import { buildRequest } from "./build-request";
 import { withCredentialSources } from "./credential-sources";
@@ -67,6 +72,9 @@ export function parseRequest(
     ...(data.after && { after: afterOf(data.after) }),
     programDirectory: context.programDirectory,
     backupDirectory: backupDirectory(data.backup?.directory, context),
+    ...(data.backup?.directory === undefined && {
+      previousBackupDirectory: previousBackupDirectory(context),
+    }),
     backupStorage: backupStorageOf(data.backup, context),
     ...(Array.isArray(unread) && { unreadSettings: unread.map(String) }),
     ...(Array.isArray(misplaced) && { misplacedSettings: misplaced.map(String) }),

@@ -1,3 +1,6 @@
+import { join } from "node:path";
+import type { UserDirectories } from "./home-directory";
+
 /** How thoroughly a backup is verified. Each level includes the previous one. */
 export const verificationLevels = ["checksum", "read", "restore"] as const;
 
@@ -7,11 +10,14 @@ export type VerificationLevel = (typeof verificationLevels)[number];
 export interface BackupStorage {
   /** Empty if the backup directory itself is the store. */
   readonly stores: readonly StoreSetting[];
-  /** Present if neither a directory nor a store is set, so that backups go next to the program. */
+  /** Present if neither a directory nor a store is set, so that backups go to the user's state directory. */
   readonly isDefaultLocation?: true;
   /** How many stores must have a backup before the first change. */
   readonly required: number;
+  /** Undefined for the default keys: the cluster's, and the one in `keyPath`. */
   readonly encryption: BackupEncryption | undefined;
+  /** Absolute path of the user's key file, which need not exist. */
+  readonly keyPath?: string;
   /** A backup younger than this is reused. Undefined takes a new one for each run. */
   readonly maxAgeMs: number | undefined;
   /** Undefined keeps all backups. */
@@ -72,6 +78,11 @@ export interface Retention {
   readonly youngerThanMs: number | undefined;
   /** Keeps the newest backup of each combination of Talos and Kubernetes versions. */
   readonly perVersionPair: boolean;
+}
+
+/** The user's key file: one age identity for all clusters, generated before the first backup. */
+export function keyPathIn({ configuration }: UserDirectories): string {
+  return join(configuration, "backup-key.txt");
 }
 
 /** The configured stores, or the backup directory if there are none. */

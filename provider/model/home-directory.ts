@@ -1,6 +1,12 @@
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 
+/** This package's subdirectories of the XDG base directories. Paths are absolute. */
+export interface UserDirectories {
+  readonly state: string;
+  readonly configuration: string;
+}
+
 /**
  * Expands a leading `~`, which no shell does for a configuration file or `--flag=~/x`. `~user` and `./~` stay as they
  * are. The result differs between machines, so it must not become an input of the resource or a line of the plan.

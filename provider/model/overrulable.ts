@@ -106,6 +106,7 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "setting-removed": "overrulable",
   "static-pod-disabled": "overrulable",
 
+  "backup-key-needed": { protects: "the backup" },
   "backup-location-needed": { protects: "the backup" },
   "certificate-expires": "overrulable",
   "kubernetes-out-of-talosctls-reach": "overrulable",

@@ -134,6 +134,10 @@ export interface Request extends NodeSelection, ImageChoice {
   /** Path of a file with newer entries of the support matrix. */
   readonly supportMatrix: string | undefined;
   readonly backupDirectory: string;
+  /** Where releases up to 0.10.0 kept this stack's backups and reports. Never written. Absent with `backup.directory`. */
+  readonly previousBackupDirectory?: string;
+  /** The UID in the stack's state, if it is known. It identifies the cluster's backups while etcd is lost. */
+  readonly storedClusterUid?: string | undefined;
   /** Absolute path of the Pulumi program's directory. */
   readonly programDirectory: string;
   /** The verification level that a backup must reach before the first change. */

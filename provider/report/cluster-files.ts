@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { safeName } from "../backup/file-names";
+import type { Request } from "../model/request";
 
 // Several stacks may share one backup directory and run at the same time. Each of these files therefore has its
 // cluster's UID in its name, so that runs on different clusters never write the same file.
@@ -7,7 +8,25 @@ import { safeName } from "../backup/file-names";
 /** A backup directory, and the cluster whose files are meant. */
 export interface ClusterDirectory {
   readonly directory: string;
+  /** The previous default directory, which is only read. */
+  readonly previousDirectory?: string | undefined;
   readonly clusterUid: string;
+}
+
+export function clusterDirectoryOf(
+  request: Pick<Request, "backupDirectory" | "previousBackupDirectory">,
+  clusterUid: string,
+): ClusterDirectory {
+  const { backupDirectory: directory, previousBackupDirectory: previousDirectory } = request;
+  return { directory, previousDirectory, clusterUid };
+}
+
+/** The directories to read, the current one first. */
+export function directoriesOf({
+  directory,
+  previousDirectory,
+}: Omit<ClusterDirectory, "clusterUid">): readonly string[] {
+  return previousDirectory === undefined ? [directory] : [directory, previousDirectory];
 }
 
 /** The report of the upgrade that began at this ISO 8601 time. */

@@ -5,7 +5,7 @@ import type { ReportedRun, UpgradeReport } from "../model/state";
 import type { Files } from "../ports";
 import { FileError } from "../ports/file-error";
 import { fileLimits } from "../ports/file-limits";
-import { isReportName, rehearsalPath } from "./cluster-files";
+import { type ClusterDirectory, directoriesOf, isReportName, rehearsalPath } from "./cluster-files";
 import { parseSummary } from "../state/legacy-text";
 import type { UpgradeError } from "../errors/upgrade-error";
 import { render } from "../errors/render";
@@ -129,14 +129,15 @@ async function readReportFile(
   }
 }
 
-/** The cluster's newest report in a directory, with its path. Throws if the directory cannot be listed. */
+/** The cluster's newest report, with its path. Throws if a directory cannot be listed. */
 export async function newestReportFile(
-  directory: string,
+  location: ClusterDirectory,
   files: Pick<Files, "list" | "readText">,
-  clusterUid: string,
 ): Promise<{ readonly path: string; readonly report: UpgradeReport } | undefined> {
-  for await (const { path, report } of reportFiles(directory, files, clusterUid))
-    if (report?.clusterUid === clusterUid) return { path, report };
+  const { clusterUid } = location;
+  for (const directory of directoriesOf(location))
+    for await (const { path, report } of reportFiles(directory, files, clusterUid))
+      if (report?.clusterUid === clusterUid) return { path, report };
   return undefined;
 }
 

@@ -18,7 +18,7 @@ export interface FoundRecord {
 }
 
 export interface LegacySources {
-  readonly request: Pick<Request, "lease" | "backupDirectory">;
+  readonly request: Pick<Request, "lease" | "backupDirectory" | "previousBackupDirectory">;
   readonly cluster: { readonly journals: Journals };
   readonly files: Files;
 }
@@ -39,7 +39,10 @@ export function readJournals({
     remove: () => journals.remove(key),
   });
   return async (clusterUid) => {
-    const path = join(request.backupDirectory, fileName(clusterUid));
+    const path = join(
+      request.previousBackupDirectory ?? request.backupDirectory,
+      fileName(clusterUid),
+    );
     const file = { read: () => readText(path, files), remove: () => files.remove(path) };
     const [shared, own] = await Promise.all([reading, readRecordFrom(path, file)]);
     return [

@@ -77,7 +77,7 @@ export interface StoredFacts {
 }
 
 export interface RecordSources {
-  readonly request: Pick<Request, "lease" | "backupDirectory">;
+  readonly request: Pick<Request, "lease" | "backupDirectory" | "previousBackupDirectory">;
   readonly cluster: LegacySources["cluster"] & { readonly leases: Pick<Leases, "read"> };
   readonly files: Files;
 }

@@ -81,6 +81,8 @@ function environmentOf({
     PATH: [pulumiDirectory, process.env["PATH"] ?? ""].join(delimiter),
     PULUMI_BACKEND_URL: `file://${join(directory, "state")}`,
     PULUMI_HOME: join(directory, "home"),
+    XDG_STATE_HOME: join(directory, "home", "state"),
+    XDG_CONFIG_HOME: join(directory, "home", "config"),
     PULUMI_CONFIG_PASSPHRASE: "",
     PULUMI_SKIP_UPDATE_CHECK: "true",
     PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl,

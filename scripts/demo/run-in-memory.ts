@@ -1,3 +1,4 @@
+import { inMemoryContext } from "../../provider/inputs/backup-directory";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import type { Request } from "../../provider/model/request";
 import { runUpgrade } from "../../provider/run/run";
@@ -73,7 +74,7 @@ function requestOf(scenario: Scenario, settings: object = {}): Request {
       allow: hazardsOf(scenario),
       ...settings,
     },
-    { environment: {}, programDirectory: "/memory", temporaryDirectories: [] },
+    inMemoryContext,
   );
   if (parsed.kind === "request") return parsed.request;
   throw new Error(`The scenario is not a valid request: ${JSON.stringify(parsed)}`);

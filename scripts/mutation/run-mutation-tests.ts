@@ -50,7 +50,7 @@ function buildConfig({ sources, specs }: Selection, jobs: number): object {
     testRunner: "mocha",
     mochaOptions: {
       spec: specs.map((spec) => `dist/${spec.replace(/\.ts$/, ".js")}`),
-      require: ["./dist/test/support/seeded.js"],
+      require: ["./dist/test/support/seeded.js", "./dist/test/support/private-home.js"],
       "no-config": true,
       "no-package": true,
     },

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import type { Simulator } from "../start-simulator";
 import { imageVersion } from "../cluster/compatibility";
 import { isCordoned } from "../cluster/kubernetes/read-objects";
@@ -133,7 +134,7 @@ export function downtimes(log: readonly LogEntry[], factor: number): Record<stri
 
 type DescribedSimulator = Pick<
   Simulator,
-  "sim" | "endpoints" | "factor" | "talosconfigPath" | "kubeconfigPath" | "mirrors"
+  "sim" | "directory" | "endpoints" | "factor" | "talosconfigPath" | "kubeconfigPath" | "mirrors"
 >;
 
 /** The startup banner: the nodes, and example commands. `template` is the directory for `pulumi new`. */
@@ -161,6 +162,8 @@ export function describeSimulator(
     `  export PULUMI_TALOS_UPGRADE_MIRRORS=${simulator.mirrors} PULUMI_TALOS_UPGRADE_PACE=0.1`,
     // The sandbox's backups are disposable, so they may be stored below /tmp.
     "  export PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS=",
+    // They and their key must not mix with those of real clusters.
+    `  export XDG_STATE_HOME=${shellQuote(resolve(simulator.directory, "state"))} XDG_CONFIG_HOME=${shellQuote(resolve(simulator.directory, "config"))}`,
     "",
     "Create a project for this cluster:",
     "",

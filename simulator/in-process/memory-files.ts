@@ -11,6 +11,7 @@ import { FileError } from "../../provider/ports/file-error";
 import { isDiskFull } from "../cluster/faults/upgrader-faults";
 import { internalsOf } from "../cluster/internals";
 import type { SimulatedCluster } from "../cluster/types";
+import { memoryCipher } from "./memory-cipher";
 import type { ProcessLifetime } from "./process-lifetime";
 
 export interface MemoryFiles extends Files {
@@ -38,6 +39,11 @@ export function memoryFiles(): MemoryFiles {
     writeText: (path, text) => {
       contents.set(path, Buffer.from(text, "utf8"));
       return Promise.resolve();
+    },
+    createText: (path, text) => {
+      if (contents.has(path)) return Promise.resolve(false);
+      contents.set(path, Buffer.from(text, "utf8"));
+      return Promise.resolve(true);
     },
     makeDirectory: () => Promise.resolve(),
     size: (path) => Promise.resolve(contents.get(path)?.length),
@@ -120,7 +126,7 @@ function noSpace(action: string, path: string): Error {
   return new FileError(action, path, Object.assign(cause, { code: "ENOSPC" }));
 }
 
-/** Supports only directories on the upgrader's disk, without encryption. */
+/** Supports only directories on the upgrader's disk. */
 export function backupStoresPort(files: Files): BackupStores {
   return {
     open: (setting) => {
@@ -128,7 +134,7 @@ export function backupStoresPort(files: Files): BackupStores {
         return Promise.resolve(directoryStore(files, setting.directory));
       return Promise.reject(new StoreError(`no ${setting.kind} store in memory`));
     },
-    openCipher: () => Promise.reject(new Error("nothing is encrypted in memory")),
+    openCipher: () => Promise.resolve(memoryCipher),
   };
 }
 
@@ -136,7 +142,6 @@ function directoryStore(files: Files, directory: string): BackupStore {
   const placeOf = (name: string) => join(directory, name);
   return {
     place: directory,
-    isRemote: false,
     placeOf,
     assertWritable: () => files.makeDirectory(directory, 0o700),
     write: (name, content) => files.writeStream(placeOf(name), content, 0o600),

@@ -342,7 +342,7 @@ describe("the record of a run", () => {
       assert.ok(begun.at > 0, step);
       const left = parseRecord(recordIn(fixture));
       assert.equal(left?.run.runId, "killed");
-      assert.match(left.backup ?? "", /talos-backups.*\.snapshot$/);
+      assert.match(left.backup ?? "", /backups.*\.snapshot\.age$/);
       fixture.clock.advance(900_000);
       const next = await runUp(fixture, { name: "next" });
       assertDone(fixture, next);
@@ -397,7 +397,7 @@ describe("the record of a run", () => {
       assert.deepEqual([codesOf(ran), unfinishedNotices(ran).length], [[], failures]);
       assert.equal(parseRecord(recordIn(fixture))?.nodes[0]?.node, node);
     }
-    assert.equal(filesOf(fixture, ".snapshot").length, 1);
+    assert.equal(filesOf(fixture, ".snapshot.age").length, 1);
     const again = await runUp(fixture, { request: { kubernetesVersion: "1.35.3" } });
     assert.deepEqual(codesOf(again), ["NODE_FELL_BACK_BEFORE"]);
   });

@@ -1,13 +1,9 @@
 import { isEncrypted } from "../../../provider/backup/file-names";
-import {
-  type BackupStores,
-  EncryptionError,
-  type Identities,
-  StoreError,
-} from "../../../provider/backup/ports";
+import { type BackupStores, EncryptionError, StoreError } from "../../../provider/backup/ports";
 import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import type { Files } from "../../../provider/ports";
 import { FileError } from "../../../provider/ports/file-error";
+import { findKeys, type KeySources } from "./find-keys";
 import { type BackupLocation, type BucketAccess, nameAt, textOf } from "./location";
 import { openSnapshotStore } from "./open-location";
 
@@ -19,7 +15,7 @@ interface ReadPorts {
 interface FileToRead {
   readonly location: BackupLocation;
   readonly bucket: BucketAccess;
-  readonly identities: Identities | undefined;
+  readonly keys: KeySources;
   /** Leaves an encrypted file as it is stored. */
   readonly isRaw: boolean;
 }
@@ -31,18 +27,19 @@ export async function* readBackupFile(
 ): AsyncGenerator<Uint8Array> {
   const { location, isRaw } = file;
   try {
-    const stored = readStored(ports, file);
-    if (isRaw || !isEncrypted(nameAt(location))) yield* stored;
-    else yield* await decrypted(ports, stored, file);
+    const read = (): AsyncIterable<Uint8Array> => readStored(ports, file);
+    if (isRaw || !isEncrypted(nameAt(location))) yield* read();
+    else yield* (await openDecryption(ports, read, file))(read());
   } catch (error) {
     if (!isReadError(error)) throw error;
     throw unreadable(location, error.message, error);
   }
 }
 
-async function* readStored(
+/** Streams a file as it is stored. */
+export async function* readStored(
   { files, backupStores }: ReadPorts,
-  { location, bucket }: FileToRead,
+  { location, bucket }: Pick<FileToRead, "location" | "bucket">,
 ): AsyncGenerator<Uint8Array> {
   if (location.kind === "file") {
     yield* files.stream(location.path);
@@ -56,14 +53,16 @@ async function* readStored(
   }
 }
 
-export async function decrypted(
+/** Returns a function that decrypts the file that `read` streams. Throws BACKUP_UNREADABLE if no key opens it. */
+export async function openDecryption(
   { backupStores }: ReadPorts,
-  content: AsyncIterable<Uint8Array>,
-  { location, identities }: Pick<FileToRead, "location" | "identities">,
-): Promise<AsyncIterable<Uint8Array>> {
-  if (identities === undefined)
-    throw unreadable(location, "it is encrypted, and no identity or passphrase was provided");
-  return (await backupStores.openCipher()).decrypt(content, identities);
+  read: () => AsyncIterable<Uint8Array>,
+  { location, keys }: Pick<FileToRead, "location" | "keys">,
+): Promise<(content: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>> {
+  const cipher = await backupStores.openCipher();
+  const found = await findKeys(cipher, read, keys);
+  if (found.kind === "none") throw unreadable(location, found.reason);
+  return (content) => cipher.decrypt(content, found.identities);
 }
 
 export async function wrapReadErrors<Result>(

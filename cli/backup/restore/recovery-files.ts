@@ -17,7 +17,9 @@ export type Encryption =
   | { readonly kind: "none" }
   /** age prompts for the passphrase. */
   | { readonly kind: "passphrase" }
-  /** An identity file that this package can read. */
+  /** `read-backup` finds the key by itself: in the user's key file, or on a control-plane node. */
+  | { readonly kind: "default-keys" }
+  /** An identity file, secrets.yaml or machine configuration, which this package can read. */
   | { readonly kind: "identity"; readonly path: string }
   /** One that only age can use: it is encrypted itself, an SSH key, or names a plugin. */
   | { readonly kind: "external-identity"; readonly path: string };
@@ -78,8 +80,10 @@ function bucketArguments({ endpoint, region, pathStyle }: BucketAccess): string[
 function decryptCommand(source: BackupSource): string {
   const { encryption } = source;
   const files = `--output ${snapshotWord(source)} ${storedWord(source)}`;
+  const read = `${withDeadline} cli read-backup --talosconfig "$TALOSCONFIG"`;
+  if (encryption.kind === "default-keys") return `${read} ${files}`;
   if (encryption.kind === "identity")
-    return `${withDeadline} cli read-backup --identity ${shellQuote(encryption.path)} ${files}`;
+    return `${read} --identity ${shellQuote(encryption.path)} ${files}`;
   // No deadline, because age may prompt.
   return `${ageCommand(encryption)} ${files}`;
 }
@@ -102,14 +106,16 @@ function checksumStep(source: BackupSource): Step {
   };
 }
 
-/** A command for the operator that prints another file of the backup, decrypted. */
+/** A command for the operator that prints another file of the backup, decrypted. `flags` select the cluster. */
 export function printFileCommand(
   { location, bucket, encryption }: BackupSource,
   name: string,
+  flags: readonly string[],
 ): string {
   const sibling = `${textOf(location).slice(0, -nameAt(location).length)}${name}`;
   const read = shellLine(...npx, "read-backup", sibling, ...bucketArguments(bucket));
   if (!isEncrypted(name)) return read;
+  if (encryption.kind === "default-keys") return [read, ...flags.map(shellQuote)].join(" ");
   if (encryption.kind === "identity") return `${read} --identity ${shellQuote(encryption.path)}`;
   return `${read} --raw | ${ageCommand(encryption)}`;
 }

@@ -180,7 +180,7 @@ function applyConfigLines(
 ): readonly string[] {
   if (configuration === undefined)
     return ["# No machine configuration for a replacement machine is stored with the snapshot."];
-  const print = printFileCommand(recovery, configuration.name);
+  const print = printFileCommand(recovery, configuration.name, recovery.cli.flags);
   const apply = `talosctl apply-config --insecure --file /dev/stdin --nodes ${address}`;
   return [
     "# To replace it, boot a new machine into maintenance mode and apply the old machine's configuration:",

@@ -2,6 +2,7 @@ import type { DiscoveredMember, Files, TalosApi } from "../../../provider/ports"
 import type { BackupManifest } from "../../../provider/backup/manifest";
 import type { OpenTalos } from "../open-cluster";
 import type { BackupStores } from "../../../provider/backup/ports";
+import { clusterKeyIn } from "../../../provider/backup/encryption/cluster-key";
 import { isEncrypted, manifestNameFor } from "../../../provider/backup/file-names";
 import { manifestIfAny } from "../../../provider/backup/archive/read-backups";
 import { discoverControlPlane } from "../../../provider/observe/discovered-members";
@@ -189,7 +190,8 @@ async function detectEncryption(
   const hasOnlyKeys = text
     .split("\n")
     .every((line) => /^(?:$|#|AGE-SECRET-KEY-)/.test(line.trim()));
-  return { kind: hasOnlyKeys ? "identity" : "external-identity", path };
+  const isReadable = hasOnlyKeys || clusterKeyIn(text) !== undefined;
+  return { kind: isReadable ? "identity" : "external-identity", path };
 }
 
 /** Bucket options from the flags, with defaults from the stack's matching store. */

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { Files } from "../../../provider/ports";
 import { UpgradeError } from "../../../provider/errors/upgrade-error";
-import type { BackupStores, Identities, Restorations } from "../../../provider/backup/ports";
+import type { BackupStores, Restorations } from "../../../provider/backup/ports";
 import type { VerificationLevel } from "../../../provider/model/backup-settings";
 import { manifestIfAny } from "../../../provider/backup/archive/read-backups";
 import { isEncrypted, manifestNameFor } from "../../../provider/backup/file-names";
@@ -10,7 +10,8 @@ import { withDigest, type Digest } from "../../../provider/backup/content";
 import type { BackupManifest } from "../../../provider/backup/manifest";
 import { type BackupLocation, type BucketAccess, nameAt, textOf } from "./location";
 import { type ReadableStore, openSnapshotStore, requireFile } from "./open-location";
-import { decrypted, unreadable, wrapReadErrors } from "./read-file";
+import type { KeySources } from "./find-keys";
+import { openDecryption, unreadable, wrapReadErrors } from "./read-file";
 
 interface VerifyPorts {
   readonly files: Files;
@@ -22,7 +23,7 @@ interface VerifyOptions {
   readonly location: BackupLocation;
   readonly bucket: BucketAccess;
   readonly level: VerificationLevel;
-  readonly identities: Identities | undefined;
+  readonly keys: KeySources;
   /** Temporary directory for downloaded and decrypted files, mode 0700. */
   readonly scratch: string;
 }
@@ -112,21 +113,21 @@ interface LocalSnapshot {
 async function materializeSnapshot(
   ports: VerifyPorts,
   store: ReadableStore,
-  { location, identities, scratch }: VerifyOptions,
+  { location, keys, scratch }: VerifyOptions,
 ): Promise<LocalSnapshot> {
   const name = nameAt(location);
   if (location.kind === "file" && (await ports.files.size(location.path)) === undefined)
     throw unreadable(location, "it does not exist");
   if (location.kind === "file" && !isEncrypted(name))
     return { path: location.path, stored: undefined };
-  const content = location.kind === "file" ? ports.files.stream(location.path) : store.read(name);
-  const { content: passing, digest } = withDigest(content);
+  const read = (): AsyncIterable<Uint8Array> =>
+    location.kind === "file" ? ports.files.stream(location.path) : store.read(name);
+  const decrypt = isEncrypted(name)
+    ? await openDecryption(ports, read, { location, keys })
+    : undefined;
+  const { content: passing, digest } = withDigest(read());
   const path = join(scratch, "snapshot");
-  await ports.files.writeStream(
-    path,
-    isEncrypted(name) ? await decrypted(ports, passing, { location, identities }) : passing,
-    0o600,
-  );
+  await ports.files.writeStream(path, decrypt?.(passing) ?? passing, 0o600);
   return { path, stored: isEncrypted(name) ? digest() : undefined };
 }
 

@@ -1,6 +1,7 @@
 import { fieldsOf } from "../../../provider/model/fields";
 import { render } from "../../../provider/errors/render";
 import { UpgradeError } from "../../../provider/errors/upgrade-error";
+import { inMemoryContext } from "../../../provider/inputs/backup-directory";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { schematicIn } from "../../../provider/model/images";
 import type { Request } from "../../../provider/model/request";
@@ -17,7 +18,7 @@ function parseArguments({ arguments: given }: Saved): ReturnType<typeof parseReq
   const saved = { rollbackOnFailure: false, ...given, drain };
   return parseRequest(
     { ...saved, talosconfig: "none", backup: { directory: "/rehearsal" } },
-    { environment: {}, programDirectory: "/", temporaryDirectories: [] },
+    inMemoryContext,
   );
 }
 

@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { homedir, hostname, userInfo } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, isAbsolute, join } from "node:path";
 import { rememberSecrets } from "../../errors/redact";
-import { expandHome } from "../../model/home-directory";
+import { expandHome, type UserDirectories } from "../../model/home-directory";
 import { releasesAt } from "./download";
 import { textIn } from "../../model/fields";
 import type { Holder } from "../../model/holder";
@@ -56,6 +56,21 @@ function cacheHome(source: NodeJS.ProcessEnv, platform: NodeJS.Platform): string
   const home = textIn(source.HOME) ?? homedir();
   const usual = platform === "darwin" ? join(home, "Library", "Caches") : join(home, ".cache");
   return pathIn(source, "XDG_CACHE_HOME") ?? usual;
+}
+
+/** macOS has the same defaults, as for most command-line tools. */
+export function readUserDirectories(source: NodeJS.ProcessEnv = process.env): UserDirectories {
+  return {
+    state: userDirectory(source, "XDG_STATE_HOME", ".local/state"),
+    configuration: userDirectory(source, "XDG_CONFIG_HOME", ".config"),
+  };
+}
+
+/** A relative path would depend on the working directory, so the XDG Base Directory Specification ignores it. */
+function userDirectory(source: NodeJS.ProcessEnv, name: string, belowHome: string): string {
+  const given = pathIn(source, name) ?? "";
+  const base = isAbsolute(given) ? given : join(textIn(source.HOME) ?? homedir(), belowHome);
+  return join(base, "pulumi-talos-upgrade");
 }
 
 /** CI systems and env files set variables without a shell, so `~` arrives unexpanded. */

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { createHash, randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { chmod, mkdir, open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
+import { chmod, link, mkdir, open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { FileFacts, Files } from "../../ports";
 import { fileLimits, readUpTo } from "../../ports/file-limits";
@@ -37,6 +37,7 @@ export const systemFiles: Files = {
       await writeAtomically(path, mode, text);
       await removeAbandonedPartials(path);
     }),
+  createText: (path, text, mode) => onDisk("write", path, () => createFile(path, text, mode)),
   makeDirectory: (path, mode) =>
     onDisk("create the directory", path, async () => {
       const created = await mkdir(path, { recursive: true, mode });
@@ -115,6 +116,22 @@ async function writeAtomically(
   } catch (error) {
     await rm(temporary, { force: true }).catch(() => undefined);
     throw error;
+  }
+}
+
+/** Unlike a rename, a link never replaces the file of a concurrent writer. */
+async function createFile(path: string, text: string, mode: number): Promise<boolean> {
+  const temporary = partialFilePath(path);
+  await writeAtomically(temporary, mode, text);
+  try {
+    await link(temporary, path);
+    await syncDirectory(dirname(path));
+    return true;
+  } catch (error) {
+    if (codeOf(error) === "EEXIST") return false;
+    throw error;
+  } finally {
+    await rm(temporary, { force: true });
   }
 }
 

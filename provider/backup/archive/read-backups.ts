@@ -33,17 +33,8 @@ export type LocatedBackup = StoredBackup & {
   readonly snapshotLocation: string;
 };
 
-/** Lists the backups of all clusters in each store, with a failure entry for each unreadable store or manifest. */
-export async function listStored(
-  stores: Pick<BackupStores, "open">,
-  settings: readonly StoreSetting[],
-): Promise<readonly Listing[]> {
-  const listings: Listing[] = [];
-  for (const setting of settings) listings.push(...(await listOne(stores, setting)));
-  return listings;
-}
-
-async function listOne(
+/** Lists the backups of all clusters in a store, with a failure entry if it or a manifest is unreadable. */
+export async function listStore(
   stores: Pick<BackupStores, "open">,
   setting: StoreSetting,
 ): Promise<readonly Listing[]> {
@@ -90,7 +81,7 @@ const maxConcurrentReads = 8;
  */
 export async function readBackups(
   store: BackupStore,
-  cluster: Cluster | undefined,
+  cluster: BackedUpCluster | undefined,
   onUnread: (unread: readonly UnreadManifest[]) => void = () => undefined,
 ): Promise<readonly StoredBackup[]> {
   const files = await store.list();
@@ -119,12 +110,22 @@ export async function readBackups(
   return backups.toSorted((left, right) => right.manifest.takenAt - left.manifest.takenAt);
 }
 
-type Cluster = Pick<BackupManifest["cluster"], "uid" | "talosAuthority">;
+/** What is known of a cluster. Its name identifies nothing: many talosconfigs have a context of the same name. */
+export interface BackedUpCluster {
+  /** UID of `kube-system`. Unknown while etcd is lost, unless a stack has stored it. */
+  readonly uid?: string | undefined;
+  readonly talosAuthority?: string | undefined;
+}
 
-/** A cluster restored from another cluster's snapshot has the same `kube-system` UID but its own CA. */
-function isSameCluster(one: Cluster, other: Cluster): boolean {
-  const authorities = [one, other].flatMap(({ talosAuthority }) => talosAuthority ?? []);
-  return one.uid === other.uid && new Set(authorities).size <= 1;
+/**
+ * Everything that both know must match, and they must know something in common. A cluster restored from another's
+ * snapshot has the same UID but its own CA, and one rebuilt from the same secrets has the same CA but its own UID.
+ */
+export function isSameCluster(one: BackedUpCluster, other: BackedUpCluster): boolean {
+  const known = (["uid", "talosAuthority"] as const).filter(
+    (key) => one[key] !== undefined && other[key] !== undefined,
+  );
+  return known.length > 0 && known.every((key) => one[key] === other[key]);
 }
 
 async function manifestIn(

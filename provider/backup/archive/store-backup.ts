@@ -56,7 +56,7 @@ export interface PendingBackup {
   /** Common prefix of its file names. */
   readonly base: string;
   readonly files: BackupFiles;
-  /** Undefined if the snapshot is already encrypted, or encryption is off. */
+  /** Undefined if the snapshot is already encrypted, or a scheduled backup has no key. */
   readonly encrypt: Encrypt | undefined;
   /** The manifest without its file entries. */
   readonly facts: Omit<BackupManifest, "snapshot" | "machineConfigurations">;
@@ -104,7 +104,7 @@ function isBackupDirectory({ directory }: PendingBackup, store: StoreSetting): b
   return store.kind === "folder" && store.directory === directory;
 }
 
-/** Completes the backup in the backup directory: encrypts it if configured, and writes its manifest. */
+/** Completes the backup in the backup directory: encrypts it, and writes its manifest. */
 async function finalizeLocally(
   ports: Pick<BackupPorts, "files" | "clock" | "reporter">,
   backup: PendingBackup,
@@ -155,16 +155,9 @@ async function writeToStore(
   backup: PendingBackup,
   store: BackupStore,
 ): Promise<string> {
-  const { base, facts, files, encrypt, signal } = backup;
+  const { base, files, encrypt, signal } = backup;
   ports.reporter.emit({ kind: "status", text: `storing the backup in ${store.place}` });
-  const isExposed = store.isRemote && facts.encryption === "none";
-  if (isExposed) {
-    ports.reporter.warn(
-      `The backup is uploaded to ${store.place} unencrypted. It contains every Secret of the cluster, and machine configurations are omitted. Set backup.encryption.`,
-    );
-  }
-  // Machine configurations never leave this machine unencrypted.
-  const machineConfigurations = isExposed ? [] : files.machineConfigurations;
+  const { machineConfigurations } = files;
   const snapshot =
     encrypt === undefined
       ? uploadOfFile(ports, files.snapshot)

@@ -3,7 +3,7 @@ import { reasonOf } from "../../errors/upgrade-error";
 import type { BackupPorts } from "../../ports";
 import { withinDeadline } from "../../ports/waiting";
 import { digestOfBytes, once, readBack } from "../content";
-import { createEncrypt } from "../encryption/encrypt";
+import type { Encrypt } from "../encryption/encrypt";
 import { encryptedSuffix } from "../file-names";
 import { type BackupStore, withStore } from "../ports";
 import {
@@ -22,7 +22,8 @@ interface Evidence {
   readonly text: string;
   /** Absolute path of the backup directory. */
   readonly directory: string;
-  readonly storage: Pick<BackupStorage, "stores" | "encryption">;
+  readonly storage: Pick<BackupStorage, "stores">;
+  readonly encrypt: Encrypt;
 }
 
 const storeMs = 20_000;
@@ -31,21 +32,15 @@ const storeMs = 20_000;
  * Adds a node's logs to a backup in each store, or else to the backup directory. No manifest lists them, because stored
  * files are never rewritten. Returns their locations, and warns of each store that fails.
  *
- * @throws UpgradeError BACKUP_NOT_SEALED, or EncryptionError, before anything is written.
+ * @throws EncryptionError before anything is written.
  */
 export async function storeEvidence(ports: EvidencePorts, evidence: Evidence): Promise<string[]> {
-  const encrypt = await createEncrypt(ports, evidence.storage.encryption);
-  let { name } = evidence;
-  let bytes: Uint8Array = Buffer.from(evidence.text);
-  if (encrypt !== undefined) {
-    const { chunks } = await encrypt({ size: bytes.length, chunks: once(bytes) });
-    bytes = await buffer(copyChunks(chunks));
-    name += encryptedSuffix;
-  }
+  const name = `${evidence.name}${encryptedSuffix}`;
+  const clear = Buffer.from(evidence.text);
+  const { chunks } = await evidence.encrypt({ size: clear.length, chunks: once(clear) });
+  const bytes = await buffer(copyChunks(chunks));
   const storeIn = async (setting: StoreSetting): Promise<string[]> => {
     const storing = withStore(ports.backupStores, setting, async (store) => {
-      // Like machine configurations, logs never leave this machine unencrypted.
-      if (store.isRemote && encrypt === undefined) return [];
       await writeUnlessStored(ports, store, name, bytes);
       return [store.placeOf(name)];
     });

@@ -3,6 +3,7 @@ import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import { type Finding, hasClusterChanges, type Plan } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { Files, Reporter } from "../../ports";
+import { succeeds } from "../../ports/waiting";
 import { invalidInputsError } from "../../inputs/validation-error";
 import {
   type InputContext,
@@ -15,7 +16,7 @@ import {
 type Requested = Pick<Request, "backupDirectory" | "backupStorage">;
 
 /** What the checks read from this machine. */
-interface Machine extends Pick<MountedMachine, "resolveFile"> {
+export interface Machine extends Pick<MountedMachine, "resolveFile"> {
   readonly inputContext: () => InputContext;
   readonly assertCanHoldBackups: (directory: string) => Promise<void>;
   readonly readMounts: (() => Promise<string | undefined>) | undefined;
@@ -142,9 +143,7 @@ async function assessLocations(
     const path = (await resolveExisting(directory, resolveFile)).path;
     const missing = await missingMount(directory);
     const risk =
-      (isDefaultLocation
-        ? defaultLocationRisk(context, mountOf(path, machine.mountinfo))
-        : undefined) ??
+      (isDefaultLocation ? defaultLocationRisk(context, path, machine) : undefined) ??
       (missing === undefined ? undefined : lost(`would be on the system disk: ${missing}`)) ??
       mountRisk(path, machine) ??
       (runnersDisk !== undefined && mountOf(path, machine.mountinfo)?.point === runnersDisk
@@ -159,21 +158,45 @@ async function assessLocations(
 }
 
 /**
- * The default directory is in the workspace, which a CI job loses. So does a pod, unless the program is on a persistent
+ * The default directory is in the user's home, which a CI job loses. So does a pod, unless that is on a persistent
  * volume. `mountRisk` recognizes the other volumes, but not in Kata Containers and gVisor, where all look the same.
  */
 function defaultLocationRisk(
   context: InputContext,
-  mount: Mount | undefined,
+  path: string,
+  machine: Mounts,
 ): LossRisk | undefined {
   const variable = jobVariableOf(context);
   if (variable !== undefined)
-    return lost(
-      `is the default directory, which is deleted with the job's workspace (${variable} is set)`,
-    );
-  if (isInPod(context) && ["virtiofs", "9p", "overlay"].includes(mount?.type ?? ""))
+    return lost(`is the default directory, which a CI job does not keep (${variable} is set)`);
+  const type = mountOf(path, machine.mountinfo)?.type ?? "";
+  if (machine.isInPod && ["virtiofs", "9p", "overlay"].includes(type))
     return lost("is the default directory, which is deleted with this pod");
-  return undefined;
+  // Nobody has chosen this directory, so a doubt refuses it. Naming it in backup.directory accepts the risk.
+  const risk = mountRisk(path, machine);
+  return risk && lost(risk.reason);
+}
+
+/** Whether a file that this process creates in one of the user's directories would outlive it. */
+export async function isUserDirectoryKept(directory: string, machine: Machine): Promise<boolean> {
+  if (isJob(machine.inputContext())) return false;
+  const { path } = await resolveExisting(directory, machine.resolveFile);
+  const mountinfo = (await machine.readMounts?.()) ?? "";
+  if (mountRisk(path, { mountinfo, isInPod: false }) !== undefined) return false;
+  return succeeds(machine.assertCanHoldBackups(directory));
+}
+
+/** Whether backups are stored in a directory. The default one does not count where the run would refuse it. */
+export async function usesDirectoryStore(request: Requested, machine: Machine): Promise<boolean> {
+  const { stores, isDefaultLocation } = request.backupStorage;
+  if (isDefaultLocation) return !(await assessLocations(request, machine)).isLost;
+  return stores.length === 0 || stores.some(({ kind }) => kind === "folder");
+}
+
+interface Mounts {
+  /** The text of /proc/self/mountinfo. */
+  readonly mountinfo: string;
+  readonly isInPod: boolean;
 }
 
 /** Why files in a directory may not outlive the run. */
@@ -188,10 +211,7 @@ interface LossRisk {
  * Assesses a directory by its mount. Returns undefined for persistent storage, such as a disk, a persistent volume or
  * a network file system. `path` is absolute, with symbolic links resolved.
  */
-function mountRisk(
-  path: string,
-  { mountinfo, isInPod }: { readonly mountinfo: string; readonly isInPod: boolean },
-): LossRisk | undefined {
+function mountRisk(path: string, { mountinfo, isInPod }: Mounts): LossRisk | undefined {
   const mount = mountOf(path, mountinfo);
   if (mount === undefined) return undefined;
   const { root, point, type } = mount;

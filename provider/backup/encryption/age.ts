@@ -18,11 +18,18 @@ type AgeLibrary = typeof age;
  * guessing expensive.
  */
 export async function openCipher(): Promise<Cipher> {
-  const library = await import("age-encryption");
+  const [library, { bech32 }] = await Promise.all([
+    import("age-encryption"),
+    import("@scure/base"),
+  ]);
   return {
     assertRecipients: (to) => {
       assertRecipients(library, to);
     },
+    generateIdentity: () => library.generateX25519Identity(),
+    identityFrom: (key) => bech32.encodeFromBytes("AGE-SECRET-KEY-", key).toUpperCase(),
+    recipientsOf: async (identities) =>
+      Promise.all(identityLines(library, identities).map(library.identityToRecipient)),
     encrypt: (content, to) => encrypt(library, content, to),
     decrypt: (content, by) => decrypt(library, content, by),
   };
@@ -67,36 +74,43 @@ async function* decrypt(
   const decrypter = new library.Decrypter();
   for (const identity of identityLines(library, by.identities)) decrypter.addIdentity(identity);
   for (const each of passphrasesOf(by)) decrypter.addIdentity(passphraseIdentity(each));
-  let reason = "it is not an age file, or its header is corrupt or truncated";
+  let failure = new EncryptionError("it is not an age file, or its header is corrupt or truncated");
   decrypter.addIdentity({
     // Called last, if no identity matched.
     unwrapFileKey: (stanzas: readonly age.Stanza[]) => {
-      reason = describeMismatch(stanzas, by);
+      failure = describeMismatch(stanzas, by);
       return null;
     },
   });
   const watched = watchFailure(content);
+  const source = watched.chunks[Symbol.asyncIterator]();
   try {
-    const clear = await decrypter.decrypt(ReadableStream.from(watched.chunks));
-    reason = "its content is corrupt or truncated";
+    const clear = await decrypter.decrypt(
+      ReadableStream.from({ [Symbol.asyncIterator]: () => source }),
+    );
+    failure = new EncryptionError("its content is corrupt or truncated");
     yield* clear;
   } catch (error) {
     watched.rethrow();
-    throw error instanceof EncryptionError ? error : new EncryptionError(reason);
+    throw error instanceof EncryptionError ? error : failure;
+  } finally {
+    // The library does not release its source when it fails, or when the reader stops early.
+    void source.return?.().catch(() => undefined);
   }
 }
 
-function describeMismatch(stanzas: readonly age.Stanza[], by: Identities): string {
+function describeMismatch(stanzas: readonly age.Stanza[], by: Identities): EncryptionError {
   const usesPassphrase = stanzas.some(({ args }) => args[0] === "scrypt");
   if (usesPassphrase && by.passphrase === undefined) {
-    return "it needs a passphrase, and none was provided";
+    return new EncryptionError("it needs a passphrase, and none was provided");
   }
-  if (usesPassphrase) return "the passphrase is wrong";
-  if (by.identities.trim() === "") return "it needs an age identity, and none was provided";
-  return "none of the identities can decrypt it";
+  if (usesPassphrase) return new EncryptionError("the passphrase is wrong");
+  if (by.identities.trim() === "")
+    return new EncryptionError("it needs an age identity, and none was provided", true);
+  return new EncryptionError("none of the identities can decrypt it", true);
 }
 
-/** Throws SealingError for an invalid recipient, or none. */
+/** Throws EncryptionError for an invalid recipient, or none. */
 function assertRecipients(library: AgeLibrary, to: Recipients): void {
   const { recipients, passphrase } = to;
   if (recipients.length === 0 && !passphrase) {
@@ -135,7 +149,10 @@ function identityLines({ Decrypter }: AgeLibrary, text: string): readonly string
       new Decrypter().addIdentity(identity);
     } catch {
       // The library's message quotes the identity.
-      throw new EncryptionError(`line ${index + 1} of the identity file is not an age identity`);
+      throw new EncryptionError(
+        `line ${index + 1} of the identity file is not an age identity`,
+        true,
+      );
     }
     identities.push(identity);
   }

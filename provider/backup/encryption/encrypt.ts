@@ -7,25 +7,82 @@ import { readBack, withDigest, withProgress } from "../content";
 import { encryptedSuffix } from "../file-names";
 import type { LocalFile } from "../manifest";
 import { type Recipients, EncryptionError, type SizedContent } from "../ports";
-import type { BackupEncryption } from "../../model/backup-settings";
+import type { BackupEncryption, BackupStorage } from "../../model/backup-settings";
+import { readKeyRecipients } from "./key-file";
 
 /** Encrypts a stream. */
 export type Encrypt = (clear: SizedContent) => Promise<SizedContent>;
 
-/** Returns undefined if encryption is off. Throws BACKUP_NOT_SEALED. */
-export async function createEncrypt(
-  { files, backupStores }: Pick<BackupPorts, "files" | "backupStores">,
-  encryption: BackupEncryption | undefined,
-): Promise<Encrypt | undefined> {
-  if (encryption === undefined) return undefined;
+/** How the files of one backup are encrypted. */
+export interface Encryption {
+  readonly encrypt: Encrypt;
+  /** See `fingerprintOf`. */
+  readonly fingerprint: string;
+  /** The default key that it is encrypted to, if the other one was not available. */
+  readonly onlyKey: "cluster" | "user" | undefined;
+}
+
+type KeyPorts = Pick<BackupPorts, "files" | "backupStores">;
+type KeySettings = Pick<BackupStorage, "encryption" | "keyPath">;
+
+/**
+ * Encrypts to `backup.encryption`, or else to the cluster's key and the user's key file. Returns undefined if none of
+ * them is available. Throws BACKUP_NOT_SEALED.
+ */
+export function openEncryption(
+  ports: KeyPorts,
+  { encryption, keyPath }: KeySettings,
+  clusterKey: Uint8Array | undefined,
+): Promise<Encryption | undefined> {
+  return withEncryptionErrors(() =>
+    encryption === undefined
+      ? toDefaultKeys(ports, keyPath, clusterKey)
+      : toConfiguredKeys(ports, encryption),
+  );
+}
+
+async function toConfiguredKeys(
+  { files, backupStores }: KeyPorts,
+  encryption: BackupEncryption,
+): Promise<Encryption> {
   const { recipients, passphrasePath } = encryption;
   const passphrase =
     passphrasePath === undefined ? undefined : await readPassphrase(files, passphrasePath);
   const to: Recipients = { recipients, passphrase };
   const cipher = await backupStores.openCipher();
+  cipher.assertRecipients(to);
+  return {
+    encrypt: (clear) => cipher.encrypt(clear, to),
+    fingerprint: configuredFingerprint(encryption),
+    onlyKey: undefined,
+  };
+}
+
+async function toDefaultKeys(
+  ports: KeyPorts,
+  keyPath: string | undefined,
+  clusterKey: Uint8Array | undefined,
+): Promise<Encryption | undefined> {
+  const ofUser = await readKeyRecipients(ports, keyPath);
+  if (clusterKey === undefined && ofUser.length === 0) return undefined;
+  const cipher = await ports.backupStores.openCipher();
+  const encryptTo =
+    (recipients: readonly string[]): Encrypt =>
+    (clear) =>
+      cipher.encrypt(clear, { recipients, passphrase: undefined });
+  if (clusterKey === undefined)
+    return { encrypt: encryptTo(ofUser), fingerprint: fingerprintOf(ofUser), onlyKey: "user" };
+  const ofCluster = await cipher.recipientsOf(cipher.identityFrom(clusterKey));
+  return {
+    encrypt: encryptTo([...ofCluster, ...ofUser]),
+    fingerprint: fingerprintOf(ofUser, clusterKeyLabel),
+    onlyKey: ofUser.length === 0 ? "cluster" : undefined,
+  };
+}
+
+async function withEncryptionErrors<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
-    cipher.assertRecipients(to);
-    return (clear) => cipher.encrypt(clear, to);
+    return await work();
   } catch (error) {
     if (error instanceof EncryptionError) throw encryptionFailed(error.message, error);
     throw error;
@@ -35,7 +92,8 @@ export async function createEncrypt(
 /** Replaces the path in messages, because some users set it to the passphrase itself. */
 const passphraseFile = "the file of backup.encryption.passphrasePath";
 
-async function readPassphrase(
+/** Throws BACKUP_NOT_SEALED. */
+export async function readPassphrase(
   files: Pick<BackupPorts["files"], "readText">,
   path: string,
 ): Promise<string> {
@@ -110,15 +168,29 @@ export function verifiedContent(
   return { size, chunks: chunks() };
 }
 
+/** The fingerprint that a new backup would have. Reads no node. Throws BACKUP_NOT_SEALED. */
+export async function expectedFingerprint(
+  ports: KeyPorts,
+  { encryption, keyPath }: KeySettings,
+): Promise<string> {
+  if (encryption !== undefined) return configuredFingerprint(encryption);
+  const ofUser = await withEncryptionErrors(() => readKeyRecipients(ports, keyPath));
+  return fingerprintOf(ofUser, clusterKeyLabel);
+}
+
+const clusterKeyLabel = "the cluster's key";
+
+function configuredFingerprint({ recipients, passphrasePath }: BackupEncryption): string {
+  return passphrasePath === undefined
+    ? fingerprintOf(recipients)
+    : fingerprintOf(recipients, "a passphrase");
+}
+
 /**
- * A SHA-256 fingerprint of the recipients for the manifest, or undefined without encryption. It covers only whether a
- * passphrase is used, because a hash of the passphrase would allow offline guessing.
+ * A SHA-256 fingerprint of the recipients, for the manifest. A passphrase and the cluster's key count only by a label:
+ * a hash of the former would allow offline guessing, and the latter is the same for all backups of a cluster.
  */
-export function recipientsFingerprint(
-  encryption: BackupEncryption | undefined,
-): string | undefined {
-  if (encryption === undefined) return undefined;
-  const { recipients, passphrasePath } = encryption;
-  const all = [...recipients.toSorted(), ...(passphrasePath === undefined ? [] : ["a passphrase"])];
+function fingerprintOf(recipients: readonly string[], ...labels: readonly string[]): string {
+  const all = [...recipients.toSorted(), ...labels];
   return createHash("sha256").update(all.join("\n")).digest("hex");
 }

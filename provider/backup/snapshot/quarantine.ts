@@ -8,7 +8,7 @@ import { encryptedSuffix, unverifiedPath, untriedPath } from "../file-names";
 interface WorkingFile {
   /** Absolute path of the working file, without its suffix. */
   readonly base: string;
-  /** Undefined if backups are not encrypted. */
+  /** Undefined for a scheduled backup without a key. */
   readonly encrypt: Encrypt | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -63,12 +63,12 @@ interface UnverifiedFile {
   readonly path: string;
   /** Its new path, to which encryption adds `.age`. */
   readonly as: string;
-  /** Undefined if backups are not encrypted. */
+  /** Undefined for a scheduled backup without a key. */
   readonly encrypt: Encrypt | undefined;
 }
 
 /**
- * Renames an unverified snapshot, encrypts it if configured, and returns its path. If encryption fails, the plaintext
+ * Renames an unverified snapshot, encrypts it, and returns its path. If encryption fails, the plaintext
  * is kept with a warning: it is needed for diagnosis, and may be the cluster's only snapshot.
  */
 export async function quarantine(

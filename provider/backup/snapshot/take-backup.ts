@@ -1,20 +1,19 @@
 import { join } from "node:path";
 import { type BackupPorts, timeOfDay } from "../../ports";
 import type { BackupState } from "../../model/state";
-import { reasonOf } from "../../errors/upgrade-error";
 import type { BackupStorage } from "../../model/backup-settings";
 import { withDirectoryErrors, prepareDirectory } from "../directory/backup-directory";
+import { clusterKeyIn } from "../encryption/cluster-key";
+import { type Encryption, encryptionFailed, openEncryption } from "../encryption/encrypt";
+import { storeBackup, requireStores } from "../archive/store-backup";
+import { backupName, unverifiedPath, workName } from "../file-names";
+import type { BackupFiles, BackupManifest } from "../manifest";
+import { factsOfCluster } from "../subject";
 import {
-  type Encrypt,
-  recipientsFingerprint,
-  encryptFile,
-  createEncrypt,
-} from "../encryption/encrypt";
-import { storeBackup, requireStores, type PendingBackup } from "../archive/store-backup";
-import { backupName, configurationName, unverifiedPath, workName } from "../file-names";
-import type { BackupFiles, BackupManifest, LocalFile } from "../manifest";
-import { type BackupSubject, factsOfCluster } from "../subject";
-import { once, digestOfBytes } from "../content";
+  type MachineConfiguration,
+  readMachineConfigurations,
+  saveMachineConfigurations,
+} from "./machine-configurations";
 import { type VerifiedSnapshotOptions, takeVerifiedSnapshot } from "./take-verified";
 import { quarantineOnFailure } from "./quarantine";
 import type { VerifiedSnapshot } from "../verify/verify-snapshot";
@@ -24,7 +23,9 @@ export interface BackupOptions extends Omit<VerifiedSnapshotOptions, "base" | "e
   readonly clusterName: string;
   /** SHA-256 of the Talos API's CA certificate. Identifies this cluster's manifests. */
   readonly talosAuthority?: string | undefined;
-  readonly storage: Pick<BackupStorage, "stores" | "required" | "encryption">;
+  readonly storage: Pick<BackupStorage, "stores" | "required" | "encryption" | "keyPath">;
+  /** For a scheduled job whose role cannot read the cluster's key: without any key, it stores an unencrypted snapshot. */
+  readonly isKeyOptional?: boolean;
   /** Version of this package. */
   readonly tool: string;
   /** Undefined for a manual or scheduled backup. */
@@ -32,24 +33,40 @@ export interface BackupOptions extends Omit<VerifiedSnapshotOptions, "base" | "e
 }
 
 /**
- * Takes and verifies an etcd snapshot, saves the machine configurations, encrypts them if configured, and writes them
+ * Takes and verifies an etcd snapshot, saves the machine configurations, encrypts them, and writes them
  * to every store. Never changes the cluster. A snapshot that does not become a backup is kept as `.bad` or `.untried`,
  * and the error includes its path. Throws BACKUP_FOLDER_UNWRITABLE, DISK_FULL, ETCD_PROGRAMS_MISSING, BACKUP_FAILED,
  * BACKUP_UNPROVEN, BACKUP_NOT_SEALED, BACKUP_STORE_UNUSABLE and BACKUP_NOT_KEPT.
  */
 export async function takeBackup(ports: BackupPorts, options: BackupOptions): Promise<BackupState> {
   await prepareDirectory(ports.files, options.directory);
-  const encrypt = await createEncrypt(ports, options.storage.encryption);
   await requireStores(ports, options.storage);
   if (options.proof === "restore") await options.restorations.assertReady();
+  const configurations = await readMachineConfigurations(ports, options.subject);
+  const encryption = await chooseEncryption(ports, configurations, options);
   const takenAt = timeOfDay(ports.clock);
   const cluster = { clusterName: options.clusterName, clusterUid: options.subject.clusterUid };
   const base = join(options.directory, workName(cluster, takenAt));
-  const snapshotOptions = { ...options, base, encrypt };
+  const snapshotOptions = { ...options, base, encrypt: encryption?.encrypt };
   return quarantineOnFailure(ports, snapshotOptions, async () => {
     const proof = await takeVerifiedSnapshot(ports, snapshotOptions);
-    return completeBackup(ports, { base, proof, takenAt, encrypt }, options);
+    return completeBackup(ports, { base, proof, takenAt, encryption, configurations }, options);
   });
+}
+
+async function chooseEncryption(
+  ports: BackupPorts,
+  configurations: readonly MachineConfiguration[],
+  { storage, isKeyOptional }: BackupOptions,
+): Promise<Encryption | undefined> {
+  const source = configurations.find(({ role }) => role === "controlplane");
+  const clusterKey =
+    source && storage.encryption === undefined ? clusterKeyIn(source.text) : undefined;
+  const encryption = await openEncryption(ports, storage, clusterKey);
+  if (encryption !== undefined || isKeyOptional === true) return encryption;
+  throw encryptionFailed(
+    "no control-plane node provided the machine configuration from which the cluster's key is derived, and there is no other key",
+  );
 }
 
 interface VerifiedSnapshotFile {
@@ -57,7 +74,8 @@ interface VerifiedSnapshotFile {
   readonly base: string;
   readonly proof: VerifiedSnapshot;
   readonly takenAt: number;
-  readonly encrypt: Encrypt | undefined;
+  readonly encryption: Encryption | undefined;
+  readonly configurations: readonly MachineConfiguration[];
 }
 
 async function completeBackup(
@@ -74,7 +92,7 @@ async function completeBackup(
       directory,
       base,
       files: await gatherFiles(ports, { ...verified, name: base }, options),
-      encrypt: verified.encrypt,
+      encrypt: verified.encryption?.encrypt,
       facts: factsOf(verified, options),
       plain: { size, sha256 },
       storage,
@@ -82,6 +100,7 @@ async function completeBackup(
     }),
   );
   logBackup(ports, places, proof);
+  logOnlyKey(ports, verified.encryption, storage);
   const [path = ""] = places;
   return {
     path,
@@ -97,21 +116,32 @@ async function completeBackup(
 /** Collects the files in the backup directory. A snapshot that still has to be encrypted keeps its working name. */
 async function gatherFiles(
   ports: BackupPorts,
-  { base, proof, name, encrypt }: VerifiedSnapshotFile & { readonly name: string },
-  { directory, subject }: BackupOptions,
+  {
+    base,
+    proof,
+    name,
+    encryption,
+    configurations,
+  }: VerifiedSnapshotFile & { readonly name: string },
+  { directory }: BackupOptions,
 ): Promise<BackupFiles> {
-  const target = { directory, base: name, encrypt };
-  const machineConfigurations = await saveMachineConfigurations(ports, subject, target);
+  const snapshot = { name: `${name}.snapshot`, size: proof.size, sha256: proof.sha256 };
   const working = unverifiedPath(base);
-  const path = encrypt === undefined ? join(directory, `${name}.snapshot`) : working;
-  if (path !== working) await ports.files.rename(working, path);
-  const { size, sha256 } = proof;
-  return { snapshot: { path, name: `${name}.snapshot`, size, sha256 }, machineConfigurations };
+  if (encryption === undefined) {
+    const path = join(directory, snapshot.name);
+    await ports.files.rename(working, path);
+    return { snapshot: { ...snapshot, path }, machineConfigurations: [] };
+  }
+  const target = { directory, base: name, encrypt: encryption.encrypt };
+  return {
+    snapshot: { ...snapshot, path: working },
+    machineConfigurations: await saveMachineConfigurations(ports, configurations, target),
+  };
 }
 
 function factsOf(
-  { proof, takenAt, encrypt }: VerifiedSnapshotFile,
-  { subject, clusterName, talosAuthority, tool, upgrade, proof: level, storage }: BackupOptions,
+  { proof, takenAt, encryption }: VerifiedSnapshotFile,
+  { subject, clusterName, talosAuthority, tool, upgrade, proof: level }: BackupOptions,
 ): Omit<BackupManifest, "snapshot" | "machineConfigurations"> {
   return {
     cluster: { name: clusterName, uid: subject.clusterUid, talosAuthority },
@@ -121,8 +151,8 @@ function factsOf(
     ...(upgrade && { upgrade }),
     etcd: { revision: proof.etcdRevision, keys: proof.keys },
     proof: level,
-    encryption: encrypt === undefined ? "none" : "age",
-    sealedTo: recipientsFingerprint(storage.encryption),
+    encryption: encryption === undefined ? "none" : "age",
+    sealedTo: encryption?.fingerprint,
   };
 }
 
@@ -139,41 +169,22 @@ function logBackup(
   );
 }
 
-/**
- * Saves the machine configuration of every control-plane node, because new machines cannot use a snapshot without its
- * secrets (Talos documentation, "Disaster Recovery"), and each one that a staged one will replace.
- * Warns about missing ones. With encryption, no plaintext is
- * written.
- */
-async function saveMachineConfigurations(
-  ports: Pick<BackupPorts, "talos" | "files" | "reporter">,
-  { nodes, unread }: Pick<BackupSubject, "nodes" | "unread">,
-  { directory, base, encrypt }: Pick<PendingBackup, "directory" | "base" | "encrypt">,
-): Promise<BackupFiles["machineConfigurations"]> {
-  const warn = (node: string, reason: string): undefined => {
-    ports.reporter.warn(
-      `Cannot save the machine configuration of ${node} with the backup: ${reason}`,
+/** A backup with only one of the default keys has no second way to be decrypted. */
+function logOnlyKey(
+  { reporter }: Pick<BackupPorts, "reporter">,
+  encryption: Encryption | undefined,
+  { keyPath = "" }: BackupOptions["storage"],
+): void {
+  if (encryption === undefined)
+    reporter.warn(
+      "The backup is NOT encrypted, because this job has no key. Set the recipients of the EtcdBackupSchedule, or backup.encryption.recipients in the file of --config.",
     );
-  };
-  for (const { name, role, reason } of unread) if (role !== "worker") warn(name, reason);
-  const saved: (LocalFile & { readonly node: string })[] = [];
-  // Sequential, because each passphrase encryption needs 256 MiB of memory.
-  for (const { name: node, address, role, staged } of nodes) {
-    if (role !== "controlplane" && staged === undefined) continue;
-    const text = await ports.talos
-      .machineConfiguration(address)
-      .catch((error: unknown) => warn(node, reasonOf(error)));
-    if (text === undefined) continue;
-    const name = configurationName(base, node);
-    const path = join(directory, name);
-    const bytes = Buffer.from(text, "utf8");
-    if (encrypt === undefined) {
-      await ports.files.writeText(path, text, 0o600);
-      saved.push({ node, name, path, ...digestOfBytes(bytes) });
-    } else {
-      const clear = { size: bytes.length, chunks: once(bytes) };
-      saved.push({ node, ...(await encryptFile(ports, { name, path, clear }, encrypt)) });
-    }
-  }
-  return saved;
+  else if (encryption.onlyKey === "user")
+    reporter.warn(
+      `Only the key in ${keyPath} decrypts this backup: the cluster's key cannot be read.`,
+    );
+  else if (encryption.onlyKey === "cluster")
+    reporter.info(
+      "Decrypting this backup needs the cluster's secrets: a control-plane node, its machine configuration, or secrets.yaml. To use a key of your own, set backup.encryption.",
+    );
 }

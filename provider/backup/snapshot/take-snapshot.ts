@@ -19,7 +19,7 @@ export interface SnapshotOptions {
   readonly base: string;
   /** Timeout of one etcd snapshot. */
   readonly deadlineMs: number;
-  /** Encrypts a corrupt snapshot that is kept. Undefined if backups are not encrypted. */
+  /** Encrypts a corrupt snapshot that is kept. Undefined for a scheduled backup without a key. */
   readonly encrypt: Encrypt | undefined;
   readonly signal?: AbortSignal | undefined;
 }

@@ -21,7 +21,6 @@ export function directoryStore(
   };
   return {
     place: directory,
-    isRemote: false,
     placeOf,
     assertWritable: () =>
       withStoreErrors(directory, async () => {

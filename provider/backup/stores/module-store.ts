@@ -17,7 +17,6 @@ import { fieldsOf } from "../../model/fields";
  *
  *     exports.openStore = ({ url }) => ({
  *       place: url,
- *       isRemote: true,
  *       placeOf: (name) => `${url}/${name}`,
  *       assertWritable: () => service.ping(url),
  *       write: (name, content, { size, signal }) => service.put(url, name, content, { size, signal }),
@@ -69,9 +68,8 @@ async function openerOf(module: string, directory: string): Promise<unknown> {
   return loaded.openStore ?? loaded.default?.openStore;
 }
 
-const shape: Readonly<Record<keyof BackupStore, string>> = {
+const shape: Readonly<Record<Exclude<keyof BackupStore, "isRemote">, string>> = {
   place: "string",
-  isRemote: "boolean",
   placeOf: "function",
   assertWritable: "function",
   write: "function",
@@ -97,7 +95,6 @@ function guarded(store: BackupStore): BackupStore {
   };
   return {
     place,
-    isRemote: store.isRemote,
     placeOf: (name) => redact(store.placeOf(named(name))),
     assertWritable: () => withStoreErrors(place, async () => store.assertWritable()),
     write: async (name, content, options) => {

@@ -28,7 +28,6 @@ export async function openS3Store(setting: S3Setting, options: S3Options): Promi
   };
   return {
     place: bucket.place,
-    isRemote: true,
     placeOf: (name) => `${bucket.place}/${named(name)}`,
     assertWritable: () => assertWritable(bucket, clock.now()),
     write: async (name, content, writing) => writeObject(bucket, named(name), content, writing),

@@ -1,6 +1,5 @@
-import { addToAllow, configSetCommand, placeholder, pulumiUp } from "../commands";
+import { addToAllow, cliCommand, configSetCommand, placeholder, pulumiUp } from "../commands";
 import { msg } from "../message";
-import { shellQuote } from "../shell-quote";
 import { optional } from "../error-entry";
 
 const setDirectory = configSetCommand("backup.directory", placeholder("directory"));
@@ -41,13 +40,13 @@ export const backupErrors = {
     title: "The etcd snapshot was taken, but could not be verified.",
     why: ({ path = "", problem = "" }) => `${path}: ${problem}.`,
     next: ({ path = "the file" }) =>
-      msg`${inspectionAdvice(path)} Check the disk and the network, then run ${pulumiUp} again: it takes a new snapshot. If you have another backup, you can ${addToAllow("unproven-backup")}.`,
+      msg`Check the file with: ${cliCommand("verify-backup", { words: [path] })}. Check the disk and the network, then run ${pulumiUp} again: it takes a new snapshot. If you have another backup, you can ${addToAllow("unproven-backup")}.`,
   },
   BACKUP_NOT_SEALED: {
     title: "Cannot encrypt the backup.",
     why: ({ reason = "" }) => `${reason}.`,
     next: () =>
-      msg`Correct backup.encryption: recipients lists age1… keys as age-keygen prints them; passphrasePath names a file on this machine with the passphrase in its first line. Then run ${pulumiUp} again.`,
+      msg`Fix the cause, or set backup.encryption: recipients lists age1… keys as age-keygen prints them; passphrasePath names a file on this machine with the passphrase in its first line. Then run ${pulumiUp} again.`,
   },
   BACKUP_NOT_KEPT: {
     title: "The backup was saved to too few stores.",
@@ -57,9 +56,3 @@ export const backupErrors = {
       msg`Nothing was changed, and the backup stays at ${path}. Correct backup.stores, or accept fewer copies of every backup with backup.storesRequired (${configSetCommand("backup.storesRequired", placeholder("count"))}), then run ${pulumiUp} again.`,
   },
 };
-
-/** verify-backup decrypts into a private directory, which it removes. */
-function inspectionAdvice(path: string): string {
-  if (!path.endsWith(".age")) return `Check the file with: etcdutl snapshot status ${path}.`;
-  return `Check the file with: npx --no-install pulumi-talos-upgrade verify-backup ${shellQuote(path)} --identity <key file> (or --passphrase-file <file>).`;
-}

@@ -59,8 +59,8 @@ export const observeErrors = {
   ETCD_WITHOUT_LEADER: {
     title: "etcd has lost its data or its quorum, so the Kubernetes API is unavailable.",
     why: ({ states = "", run = optional() }) => `${states}.${run === "" ? "" : ` ${run}`}`,
-    next: ({ backup = optional() }) =>
-      msg`If a control-plane node is booting, wait a few minutes. Start those that are down: etcd recovers on its own once more than half of its members are running. etcd that stays in state Preparing has no data. For other states, see: talosctl logs etcd -n <node>. Only if the data or the quorum is lost permanently, restore etcd from a backup${backup === "" ? msg`: find the newest with: npx --no-install pulumi-talos-upgrade list-backups <directory or bucket>, then run ${cliCommand("restore-help", { words: [placeholder("its snapshot")] })}` : msg` (this is the newest in backup.directory): ${cliCommand("restore-help", { words: [backup] })}`}`,
+    next: ({ backup = optional(), takenAt = optional(), unread = optional() }) =>
+      msg`If a control-plane node is booting, wait a few minutes. Start those that are down: etcd recovers on its own once more than half of its members are running. etcd that stays in state Preparing has no data. For other states, see: talosctl logs etcd -n <node>. ${unread === "" ? "" : `${unread}. The newest backup may be there. `}Only if the data or the quorum is lost permanently, restore etcd from ${backup === "" ? msg`a backup. Find it with: ${cliCommand("list-backups")}. Then run: ${cliCommand("restore-help", { words: [placeholder("its snapshot")] })}` : msg`the newest backup that was found, taken ${takenAt}: ${cliCommand("restore-help", { words: [backup] })}`}`,
   },
   CLUSTER_EMPTY: {
     title: "Cannot read any node of the cluster.",

@@ -5,7 +5,7 @@ import { parseManifest } from "../../backup/manifest";
 import { parseJson } from "../../model/fields";
 import type { StepDurations } from "../../model/state";
 import type { Files } from "../../ports";
-import { type ClusterDirectory, durationsPath } from "../../report/cluster-files";
+import { type ClusterDirectory, directoriesOf, durationsPath } from "../../report/cluster-files";
 import { reportFiles } from "../../report/report";
 
 const milliseconds = z.number().positive();
@@ -26,12 +26,23 @@ export async function readDurations(
   location: ClusterDirectory,
   files: Reading,
 ): Promise<StepDurations> {
+  for (const directory of directoriesOf(location)) {
+    const found = await readDirectory({ ...location, directory }, files);
+    if (found !== undefined) return found;
+  }
+  return {};
+}
+
+async function readDirectory(
+  location: ClusterDirectory,
+  files: Reading,
+): Promise<StepDurations | undefined> {
   const own = await readFile(durationsPath(location), files);
   if (own !== undefined) return own;
   // Up to 0.2.0 all clusters of a directory wrote this one file.
   const shared = await readFile(join(location.directory, "durations.json"), files);
-  if (shared === undefined) return {};
-  return (await isOnlyCluster(location, files).catch(() => false)) ? shared : {};
+  if (shared === undefined) return undefined;
+  return (await isOnlyCluster(location, files).catch(() => false)) ? shared : undefined;
 }
 
 /** Stores what a run measured. Step kinds that it did not run keep their value. Throws FileError. */

@@ -1,22 +1,24 @@
-import { join } from "node:path";
-import { safeName } from "../../backup/file-names";
+import {
+  type BackupSettings,
+  describeUnread,
+  findBackups,
+  type FindPorts,
+} from "../../backup/archive/find-backups";
+import type { BackedUpCluster } from "../../backup/archive/read-backups";
 import { UpgradeError, hasCode } from "../../errors/upgrade-error";
 import { hasLeader } from "../../model/etcd";
 import { discoverControlPlane } from "../../observe/discovered-members";
-import { type Clock, type Files, type ServiceFacts, type TalosApi, isPortError } from "../../ports";
+import { type ServiceFacts, type TalosApi, isPortError } from "../../ports";
 import { lineOf } from "../../model/text";
 import { unreachableAfter } from "../../ports/waiting";
 
-interface DiagnosisPorts {
+interface DiagnosisPorts extends FindPorts {
   readonly talos: Pick<TalosApi, "members" | "services" | "etcdStatus">;
-  readonly clock: Clock;
-  readonly files: Pick<Files, "list">;
 }
 
 interface Cluster {
-  /** The backup directory. */
-  readonly directory: string;
-  readonly clusterName: string;
+  readonly request: BackupSettings;
+  readonly identity: BackedUpCluster;
   /** Host names or addresses from the talosconfig. */
   readonly endpoints: readonly string[];
 }
@@ -48,9 +50,30 @@ export async function explainUnreachable(
   const members = await readMemberStates(ports, cluster.endpoints);
   if (!isLost(members)) return undefined;
   const states = members.flatMap((member) => (member.kind === "working" ? [] : member.description));
-  const backup = await newestSnapshot(ports.files, cluster).catch(() => undefined);
-  const values = { states: states.sort().join("; "), ...(backup === undefined ? {} : { backup }) };
+  const values = { states: states.sort().join("; "), ...(await findNewestBackup(ports, cluster)) };
   return new UpgradeError("ETCD_WITHOUT_LEADER", { values, cause: error });
+}
+
+const storeMs = 15_000;
+
+/** The location and time of the newest backup, and the stores that may have a newer one. */
+async function findNewestBackup(
+  ports: FindPorts,
+  { request, identity }: Cluster,
+): Promise<Readonly<Record<string, string>>> {
+  const search = { request, cluster: identity, deadlineMs: storeMs };
+  const { backups, unread } = await findBackups(ports, search);
+  const [newest] = backups;
+  // Clusters that were created from the same secrets differ only in their UID, which was in etcd.
+  const isAmbiguous = new Set(backups.map(({ manifest }) => manifest.cluster.uid)).size > 1;
+  return {
+    ...(unread.length > 0 && { unread: lineOf(unread.map(describeUnread).join("; ")) }),
+    ...(newest !== undefined &&
+      !isAmbiguous && {
+        backup: newest.snapshotLocation,
+        takenAt: new Date(newest.manifest.takenAt).toISOString().replace(/\.\d+/, ""),
+      }),
+  };
 }
 
 function isLost(members: readonly MemberState[]): boolean {
@@ -115,19 +138,4 @@ function isBroken({ state, lastEvent, lastEventAt }: ServiceFacts, now: number):
   if (state === "Preparing") return now - (lastEventAt ?? now) > preparingMs;
   if (state === "Failed") return !lastEvent.includes("failed to pull image");
   return lastEvent.includes("going to restart");
-}
-
-/** The newest snapshot of this cluster, by file name and modification time. */
-async function newestSnapshot(
-  files: DiagnosisPorts["files"],
-  { directory, clusterName }: Cluster,
-): Promise<string | undefined> {
-  const prefix = `${safeName(clusterName)}-`;
-  const ours = (await files.list(directory)).filter(
-    ({ name }) =>
-      name.startsWith(prefix) &&
-      /^\d+-\d{8}T\d{6}Z\.snapshot(?:\.age)?$/.test(name.slice(prefix.length)),
-  );
-  const [newest] = ours.toSorted((left, right) => right.modified - left.modified);
-  return newest && join(directory, newest.name);
 }

@@ -1,3 +1,4 @@
+import { backupStores } from "../../backup/stores/open-stores";
 import { UpgradeError, withValues, hasCode } from "../../errors/upgrade-error";
 import { withFailover } from "../../adapters/kubernetes/failover";
 import {
@@ -139,15 +140,19 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
       return { ...opened, isKubeconfigRejected: true };
     }
     const cluster = {
-      directory: request.backupDirectory,
-      clusterName: access.context,
+      request,
+      identity: { uid: request.storedClusterUid, talosAuthority: authorityOf(access) },
       endpoints: talosEndpoints,
     };
     // A diagnosis needs the Talos API.
     const [diagnosis, isLockedOut] =
       kubernetesHost !== undefined
         ? await Promise.all([
-            explainUnreachable(failure, { talos, clock, files }, cluster),
+            explainUnreachable(
+              failure,
+              { talos, clock, backupStores: backupStores({ files, clock }) },
+              cluster,
+            ),
             given !== undefined && isLockedOutByCordon(failure, talos, apiOptions),
           ])
         : [];

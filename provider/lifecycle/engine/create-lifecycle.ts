@@ -288,7 +288,9 @@ async function checkRequest(
     if (request.backupVerification === "restore") await dependencies.restorations.assertReady();
     if (storedUid === undefined && checked?.isUpdate === true)
       await awaitNewCluster(request, progress, dependencies);
-    const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
+    const preview = await cache.get(request, () =>
+      previewUpgrade({ ...request, storedClusterUid: storedUid }, dependencies),
+    );
     const isPreview = checked?.isPreview === true;
     await compareWithPreview(preview, { request, isPreview }, dependencies);
     const findings = preview.findings.map((finding) => warnIfPostponed(finding, preview));

@@ -14,6 +14,7 @@ import { findCorrectedNodes, hasBrokenKubernetes, suspectNodes } from "../../sta
 import { findWayBack } from "../../state/way-back";
 import { readDurations } from "../connect/durations-file";
 import { readProfileVersions } from "../connect/profile-file";
+import { clusterDirectoryOf } from "../../report/cluster-files";
 
 /** Nothing is optional, so that the preview, the run and the CLI cannot plan from different facts. */
 interface LiveCluster {
@@ -33,12 +34,12 @@ export async function planUpgrade(
   files: Pick<Files, "list" | "readText">,
 ): Promise<Planned> {
   const request = withAllowScope(given, snapshot, state.unresolved.hopAtStart);
-  const { profile, backupDirectory: directory } = request;
+  const { profile } = request;
   const hop = state.unresolved.hopAtStart;
   const planned = makePlan(snapshot, withCurrentDowngrades(request, snapshot, state.lastHop), {
     ...(profile !== undefined && { profile: await readProfileVersions(profile, files) }),
     matrix,
-    durations: await readDurations({ directory, clusterUid: snapshot.clusterUid }, files),
+    durations: await readDurations(clusterDirectoryOf(request, snapshot.clusterUid), files),
     fallbacks: state.fallbacks,
     rejected: state.rejected,
     installations: state.installations,

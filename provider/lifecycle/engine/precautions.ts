@@ -1,4 +1,4 @@
-import { createEncrypt } from "../../backup/encryption/encrypt";
+import { openEncryption } from "../../backup/encryption/encrypt";
 import { findReusableBackup } from "../../backup/ensure-backup";
 import { reusableAgeMs } from "../../backup/previous-configurations";
 import { backupSubjectOf } from "../../backup/subject";
@@ -36,17 +36,16 @@ export function backupFindings(
 ): readonly Finding[] {
   if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return [];
   const destinations = storesOf({ directory, storage }).map(nameOf).join(" and ");
-  const isEncrypted = storage.encryption !== undefined;
   const action =
     recent === undefined
-      ? `first backs up etcd to ${destinations}`
+      ? `first stores an encrypted etcd backup in ${destinations}`
       : `would reuse the etcd backup ${recent.base} of ${new Date(recent.manifest.takenAt).toISOString()}, which is younger than backup.maxAgeSeconds`;
   return [
     {
-      code: isEncrypted ? "backup-planned" : "backup-unencrypted",
+      code: "backup-planned",
       severity: "note",
-      message: `pulumi up ${action}, ${isEncrypted ? "with" : "without"} encryption.`,
-      remedy: isEncrypted ? "No action is needed." : "To encrypt backups, set backup.encryption.",
+      message: `pulumi up ${action}.`,
+      remedy: "No action is needed.",
     },
   ];
 }
@@ -68,11 +67,12 @@ export async function previewBackup(
   { dependencies, progress, occasion, talosAuthority }: BackupOptions,
 ): Promise<readonly Finding[]> {
   const { backupDirectory: directory, backupVerification: proof, backupStorage: storage } = request;
-  await createEncrypt(dependencies, storage.encryption);
-  if (planned.kind === "refused" || !hasClusterChanges(planned.plan) || !showsNotes(occasion))
-    return [];
-  const { backupStores, clock } = dependencies;
-  const ports = { backupStores, clock, reporter: progress };
+  const isDue = planned.kind !== "refused" && hasClusterChanges(planned.plan);
+  if (isDue || storage.encryption !== undefined)
+    await openEncryption(dependencies, storage, undefined);
+  if (!isDue || !showsNotes(occasion)) return [];
+  const { files, backupStores, clock } = dependencies;
+  const ports = { files, backupStores, clock, reporter: progress };
   const recent = await findReusableBackup(ports, {
     subject: backupSubjectOf(snapshot),
     talosAuthority,

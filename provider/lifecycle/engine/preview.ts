@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { userKeyFindings } from "../../backup/user-key";
 import { isUpgradeInProgress } from "../../model/concurrent-run";
 import { isContained } from "../../model/containment";
 import type { Gate } from "../../model/gate";
@@ -124,6 +125,8 @@ async function previewOn(
     { request: scoped, snapshot, planned, unresolved },
     cluster.kubernetes,
   );
+  // The cluster's key is enough to finish or to revert an upgrade.
+  const isNewUpgrade = plan.hops.length > 0 && !unresolved.hasBegun && repair === undefined;
   const ofRequest = [
     ...overrideFindings(snapshot, request, matrix),
     ...holdFindings(snapshot, request),
@@ -134,6 +137,7 @@ async function previewOn(
     ...keptKubernetesFindings(plan),
     ...outageFindings(planned, snapshot),
     ...(lastFailure ? [lastFailure] : []),
+    ...(isNewUpgrade ? await userKeyFindings(request, dependencies) : []),
     ...(await checkProfileSchematic(request, snapshot.nodes, files)),
     ...(await generatorFindings({ request, nodes: snapshot.nodes, plan }, files)),
   ];

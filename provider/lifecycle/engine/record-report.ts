@@ -7,7 +7,7 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import type { BackupState, ReportedNode, ReportedRun, UpgradeReport } from "../../model/state";
 import { toLiveState } from "../../observe/summary";
 import type { Reporter } from "../../ports";
-import { reportPath } from "../../report/cluster-files";
+import { clusterDirectoryOf, reportPath } from "../../report/cluster-files";
 import {
   isDone,
   newestFirst,
@@ -68,7 +68,7 @@ export async function recordReport(
     ...(toolVersion !== undefined && { toolVersion }),
   };
   const runs = withoutStaleAdvice([...(earlier?.runs ?? []), run]);
-  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
+  const location = clusterDirectoryOf(request, snapshot.clusterUid);
   const path = resumed?.path ?? reportPath(location, runs[0]?.began ?? run.began);
   if (resumed !== undefined) await removePartialFiles(path, files).catch(() => undefined);
 
@@ -184,7 +184,7 @@ class ReportFile {
 
 interface ResumedReport {
   readonly report: UpgradeReport;
-  /** Undefined if this machine has no file of it. */
+  /** Undefined if the backup directory has no file of it. */
   readonly path: string | undefined;
 }
 
@@ -194,7 +194,7 @@ async function unfinishedReport(
   files: Dependencies["files"],
 ): Promise<ResumedReport | undefined> {
   if (unfinished.length === 0) return undefined;
-  const onDisk = await newestReportFile(request.backupDirectory, files, clusterUid).catch(
+  const onDisk = await newestReportFile(clusterDirectoryOf(request, clusterUid), files).catch(
     () => undefined,
   );
   const inState = stored?.clusterUid === clusterUid ? { report: stored } : undefined;
@@ -202,7 +202,8 @@ async function unfinishedReport(
   const report = newestFirst(candidates)[0]?.report;
   if (report === undefined || isDone(report)) return undefined;
   const isSameUpgrade = onDisk?.report.runs[0]?.began === report.runs[0]?.began;
-  return { report, path: isSameUpgrade ? onDisk?.path : undefined };
+  const isWritten = dirname(onDisk?.path ?? "") === request.backupDirectory;
+  return { report, path: isSameUpgrade && isWritten ? onDisk?.path : undefined };
 }
 
 /** Removes the partial files of a killed run. No other run writes this report while we hold the Lease. */

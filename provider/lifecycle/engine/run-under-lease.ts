@@ -12,7 +12,7 @@ import { withKubernetesEndpoint } from "../connect/endpoint-for-talosctl";
 import { withAccess } from "../connect/program-access";
 import { readDurations } from "../connect/durations-file";
 import { type ActivityTracker } from "../../report/activity";
-import { talosctlLogPath } from "../../report/cluster-files";
+import { clusterDirectoryOf, talosctlLogPath } from "../../report/cluster-files";
 import { neededBackups } from "../../state/read-state";
 import { type LeasedRun, withLease } from "./with-lease";
 import type { Dependencies, OpenCluster, Progress } from "../connect/dependencies";
@@ -58,7 +58,7 @@ export async function runUnderLease(
   dependencies: Dependencies,
 ): Promise<ReportedResult> {
   const { request, snapshot, plan, cluster } = upgrade;
-  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
+  const location = clusterDirectoryOf(request, snapshot.clusterUid);
   const durations = await readDurations(location, dependencies.files);
   const uncheckedImages = await findUncheckedImages({ plan, snapshot }, dependencies);
   const log = dependencies.openRunLog?.(talosctlLogPath(location));

@@ -1,5 +1,8 @@
 import { engineText } from "../../adapters/system/engine-log";
+import { findBackups } from "../../backup/archive/find-backups";
+import { oldBackupFindings } from "../../backup/archive/old-backups";
 import { requirePersistentBackup } from "../../backup/directory/persistent-directory";
+import { provideUserKey } from "../../backup/user-key";
 import { messageOf } from "../../errors/message-of";
 import { openScreen } from "../../errors/screen";
 import { UpgradeError } from "../../errors/upgrade-error";
@@ -43,6 +46,7 @@ import { releaseFirst } from "./release-first";
 import { runUnderLease } from "./run-under-lease";
 import type { StoredState } from "./stored-state";
 import { describeSuccess } from "./summary";
+import { clusterDirectoryOf } from "../../report/cluster-files";
 
 export interface UpgradeCall {
   readonly inputs: Properties;
@@ -85,7 +89,8 @@ export async function upgrade(call: UpgradeCall, dependencies: Dependencies): Pr
   const attempt = { hasRun: false };
   try {
     if (call.unreachable !== undefined) throw call.unreachable;
-    const cluster = await dependencies.openCluster(request, (line) => {
+    const storedClusterUid = call.stored?.clusterUid;
+    const cluster = await dependencies.openCluster({ ...request, storedClusterUid }, (line) => {
       progress.warn(line);
     });
     try {
@@ -206,7 +211,7 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
   const { clock, files } = dependencies;
   const fail = (cause: UpgradeError, outputs: Properties): Error =>
     failWithState(cause, { id, inputs, outputs }, dependencies);
-  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
+  const location = clusterDirectoryOf(request, snapshot.clusterUid);
   const measured = await readDurations(location, files);
   const longest = Math.max(...Object.values({ ...defaultDurations, ...measured }));
   const changeMs = request.finishInWindow ? longest : 0;
@@ -237,6 +242,7 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
       throw fail(stop, await outputsWithoutRun({ ...open, stop }, dependencies));
     }
     await requirePersistentBackup(request, dependencies);
+    await provideUserKey(request, dependencies, progress);
   }
   const startedAt = timeOfDay(clock);
   const result = await runUnderLease(
@@ -268,6 +274,19 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
   if (result.kind === "done" && (result.changed.length > 0 || state.unresolved.isUnverified))
     progress.info(describeSuccess(result));
   logFindings(progress, keptKubernetesFindings(plan));
+  if (result.kind === "done" && result.backup !== undefined)
+    await logOldBackups(open, dependencies);
   if (gate !== undefined) progress.info(describeGate(gate));
   return { id, outputs };
+}
+
+/** After a successful run, which leaves a newer backup and nothing unfinished. */
+async function logOldBackups(
+  { request, snapshot: { clusterUid }, cluster, progress }: PlannedUpgrade,
+  dependencies: Dependencies,
+): Promise<void> {
+  const identity = { uid: clusterUid, talosAuthority: cluster.talosAuthority };
+  const found = await findBackups(dependencies, { request, cluster: identity, deadlineMs: 15_000 });
+  const backups = { request, clusterUid, found, isRunUnfinished: false };
+  logFindings(progress, await oldBackupFindings(backups, dependencies.files));
 }

@@ -8,7 +8,6 @@ import { bootRemedy, describeStage, isExtensionService } from "../../ports/pendi
 import type { Facts, LeaseFacts, FailedRead } from "../facts";
 import { groupBy, listed } from "../../model/text";
 import { desiredSystem, selects } from "../../model/desired-system";
-import { keepsConfigurations } from "../../backup/previous-configurations";
 import { fateOfStaged } from "../../plan/reboot-refusals";
 import { describeFields, talosctlCordonAnnotation } from "../../model/node";
 import { coversDowngrade, allows, allowedSubjects } from "../../model/allow";
@@ -233,19 +232,16 @@ export function stagedConfigurations({ snapshot, plan, request }: Facts): readon
     if (staged === undefined || fate === undefined) return [];
     const isDiscarded = fate === "discarded";
     const effect = isDiscarded ? "the Kubernetes upgrade discards it" : "the reboot activates it";
-    const isUnsaved = !isDiscarded && !keepsConfigurations(request.backupStorage);
     const remedy = isDiscarded
       ? msg`To reboot every selected node that has a staged configuration first, now and in later runs: ${configSetCommand("rebootIfStaged", "true")}`
       : msg`Check it with: talosctl get machineconfig persistent ${nodeFlag(node)} -o yaml. If you do not want it, apply the active one again.`;
     return [
       {
         code: "configuration-staged",
-        severity: request.rebootIfStaged && !isDiscarded && !isUnsaved ? "note" : "warning",
+        severity: request.rebootIfStaged && !isDiscarded ? "note" : "warning",
         node,
         message: `A machine configuration is staged on this node, and ${effect}. It changes ${describeFields(staged)}.`,
-        remedy: isUnsaved
-          ? msg`${remedy} To save the active one with the backup, set backup.encryption.`
-          : remedy,
+        remedy,
       },
     ];
   });

@@ -4,6 +4,7 @@ import { joinMessages, type Message, msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
 import type { Request } from "../../model/request";
 import { isEncrypted } from "../../backup/file-names";
+import { keyFlags } from "../../backup/key-flags";
 import { hasNode } from "../../model/snapshot";
 import { listed } from "../../model/text";
 import type { Placeholder } from "../../errors/message-parts";
@@ -41,10 +42,7 @@ function reapplyAdvice(location: string | undefined, address: string, request: R
     `talosctl apply-config -n ${address} --mode=staged --file ${file} && talosctl reboot -n ${address}`;
   if (location === undefined || location === "") return `run: ${apply("<your copy of it>")}`;
   if (!isEncrypted(location)) return `run: ${apply(shellQuote(location))}`;
-  const hasPassphrase = request.backupStorage.encryption?.passphrasePath !== undefined;
-  const key = hasPassphrase
-    ? ["--passphrase-file", placeholder("file")]
-    : ["--identity", placeholder("key file")];
+  const key = keyFlags(request);
   const pipe = (file: string | Placeholder): Message =>
     msg`${cliCommand("read-backup", { words: [...key, file] })} | ${apply("/dev/stdin")}`;
   const isInCustomStore = !isAbsolute(location) && !location.startsWith("s3://");

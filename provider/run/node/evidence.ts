@@ -1,12 +1,14 @@
 import { basename, isAbsolute } from "node:path";
-import { listStored } from "../../backup/archive/read-backups";
+import { findBackups } from "../../backup/archive/find-backups";
 import { storeEvidence } from "../../backup/archive/store-evidence";
-import { backupName, baseOfSnapshot, evidenceName, isEncrypted } from "../../backup/file-names";
+import { readClusterKey } from "../../backup/encryption/cluster-key";
+import { type Encrypt, openEncryption } from "../../backup/encryption/encrypt";
+import { backupName, baseOfSnapshot, evidenceName } from "../../backup/file-names";
+import { keyFlags } from "../../backup/key-flags";
+import { controlPlaneAddresses } from "../../backup/subject";
 import { cliCommand, placeholder } from "../../errors/commands";
 import { joinMessages, type Message, msg } from "../../errors/message";
-import type { Placeholder } from "../../errors/message-parts";
 import { reasonOf, type UpgradeError } from "../../errors/upgrade-error";
-import { storesOf } from "../../model/backup-settings";
 import { getOrCreate } from "../../model/memoize";
 import type { Node } from "../../model/node";
 import { timeOfDay } from "../../ports";
@@ -53,10 +55,15 @@ async function save(
 ): Promise<void> {
   const { ports, request } = run;
   ports.reporter.emit({ kind: "status", node: node.name, text: "saving its logs" });
-  const [text, base] = await Promise.all([collectEvidence(ports, node), findBackup(run)]);
+  const [text, base, encrypt] = await Promise.all([
+    collectEvidence(ports, node),
+    findBackup(run),
+    findEncrypt(run),
+  ]);
   const locations = await storeEvidence(ports, {
     name: evidenceName(base, node.name, boot),
     text,
+    encrypt,
     directory: request.backupDirectory,
     storage: request.backupStorage,
   });
@@ -70,16 +77,25 @@ async function save(
   ports.reporter.info(advice, "progress");
 }
 
+/** Logs are not redacted, so they are saved only with a key. */
+async function findEncrypt({ ports, request, snapshot }: RunState): Promise<Encrypt> {
+  const storage = request.backupStorage;
+  const clusterKey =
+    storage.encryption === undefined
+      ? await readClusterKey(ports, controlPlaneAddresses(snapshot))
+      : undefined;
+  const encryption = await openEncryption(ports, storage, clusterKey);
+  if (encryption === undefined) throw new Error("no control-plane node provides the cluster's key");
+  return encryption.encrypt;
+}
+
 /** The base name of this run's backup, or else of the cluster's newest. */
 async function findBackup(run: RunState): Promise<string> {
   const { ports, request, progress, clusterName } = run;
   const own = baseOfSnapshot(basename(progress.backup?.path ?? ""));
   if (own !== undefined) return own;
-  const stores = storesOf({ directory: request.backupDirectory, storage: request.backupStorage });
-  const listing = listStored(ports.backupStores, stores);
-  const newest = (await withinDeadline(ports.clock, lookupMs, listing).catch(() => []))
-    .flatMap((each) => (each.kind === "listed" ? each.backups : []))
-    .find(({ manifest }) => manifest.cluster.uid === run.snapshot.clusterUid);
+  const cluster = { uid: run.snapshot.clusterUid, talosAuthority: run.talosAuthority };
+  const [newest] = (await findBackups(ports, { request, cluster, deadlineMs: lookupMs })).backups;
   const takenAt = run.unresolved.backupPoint?.at ?? timeOfDay(ports.clock);
   return newest?.base ?? backupName({ clusterName, revision: 0, takenAt });
 }
@@ -89,10 +105,7 @@ function isInBucket(location: string): boolean {
 }
 
 function readAdvice({ request }: Pick<RunState, "request">, location: string): Message {
-  const key: (string | Placeholder)[] = [];
-  if (request.backupStorage.encryption?.passphrasePath !== undefined)
-    key.push("--passphrase-file", placeholder("file"));
-  else if (isEncrypted(location)) key.push("--identity", placeholder("key file"));
+  const key = keyFlags(request);
   if (isAbsolute(location) || isInBucket(location))
     return msg`run: ${cliCommand("read-backup", { words: [...key, location] })}`;
   const words = [...key, placeholder("downloaded file")];

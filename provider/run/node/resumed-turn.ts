@@ -1,3 +1,5 @@
+import { readStoredConfiguration } from "../../backup/read-configuration";
+import { controlPlaneAddresses } from "../../backup/subject";
 import { recordedParts } from "../../model/changes/parts";
 import type { Node } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
@@ -17,7 +19,7 @@ export function wasInterrupted(
   return isUnverified(run, node) && run.unresolved.failure === undefined;
 }
 
-/** Reads what interrupted turns have replaced with a staged configuration. That needs an unencrypted backup on this machine. */
+/** Reads what interrupted turns have replaced with a staged configuration. That needs a key of their backup. */
 export async function readPreviousConfigurations(run: RunState): Promise<void> {
   for (const changed of run.hopRecord.current?.nodes ?? []) {
     if (changed.staged === undefined || !wasInterrupted(run, changed.node)) continue;
@@ -28,10 +30,13 @@ export async function readPreviousConfigurations(run: RunState): Promise<void> {
 
 /** From the backup. Secret. */
 export async function readPreviousConfiguration(
-  { ports }: RunState,
+  { ports, request, snapshot }: RunState,
   { staged, configuration }: ChangedNode,
 ): Promise<string | undefined> {
-  const text = await ports.files.readText(staged?.previous ?? "").catch(() => undefined);
+  const location = staged?.previous;
+  if (location === undefined || location === "") return undefined;
+  const controlPlane = controlPlaneAddresses(snapshot);
+  const text = await readStoredConfiguration(ports, { location, request, controlPlane });
   return digestConfiguration(text ?? "") === configuration ? text : undefined;
 }
 

@@ -163,7 +163,6 @@ describe("engine: stored backups", function () {
 const forgetfulStore = `
   exports.openStore = ({ url }) => ({
     place: url,
-    isRemote: true,
     placeOf: (name) => url + "/" + name,
     assertWritable: async () => {},
     write: async (name, content) => {

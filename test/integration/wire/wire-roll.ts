@@ -21,6 +21,7 @@ import type { CreateClusterOptions } from "../../../simulator/cluster/create-clu
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { makeScratch } from "./wire-cluster";
 import { eventLines } from "../../../provider/model/progress-event";
+import { userDirectoriesIn } from "../../support/user-directories";
 
 const tickMs = 5;
 /** If a tick comes later than this, the process had no processor time or too much to do. */
@@ -97,6 +98,7 @@ export async function openWireRoll(options: WireRollOptions): Promise<WireRoll> 
     inputContext: () => ({
       environment: { CI: undefined },
       programDirectory: join(scratch, "program"),
+      userDirectories: userDirectoriesIn(scratch),
       temporaryDirectories: [],
     }),
     openProgress: () => ({

@@ -25,6 +25,7 @@ import {
   worker,
   settings,
 } from "./existing-stack";
+import { decryptInMemory } from "../../support/decrypt-in-memory";
 
 const first = { rebootRequest: "first" };
 const ifStaged = { rebootIfStaged: true };
@@ -327,7 +328,8 @@ describe("a reboot for a staged configuration", () => {
         assert.equal(text.includes("config set talosVersion"), "talosVersion" in request);
         assert.ok(!text.includes(secret));
       }
-      const yaml = await files.readText(/--mode=staged --file (\S+)/.exec(retry.text)?.[1] ?? "");
+      const file = /read-backup .*?(\S+\.age) \| talosctl apply-config/.exec(retry.text)?.[1];
+      const yaml = String(await decryptInMemory(sim, files, file ?? ""));
       assert.equal(yaml, before.get(broken));
 
       const restore = (name: string): void => {

@@ -128,7 +128,7 @@ function watchBackup(
 }
 
 function backupsIn(contents: ReadonlyMap<string, Uint8Array>): number {
-  return [...contents.keys()].filter((path) => path.endsWith(".snapshot")).length;
+  return [...contents.keys()].filter((path) => path.endsWith(".snapshot.age")).length;
 }
 
 /** A node boots each version on its way only once. */

@@ -274,7 +274,7 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   TALOSCTL_NOT_STARTED: "real binaries",
   TALOSCTL_UNREADABLE: "real binaries",
   ETCD_PROGRAMS_MISSING: "real binaries",
-  BACKUP_NOT_SEALED: "encryption, which the in-memory disk lacks",
+  BACKUP_NOT_SEALED: "an invalid key, or none: every simulated machine generates one",
   BACKUP_NOT_KEPT: "additional backup stores: wire and engine tests",
   BACKUP_STORE_UNUSABLE: "stores on a real disk or network",
   SCHEMATIC_ID_DIFFERS: "a factory that computes different IDs",

@@ -27,6 +27,7 @@ import { newStack, type Reason, up } from "../runner/pulumi";
 import { talosconfig } from "../runner/fixture";
 import { applyRemedy } from "./remedies";
 import { drawScenario } from "./upgrade-cluster";
+import { inMemoryContext } from "../../../provider/inputs/backup-directory";
 
 /** What a rehearsal predicts, and what an upgrade's report records. */
 export interface Result {
@@ -54,7 +55,7 @@ export async function copyOf(
 ): Promise<ClusterCopy> {
   const parsed = parseRequest(
     { ...given, talosconfig: "none", backup: { directory: "/backups" } },
-    { environment: {}, programDirectory: "/", temporaryDirectories: [] },
+    inMemoryContext,
   );
   assert.ok(parsed.kind === "request", JSON.stringify(parsed));
   const { request } = parsed;

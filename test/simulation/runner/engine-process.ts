@@ -40,6 +40,7 @@ import {
   withSilentCalls,
   withFailingCommands,
 } from "./failing-ports";
+import { userDirectoriesIn } from "../../support/user-directories";
 
 /** The environment of a process: the simulated cluster, and a disk that outlives the process. */
 export interface ProcessOptions {
@@ -152,7 +153,12 @@ function inMemoryDependencies(
   return {
     clock,
     files,
-    inputContext: () => ({ environment: {}, programDirectory, temporaryDirectories: [] }),
+    inputContext: () => ({
+      environment: {},
+      programDirectory,
+      userDirectories: userDirectoriesIn("/home/operator"),
+      temporaryDirectories: [],
+    }),
     openProgress: () => ({
       emit: reporter.emit,
       info: (line) => {

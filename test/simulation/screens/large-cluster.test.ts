@@ -55,7 +55,6 @@ describe("the screens of a cluster with 190 workloads", () => {
       "time-sync-uses-nts",
     ])
       for (const screen of [preview, text]) assert.ok(screen.includes(`(${code})`), screen);
-    assert.ok(preview.includes("(backup-unencrypted)"), preview);
     for (const screen of [preview, text]) assert.match(screen, /Lose local data +2 /);
     assert.match(preview, /starts neither etcd nor the kubelet/);
     for (const screen of [preview, text]) assert.doesNotMatch(screen, /\w ?…/);

@@ -87,6 +87,8 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
     CI: "",
     TMPDIR: join(dir, "tmp"),
     XDG_CACHE_HOME: ownCache(join(dir, "cache")),
+    XDG_STATE_HOME: join(dir, "user-state"),
+    XDG_CONFIG_HOME: join(dir, "user-config"),
     // The checkout may be in a temporary directory, where backups are otherwise refused.
     PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(dir, "tmp"),
     PATH: [directory, process.env.PATH].join(delimiter),

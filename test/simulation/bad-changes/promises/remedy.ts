@@ -11,6 +11,7 @@ import { patchAs } from "../../cases/shipped-objects";
 import { withConfigCommands } from "../../runner/config-commands";
 import { type ApplicationStack, minuteMs } from "../applications";
 import { byHand } from "../operator";
+import { decryptInMemory } from "../../../support/decrypt-in-memory";
 
 const fixedVersion = "<fixed version>";
 const changingCommand =
@@ -23,7 +24,10 @@ export function firstRemedy(error: string): readonly string[] {
   if (first < 0) return [];
   const end = lines.findIndex((line, index) => index > first && !continuesRemedy(line));
   const block = lines.slice(first, end < 0 ? undefined : end).join(" ");
-  const commands = block.split(/(?=\b(?:pulumi|talosctl|kubectl) )/);
+  const commands = block
+    // What read-backup pipes to talosctl becomes its file.
+    .replace(/(\S+\.age) \| (talosctl .*?--file )\/dev\/stdin/g, "$2$1")
+    .split(/(?=\b(?:pulumi|talosctl|kubectl) )/);
   const changes = commands.filter((command) => command.search(changingCommand) === 0);
   return changes.every((command) => command.startsWith("pulumi config set allow")) ? [] : changes;
 }
@@ -31,7 +35,8 @@ export function firstRemedy(error: string): readonly string[] {
 /** A configuration is restored with one instruction for each node. */
 function continuesRemedy(line: string): boolean {
   return (
-    line.trim().search(changingCommand) === 0 || line.includes("the previous configuration of")
+    line.trim().search(changingCommand) === 0 ||
+    /the previous configuration of|\| talosctl apply-config/.test(line)
   );
 }
 
@@ -59,7 +64,7 @@ async function runTalosctl(stack: ApplicationStack, command: string): Promise<vo
   const address = /(?:-n|--nodes) ([\w.-]*\w)/.exec(command)?.[1] ?? "";
   const node = findNode(sim, address) ?? assert.fail(`No node in: ${command}`);
   const file = /--file '?([^\s']+)/.exec(command)?.[1];
-  const yaml = file === undefined ? "" : ((await stack.files.readText(file)) ?? "");
+  const yaml = file === undefined ? "" : String(await decryptInMemory(sim, stack.files, file));
   const patches = [...command.matchAll(/--patch '([^']*)'/g)].map(([, patch = ""]) => patch);
   const [, verb] = command.split(" ");
   byHand(stack, () => {

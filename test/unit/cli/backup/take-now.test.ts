@@ -12,6 +12,7 @@ import { PortError } from "../../../../provider/ports";
 import { buildRequest } from "../../../support/request-builder";
 import { buildCommandResult } from "../../../support/command-result-builder";
 import { buildRecord, freeLease } from "../../provider/state/build-record";
+import { workstation } from "../../provider/backup/stored-backups";
 
 /** An in-memory cluster and the dependencies of the backup command. */
 function setUp(request: Request) {
@@ -24,6 +25,7 @@ function setUp(request: Request) {
   const { clock, files, backupStores, restorations, leases, journals } = ports;
   const dependencies: BackupDependencies = {
     ...{ clock, files, backupStores, restorations, toolVersion: "1.2.3" },
+    ...workstation,
     open: () =>
       Promise.resolve({
         name: "demo",
@@ -98,7 +100,9 @@ describe("takeOne", () => {
     member.isStarted = false;
     const { backup } = await run(takeOne(request, dependencies));
     assert.match(warnings.join("\n"), /^Cannot .*machine configuration of demo-control-plane-3 /m);
-    const manifest = await files.readText(backup.path.replace(/\.snapshot$/, ".manifest.json"));
+    const manifest = await files.readText(
+      backup.path.replace(/\.snapshot\.age$/, ".manifest.json"),
+    );
     const { members } = parseManifest(manifest ?? "") ?? { members: [] };
     assert.equal(members.length, 3);
   });

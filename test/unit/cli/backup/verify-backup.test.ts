@@ -7,7 +7,7 @@ import {
   verifyBackupCommand,
   verifyFailureAsJson,
 } from "../../../../cli/backup/verify-backup";
-import { readIdentities } from "../../../../cli/backup/identities";
+import { readGivenKeys } from "../../../../cli/backup/identities";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import type { Verification } from "../../../../cli/backup/restore/verify-snapshot";
 import { type StoredSnapshot, storeSnapshot } from "./restore/stored-snapshot";
@@ -122,20 +122,20 @@ const given = (flags: Readonly<Record<string, string>>) => ({
   positional: undefined,
 });
 
-describe("readIdentities", () => {
+describe("readGivenKeys", () => {
   it("reads the files given by the flags", async () => {
-    assert.equal(await readIdentities(given({}), environment), undefined);
+    assert.deepEqual(await readGivenKeys(given({}), environment), {
+      identity: undefined,
+      passphrase: undefined,
+    });
     assert.deepEqual(
-      await readIdentities(
-        given({ identity: "key.txt", "passphrase-file": "phrase" }),
-        environment,
-      ),
-      { identities: "AGE-SECRET-KEY-1ABC\n", passphrase: "one two" },
+      await readGivenKeys(given({ identity: "key.txt", "passphrase-file": "phrase" }), environment),
+      { identity: "AGE-SECRET-KEY-1ABC\n", passphrase: "one two" },
     );
     assert.deepEqual(
-      await readIdentities(given({ "passphrase-file": "/srv/phrase" }), environment),
+      await readGivenKeys(given({ "passphrase-file": "/srv/phrase" }), environment),
       {
-        identities: "",
+        identity: undefined,
         passphrase: "one two",
       },
     );
@@ -145,8 +145,8 @@ describe("readIdentities", () => {
     const files = { readText: (path: string) => Promise.reject(new Error(`cannot read ${path}`)) };
     const flags = given({ "passphrase-file": "correct horse" });
     for (const [unread, reason] of [
-      [readIdentities(flags, environment), "it does not exist"],
-      [readIdentities(flags, { ...environment, files }), "cannot read it"],
+      [readGivenKeys(flags, environment), "it does not exist"],
+      [readGivenKeys(flags, { ...environment, files }), "cannot read it"],
     ] as const)
       await assert.rejects(unread, {
         code: "BACKUP_UNREADABLE",

@@ -14,6 +14,7 @@ describe("readScheduleSettings", () => {
       directory: "/var/lib/pulumi-talos-upgrade/backups",
       proof: "checksum",
       stores: [{ bucket: "backups", kind: "s3" }],
+      encryption: { recipients: [recipient] },
     });
   });
 
@@ -71,6 +72,7 @@ describe("readScheduleSettings", () => {
       "name",
       "schedule",
       "image",
+      "recipients",
       "proof",
       "stores[0].bucket",
     ]);

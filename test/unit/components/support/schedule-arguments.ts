@@ -8,6 +8,7 @@ export const minimalArguments: EtcdBackupScheduleArgs = {
   schedule: "0 3 * * *",
   image: "registry.example.org/pulumi-talos-upgrade:1.0.0",
   stores: [{ bucket: "backups" }],
+  recipients: [recipient],
 };
 
 /** A schedule with every argument. */

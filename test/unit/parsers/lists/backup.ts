@@ -6,7 +6,7 @@ import {
   storeAround,
   textOf,
 } from "../../../../cli/backup/restore/location";
-import { readIdentities } from "../../../../cli/backup/identities";
+import { readGivenKeys } from "../../../../cli/backup/identities";
 import { openCipher } from "../../../../provider/backup/encryption/age";
 import { describeFailure } from "../../../../provider/backup/snapshot/take-snapshot";
 import {
@@ -148,8 +148,8 @@ const sealingParsers = ({ identity, file }: Samples["sealed"]): readonly Parser[
     for await (const chunk of (await sealing()).decrypt(once(file), by)) return chunk.length;
     return undefined;
   }),
-  readsText("readIdentities", ["correct horse\nmore\n"], (text) =>
-    readIdentities(given("passphrase-file"), { directory: "/srv", files: fileWith(text) }),
+  readsText("readGivenKeys", ["correct horse\nmore\n"], (text) =>
+    readGivenKeys(given("passphrase-file"), { directory: "/srv", files: fileWith(text) }),
   ),
 ];
 

@@ -17,10 +17,12 @@ import { planCommand } from "../../../../cli/commands/plan";
 import { parseSavedCluster } from "../../../../cli/rehearse/copy/schema";
 import { buildCopy } from "../../cli/rehearse/build-copy";
 import { type Parser, readsJson, readsText, readsValue, readsYaml } from "../parser";
+import { userDirectoriesIn } from "../../../support/user-directories";
 
 const context = {
   environment: { CI: undefined },
   programDirectory: "/srv/program",
+  userDirectories: userDirectoriesIn("/home/operator"),
   temporaryDirectories: ["/tmp"],
 };
 

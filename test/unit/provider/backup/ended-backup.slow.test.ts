@@ -21,7 +21,6 @@ exports.openStore = ({ directory }) => {
   mkdirSync(directory, { recursive: true });
   return {
     place: "mine://backups",
-    isRemote: true,
     placeOf: (name) => "mine://backups/" + name,
     assertWritable: async () => {},
     write: async (name, content) => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import {
   ensureBackup,
   findReusableBackup,
   type EnsureBackupOptions,
 } from "../../../../provider/backup/ensure-backup";
 import { type BackupStore, StoreError } from "../../../../provider/backup/ports";
-import { recipientsFingerprint } from "../../../../provider/backup/encryption/encrypt";
 import type { BackupEncryption } from "../../../../provider/model/backup-settings";
 import {
   backupSubjectOf,
@@ -16,14 +16,18 @@ import type { Talosctl } from "../../../../provider/ports";
 import { buildEtcdDatabase, withChecksum } from "../../../support/bbolt-builder";
 import { buildCommandResult } from "../../../support/command-result-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
-import { controlPlaneIn, disk, backupDir, put } from "./stored-backups";
+import { configurationWithKey, controlPlaneIn, disk, backupDir, put } from "./stored-backups";
 
 const now = Date.UTC(2026, 10, 23, 1, 30);
 const hour = 3_600_000;
 const snapshot = buildSnapshot();
 const subject = backupSubjectOf(snapshot);
 const cluster = { name: "demo", uid: snapshot.clusterUid };
+/** The format of `sealedTo` in stored manifests. */
+const sealedTo = (key: string): string => createHash("sha256").update(key).digest("hex");
 const ofThis: Parameters<typeof put>[2] = {
+  encryption: "age",
+  sealedTo: sealedTo("the cluster's key"),
   configured: controlPlaneIn(subject),
   ...factsOfCluster(subject),
   cluster,
@@ -82,7 +86,7 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), damage
     {
       ...ports,
       talosctl: talosctl as Talosctl,
-      talos: { machineConfiguration: () => Promise.resolve("machine: {}\n") },
+      talos: { machineConfiguration: () => Promise.resolve(configurationWithKey()) },
     },
     {
       subject,
@@ -105,14 +109,14 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), damage
     },
   );
   const left = [...files.contents.keys()]
-    .filter((path) => /\.(snapshot|bad)$/.test(path))
+    .filter((path) => /\.(snapshot(\.age)?|bad)$/.test(path))
     .map((path) => path.replace(`.${cluster.uid}`, "").slice(`${backupDir}/demo-`.length))
     .sort();
   return { backup, left: left.join(" "), lines: ports.lines.join("\n") };
 }
 
 describe("ensureBackup", () => {
-  const taken = "77-20261123T013000Z.snapshot";
+  const taken = "77-20261123T013000Z.snapshot.age";
   const [bad, lastBad] = ["20261120T013000Z.bad", "20261121T013000Z.bad"];
   const [old, recent] = ["5-old.snapshot", "6-young.snapshot"];
   const maxAgeMs = 60_000;
@@ -123,9 +127,9 @@ describe("ensureBackup", () => {
     [
       "keeps the new backup if other machines' clocks are ahead",
       { at: now - 10_000 },
-      "77-20261123T012950Z.snapshot",
+      "77-20261123T012950Z.snapshot.age",
       /./,
-      [lastBad, recent, "77-20261123T012950Z.snapshot"],
+      [lastBad, recent, "77-20261123T012950Z.snapshot.age"],
     ],
     [
       "removes nothing if the needed backups cannot be determined",
@@ -192,26 +196,17 @@ function request({ encryption, stores = [], unread = [], ...given }: Settings = 
 }
 
 describe("findReusableBackup", () => {
-  const encryptedTo = (recipient: string) => ({
-    recipients: [recipient],
-    passphrasePath: undefined,
-  });
-  const encryption = encryptedTo("age1new");
-  const encrypted = { encryption: "age", sealedTo: recipientsFingerprint(encryption) } as const;
+  const encryption = { recipients: ["age1new"], passphrasePath: undefined };
+  const encrypted = { encryption: "age", sealedTo: sealedTo("age1new") } as const;
   const unreadable = (role: "controlplane" | "worker") => ({
     unread: [{ name: "silent", role, reason: "connection refused" }],
   });
-  type Case = readonly [string, typeof ofThis, (Settings & { readonly isRemote?: boolean })?];
+  type Case = readonly [string, typeof ofThis, Settings?];
   const fit: readonly Case[] = [
     ["taken just now", { takenAt: now }],
     ["just within the maximum age", { takenAt: now - hour + 1 }],
     ["encrypted to the same recipients", encrypted, { encryption }],
     ["if only a worker is unreadable now", {}, unreadable("worker")],
-    [
-      "unencrypted and remote, without machine configurations",
-      { configured: [] },
-      { isRemote: true },
-    ],
   ];
   const unfit: readonly Case[] = [
     ["unless maxAgeMs is set", {}, { maxAgeMs: undefined }],
@@ -224,29 +219,24 @@ describe("findReusableBackup", () => {
       { cluster: { ...cluster, talosAuthority: "b".repeat(64) } },
     ],
     ["with a lower verification level", { proof: "checksum" }],
-    ["encrypted if encryption is off", { encryption: "age" }],
+    ["unencrypted", { encryption: "none", sealedTo: undefined }],
     ["with unexpected recipients", { sealedTo: "ab".repeat(32) }],
-    ["unencrypted if encryption is on", {}, { encryption }],
+    ["encrypted to the default keys if recipients are set", {}, { encryption }],
     [
       "encrypted to earlier recipients",
-      { ...encrypted, sealedTo: recipientsFingerprint(encryptedTo("age1old")) },
+      { ...encrypted, sealedTo: sealedTo("age1old") },
       { encryption },
     ],
     ["without machine configurations", { configured: [] }],
-    [
-      "encrypted and remote, without machine configurations",
-      { ...encrypted, configured: [] },
-      { encryption, isRemote: true },
-    ],
     ["without the configuration of a node that is unreadable now", {}, unreadable("controlplane")],
   ];
   for (const [cases, expected] of [
     [fit, "young"],
     [unfit, undefined],
   ] as const) {
-    for (const [title, change, { isRemote = false, ...settings } = {}] of cases) {
+    for (const [title, change, settings] of cases) {
       it(`finds ${expected === undefined ? "none" : "one"} ${title}`, async () => {
-        const ports = diskWith(() => ({ isRemote }));
+        const ports = disk(now);
         await put(ports.files, "young", { ...ofThis, ...change });
         assert.equal((await findReusableBackup(ports, request(settings)))?.base, expected);
       });

@@ -11,6 +11,8 @@ import {
   type MemoryFiles,
 } from "../../../../simulator/in-process/memory-files";
 import { buildManifest } from "../../../support/manifest-builder";
+import type { Machine } from "../../../../provider/backup/directory/persistent-directory";
+import { inputContext } from "../inputs/minimal-inputs";
 
 export const backupDir = "/srv/backups";
 
@@ -69,4 +71,20 @@ export async function put(
 /** A backup as it is read from a store. */
 export function stored(base: string, change: Partial<BackupManifest> = {}): StoredBackup {
   return { base, manifest: buildManifest(change), size: 1, isComplete: true };
+}
+
+/** A machine outside CI, all of whose directories are writable and persistent. */
+export const workstation: Machine = {
+  inputContext: () => inputContext,
+  assertCanHoldBackups: () => Promise.resolve(),
+  missingMount: () => Promise.resolve(undefined),
+  readMounts: undefined,
+  resolveFile: (path) => Promise.resolve({ path }),
+};
+
+/** A control-plane machine configuration with nothing but the key of etcd's CA. */
+export function configurationWithKey(content = "the key of etcd's CA"): string {
+  const body = Buffer.from(content).toString("base64");
+  const pem = `-----BEGIN EC PRIVATE KEY-----\n${body}\n-----END EC PRIVATE KEY-----\n`;
+  return `cluster:\n  etcd:\n    ca:\n      key: ${Buffer.from(pem).toString("base64")}\n`;
 }

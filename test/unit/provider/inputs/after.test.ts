@@ -3,13 +3,14 @@ import { afterArguments, afterOf } from "../../../../provider/inputs/after";
 import { coerce } from "../../../../provider/inputs/coerce";
 import { parseRequest } from "../../../../provider/inputs/parse-request";
 import { unknownValue } from "../../../../provider/inputs/unknown-values";
+import { inMemoryContext } from "../../../../provider/inputs/backup-directory";
 
 const weekMs = 604_800_000;
 
 function parse(after: unknown) {
   return parseRequest(
     { talosVersion: "1.13.0", kubernetesVersion: "1.35.1", talosconfigPath: "talosconfig", after },
-    { environment: {}, programDirectory: "/srv", temporaryDirectories: [] },
+    inMemoryContext,
   );
 }
 

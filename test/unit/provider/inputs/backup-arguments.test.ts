@@ -68,8 +68,10 @@ describe("backupArguments", () => {
 const storageOf = (given: unknown) => backupStorageOf(backupArguments.parse(given), inputContext);
 
 describe("backupStorageOf", () => {
+  const keyPath = "/home/operator/config/backup-key.txt";
+
   it("defaults to the backup directory", () => {
-    const expected = { ...defaultBackupStorage, isDefaultLocation: true };
+    const expected = { ...defaultBackupStorage, keyPath, isDefaultLocation: true };
     assert.deepEqual(backupStorageOf(undefined, inputContext), expected);
     assert.deepEqual(storageOf({ proof: "read" }), expected);
   });
@@ -87,6 +89,7 @@ describe("backupStorageOf", () => {
     const plain = { prefix: "", pathStyle: false, serverSideEncryption: { kind: "none" } };
     assert.deepEqual(storageOf({ stores }), {
       ...defaultBackupStorage,
+      keyPath,
       required: 6,
       stores: [
         { kind: "folder", directory: "/srv/kept" },

@@ -8,10 +8,11 @@ import {
 } from "../../../../provider/inputs/backup-directory";
 import { rowsOf } from "../../../support/rows-of";
 import { inputContext } from "./minimal-inputs";
+import { userDirectoriesIn } from "../../../support/user-directories";
 
 describe("backupDirectory", () => {
-  it("resolves the default and relative paths against the program's directory", () => {
-    assert.equal(backupDirectory(undefined, inputContext), "/srv/program/talos-backups");
+  it("defaults to the user's state directory, and resolves relative paths against the program's directory", () => {
+    assert.equal(backupDirectory(undefined, inputContext), "/home/operator/state/backups");
     assert.equal(backupDirectory("../backups", inputContext), "/srv/backups");
     assert.equal(backupDirectory("/mnt/backups", inputContext), "/mnt/backups");
   });
@@ -20,6 +21,7 @@ describe("backupDirectory", () => {
 const programs: Readonly<Record<string, Partial<InputContext>>> = {
   "in /srv/program": {},
   "in /tmp": { programDirectory: "/tmp/program" },
+  "of a user in /tmp": { userDirectories: userDirectoriesIn("/tmp/home") },
   "in a build": { projectDirectory: "/srv/program", programDirectory: "/srv/program/dist" },
   "in a directory named build": { programDirectory: "/opt/build/program" },
   "below its project": { projectDirectory: "/srv", programDirectory: "/srv/infra" },
@@ -41,13 +43,15 @@ describe("validateBackup", () => {
     in /srv/program | /tmp/backups | /tmp/backups is in /tmp, which the system cleans
     in /srv/program | /var/tmp     | is in /var/tmp
     in /srv/program | ../../tmp/x  | is in /tmp
-    in /tmp         |              | is in /tmp
+    in /tmp         |              |
+    of a user in /tmp |            | is in /tmp
     in /srv/program | .            | contains the program itself
     in /srv/program | /srv         | contains the program itself
     in /srv/program | /            | contains the program itself
     CI=true         | |
     CI=true         | /tmp/backups | is in /tmp
-    in a build | | /srv/program/dist/talos-backups is in /srv/program/dist, which the next clean build removes; move the existing backups to ../talos-backups and run: pulumi config set --path backup.directory ../talos-backups
+    in a build | |
+    in a build | talos-backups | /srv/program/dist/talos-backups is in /srv/program/dist, which the next clean build removes; move the existing backups to ~/talos-backups and run: pulumi config set --path backup.directory '~/talos-backups'
     in a build | ../talos-backups            |
     in /srv/program | node_modules/.cache/backups | is in /srv/program/node_modules,
     in a directory named build | |

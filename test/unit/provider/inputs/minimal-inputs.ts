@@ -1,9 +1,11 @@
 import type { InputContext } from "../../../../provider/inputs/backup-directory";
+import { userDirectoriesIn } from "../../../support/user-directories";
 
 /** A Pulumi program in a persistent directory, outside CI. */
 export const inputContext: InputContext = {
   environment: {},
   programDirectory: "/srv/program",
+  userDirectories: userDirectoriesIn("/home/operator"),
   temporaryDirectories: ["/tmp", "/var/tmp"],
 };
 

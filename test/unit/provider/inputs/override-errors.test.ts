@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { parseRequest } from "../../../../provider/inputs/parse-request";
 import { unknownValue } from "../../../../provider/inputs/unknown-values";
+import { inMemoryContext } from "../../../../provider/inputs/backup-directory";
 
-const context = { environment: {}, programDirectory: "/srv/program", temporaryDirectories: [] };
+const context = inMemoryContext;
 const base = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1", talosconfigPath: "config" };
 const parse = (given: object) => parseRequest({ ...base, ...given }, context);
 const nodes = ["w-1"];

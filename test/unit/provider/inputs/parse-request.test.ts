@@ -28,8 +28,15 @@ describe("parse request", () => {
   }
 
   describe("parseRequest", () => {
+    const keyPath = "/home/operator/config/backup-key.txt";
+    const defaultRequest = buildRequest({
+      backupDirectory: "/home/operator/state/backups",
+      previousBackupDirectory: "/srv/program/talos-backups",
+      backupStorage: { ...buildRequest().backupStorage, keyPath },
+    });
+
     it("fills in every default", () => {
-      assert.deepEqual(requestOf(minimalInputs), buildRequest());
+      assert.deepEqual(requestOf(minimalInputs), defaultRequest);
     });
 
     it("reads every argument", () => {
@@ -74,6 +81,7 @@ describe("parse request", () => {
           supportMatrix: "matrix.yaml",
           backupDirectory: "/mnt/backups",
           backupStorage: {
+            keyPath,
             stores: [],
             required: 1,
             encryption: undefined,
@@ -108,7 +116,7 @@ describe("parse request", () => {
         plan: ["upgrade Talos"],
         profile: null,
       });
-      assert.deepEqual(request, buildRequest());
+      assert.deepEqual(request, defaultRequest);
     });
 
     it("reports all validation errors at once, in argument order", () => {

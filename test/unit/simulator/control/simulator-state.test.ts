@@ -65,6 +65,7 @@ describe("describeSimulator", () => {
       sim,
       endpoints: new Map([[controlPlane.name, "127.0.0.1:1234"]]),
       factor: 0.04,
+      directory: "/sandbox",
       talosconfigPath: "dir/talosconfig",
       kubeconfigPath: "dir/kubeconfig",
       mirrors: "ghcr.io=http://127.0.0.1:8",
@@ -78,6 +79,7 @@ describe("describeSimulator", () => {
       ),
     );
     assert.ok(text.includes("export TALOSCONFIG=dir/talosconfig"));
+    assert.ok(text.includes("XDG_STATE_HOME=/sandbox/state XDG_CONFIG_HOME=/sandbox/config"));
     assert.ok(text.includes(`PULUMI_TALOS_UPGRADE_MIRRORS=${simulator.mirrors}`));
     assert.ok(text.includes(`talosctl -n ${controlPlane.address} version`));
   });

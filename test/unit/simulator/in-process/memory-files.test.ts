@@ -102,7 +102,6 @@ describe("backupStoresPort", () => {
       port.open({ kind: "module", module: "m", options: {} }),
       /no module store/,
     );
-    await assert.rejects(port.openCipher(), /nothing is encrypted in memory/);
   });
 });
 

@@ -114,7 +114,15 @@ describe("recoveryScript", () => {
         encryption: { kind: "identity", path: "/key" },
       },
       "read-backup s3://b/a.snapshot.age --endpoint=https://s3.example --region=eu --path-style --raw --output …/snapshot.age",
-      "read-backup --identity /key --output …/snapshot …/snapshot.age",
+      "read-backup --talosconfig …/talosconfig --identity /key --output …/snapshot …/snapshot.age",
+    ],
+    [
+      "a snapshot with the default keys",
+      {
+        location: { kind: "file", path: "/b/a.snapshot.age" },
+        encryption: { kind: "default-keys" },
+      },
+      "read-backup --talosconfig …/talosconfig --output …/snapshot /b/a.snapshot.age",
     ],
     [
       "another tool's snapshot in a bucket",

@@ -10,6 +10,7 @@ import { tempDirectory } from "../../../../support/temp-directory";
 import { smallCluster } from "../../../simulator/cluster/fixtures/small-cluster";
 import { encryptBytes } from "../../../provider/backup/encryption/scenarios";
 import { exampleManifest } from "./example-recovery";
+import type { KeySources } from "../../../../../cli/backup/restore/find-keys";
 
 /** Real ports, except that every restore fails. */
 export const machinePorts = {
@@ -61,4 +62,14 @@ async function encrypt(file: Uint8Array, recipient: string): Promise<Uint8Array>
 
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield await Promise.resolve(bytes);
+}
+
+/** A machine without a key file or access to the cluster. */
+export function onlyIdentity(identity: string | undefined): KeySources {
+  return {
+    identity,
+    passphrase: undefined,
+    readKeyFile: () => Promise.resolve(undefined),
+    readClusterKey: () => Promise.reject(new Error("no talosconfig")),
+  };
 }

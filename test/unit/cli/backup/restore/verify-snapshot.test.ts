@@ -3,14 +3,13 @@ import { basename, join } from "node:path";
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { Identities } from "../../../../../provider/backup/ports";
 import type { VerificationLevel } from "../../../../../provider/model/backup-settings";
 import { differencesFrom, verifySnapshot } from "../../../../../cli/backup/restore/verify-snapshot";
 import { manifestText } from "../../../../../provider/backup/manifest";
 import { tempDirectory } from "../../../../support/temp-directory";
 import { keyPair } from "../../../provider/backup/encryption/scenarios";
 import { assertLike } from "../../../../support/assert-like";
-import { machinePorts, type StoredSnapshot, storeSnapshot } from "./stored-snapshot";
+import { machinePorts, onlyIdentity, type StoredSnapshot, storeSnapshot } from "./stored-snapshot";
 import { exampleManifest } from "./example-recovery";
 
 const bucket = { endpoint: undefined, region: undefined, pathStyle: false };
@@ -19,25 +18,25 @@ describe("verifySnapshot", () => {
   const scratch = tempDirectory();
   let plain: StoredSnapshot;
   let encrypted: StoredSnapshot;
-  let identities: Identities;
+  let identity: string;
 
   before(async () => {
-    const { identity, recipient } = await keyPair();
-    identities = { identities: identity, passphrase: undefined };
+    const pair = await keyPair();
+    identity = pair.identity;
     plain = await storeSnapshot();
-    encrypted = await storeSnapshot(recipient);
+    encrypted = await storeSnapshot(pair.recipient);
   });
 
   after(() => {
     for (const stored of [plain, encrypted]) stored.remove();
   });
 
-  const verify = (path: string, level: VerificationLevel = "read", by?: Identities) =>
+  const verify = (path: string, level: VerificationLevel = "read", by?: string) =>
     verifySnapshot(machinePorts, {
       location: { kind: "file", path },
       bucket,
       level,
-      identities: by,
+      keys: onlyIdentity(by),
       scratch,
     });
 
@@ -49,7 +48,7 @@ describe("verifySnapshot", () => {
   });
 
   it("decrypts an encrypted snapshot", async () => {
-    const { manifest, problems, found } = await verify(encrypted.path, "checksum", identities);
+    const { manifest, problems, found } = await verify(encrypted.path, "checksum", identity);
     assert.deepEqual([manifest, problems], ["same", []]);
     assert.equal(found?.sha256, encrypted.manifest.snapshot.plain.sha256);
   });
@@ -61,10 +60,9 @@ describe("verifySnapshot", () => {
       assert.match(error.message, reason);
       return true;
     };
-    await assert.rejects(verify(encrypted.path), unreadable(/no identity or passphrase/));
+    await assert.rejects(verify(encrypted.path), unreadable(/no key decrypts it/));
     const stranger = await keyPair();
-    const wrong = { identities: stranger.identity, passphrase: undefined };
-    await assert.rejects(verify(encrypted.path, "read", wrong), unreadable(/\.age: /));
+    await assert.rejects(verify(encrypted.path, "read", stranger.identity), unreadable(/\.age: /));
     await assert.rejects(verify("/nowhere/a.snapshot"), unreadable(/it does not exist/));
     await assert.rejects(verify(`${plain.path}/a.snapshot`), unreadable(/not a directory/));
     await assert.rejects(verify(plain.directory), unreadable(/It contains demo-1\.snapshot\./));
@@ -88,7 +86,7 @@ describe("verifySnapshot", () => {
         },
         bucket,
         level: "read",
-        identities,
+        keys: onlyIdentity(identity),
         scratch,
       });
     try {
@@ -135,7 +133,7 @@ describe("verifySnapshot", () => {
         location: { kind: "file", path: plain.path },
         bucket,
         level: "restore",
-        identities,
+        keys: onlyIdentity(identity),
         scratch,
       },
     );

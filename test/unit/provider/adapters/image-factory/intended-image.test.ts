@@ -13,6 +13,7 @@ import { withSettings } from "../../../../simulation/runner/config-commands";
 import { pastedSettings } from "../../../../support/paste";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { builtImage } from "./release-query";
+import { inMemoryContext } from "../../../../../provider/inputs/backup-directory";
 
 const stock = "ghcr.io/siderolabs/installer";
 const [plain, pi, piWithIscsi, withIscsi, unreadable] = ["a", "b", "c", "d", "e"].map((digit) =>
@@ -77,7 +78,7 @@ async function preview(
   const snapshot = { ...built, nodes };
   const parsed = parseRequest(
     { ...versions, talosVersion: "1.13.9", talosconfig: "none", ...settings },
-    { environment: {}, programDirectory: "/program", temporaryDirectories: [] },
+    inMemoryContext,
   );
   assert.ok(parsed.kind === "request", JSON.stringify(parsed));
   const { request } = parsed;

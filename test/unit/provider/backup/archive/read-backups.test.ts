@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Message } from "../../../../../provider/errors/message";
 import { render } from "../../../../../provider/errors/render";
 import {
-  listStored,
+  listStore,
   manifestIfAny,
   readBackups,
   readManifest,
@@ -14,12 +14,12 @@ import { assertLike } from "../../../../support/assert-like";
 import { buildManifest } from "../../../../support/manifest-builder";
 import { disk, backupDir, put } from "../stored-backups";
 
-describe("listStored", () => {
+describe("listStore", () => {
   it("lists the backups of every cluster, newest first, with their locations", async () => {
     const { files, backupStores } = disk(0);
     await put(files, "demo-1", { takenAt: 1_000 });
     await put(files, "other-2", { takenAt: 2_000, cluster: { name: "other", uid: "elsewhere" } });
-    const [listing] = await listStored(backupStores, [{ kind: "folder", directory: backupDir }]);
+    const [listing] = await listStore(backupStores, { kind: "folder", directory: backupDir });
     assert.ok(listing?.kind === "listed");
     assert.equal(listing.place, backupDir);
     assert.deepEqual(
@@ -43,7 +43,7 @@ describe("listStored", () => {
       };
       return { ...store, read };
     };
-    const listings = await listStored({ open }, [{ kind: "folder", directory: backupDir }]);
+    const listings = await listStore({ open }, { kind: "folder", directory: backupDir });
     const [listed, failed] = listings;
     assert.ok(listed?.kind === "listed");
     assert.deepEqual(
@@ -54,19 +54,10 @@ describe("listStored", () => {
     assert.deepEqual(failed, { kind: "failed", place, reason: "it is in an archive" });
   });
 
-  it("reports a failing store along with the others", async () => {
-    const { backupStores } = disk(0);
-    const open: typeof backupStores.open = (setting) =>
-      setting.kind === "folder" && setting.directory === "/gone"
-        ? Promise.reject(new StoreError("it is not mounted"))
-        : backupStores.open(setting);
-    const listings = await listStored({ open }, [
-      { kind: "folder", directory: "/gone" },
-      { kind: "folder", directory: backupDir },
-    ]);
-    assert.deepEqual(listings, [
+  it("reports a store that cannot be opened", async () => {
+    const open = () => Promise.reject(new StoreError("it is not mounted"));
+    assert.deepEqual(await listStore({ open }, { kind: "folder", directory: "/gone" }), [
       { kind: "failed", place: "/gone", reason: "it is not mounted" },
-      { kind: "listed", place: backupDir, backups: [] },
     ]);
   });
 });

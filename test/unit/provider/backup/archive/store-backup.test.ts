@@ -251,19 +251,6 @@ describe("storeBackup", () => {
     });
   }
 
-  it("does not upload unencrypted machine configurations", async () => {
-    await withTempDirectory(async (directory) => {
-      const exposed = portsWith({ remote: (store) => ({ ...store, isRemote: true }) });
-      const [place = ""] = await storeBackup(
-        exposed,
-        pendingBackup(directory, { stores: ["remote"] }),
-      );
-      assert.match(exposed.lines.join("\n"), /to .*remote unencrypted\. .*Set backup\.encryption/);
-      assert.deepEqual(filesIn(directory), ["remote/manifest.json", "remote/snapshot"]);
-      requireManifest(place, clear, []);
-    });
-  });
-
   it("keeps the backup if a store is a symbolic link to the backup directory", async () => {
     await withTempDirectory(async (directory) => {
       const store = `${directory}-link`;

@@ -14,6 +14,8 @@ import { rowsOf } from "../../../../support/rows-of";
 import { idle, view } from "../../../cli/plan/example-view";
 import { inputContext, minimalInputs } from "../../inputs/minimal-inputs";
 import { sampleError } from "../../../../support/sample-error";
+import { userDirectoriesIn } from "../../../../support/user-directories";
+import type { UserDirectories } from "../../../../../provider/model/home-directory";
 
 /** A pod of the Pulumi Kubernetes Operator with a persistent volume at /backups. */
 const operator = `\
@@ -67,6 +69,7 @@ interface Machine {
   readonly mounts?: string;
   readonly environment?: Readonly<Record<string, string>>;
   readonly programDirectory?: string;
+  readonly userDirectories?: UserDirectories;
 }
 
 const inPod = { KUBERNETES_SERVICE_HOST: "10.96.0.1" };
@@ -80,12 +83,26 @@ const machines: Readonly<Record<string, Machine>> = {
     mounts: "1 0 0:45 / / rw,relatime - virtiofs kataShared rw\n",
     environment: inPod,
   },
-  "operator's pod": { mounts: operator, environment: inPod, programDirectory: "/share/source" },
-  "pod on a volume": { mounts: operator, environment: inPod, programDirectory: "/backups/source" },
+  "operator's pod": {
+    mounts: operator,
+    environment: inPod,
+    userDirectories: userDirectoriesIn("/share"),
+  },
+  "pod on a volume": {
+    mounts: operator,
+    environment: inPod,
+    userDirectories: userDirectoriesIn("/backups"),
+  },
+  "pod with its program on a volume": {
+    mounts: operator,
+    environment: inPod,
+    programDirectory: "/backups/source",
+  },
+  "docker with a home": { mounts: docker, userDirectories: userDirectoriesIn("/unnamed") },
   "Kata workspace": {
     mounts: "2 1 0:46 /x /share rw - virtiofs none rw\n",
     environment: inPod,
-    programDirectory: "/share/source",
+    userDirectories: userDirectoriesIn("/share"),
   },
   podman: { mounts: podman },
   laptop: { mounts: laptop },
@@ -173,6 +190,11 @@ describe("backup location persistence", () => {
     Kata workspace     |                             | would | default directory
     Kata workspace     | /share/backups              | stays
     pod on a volume    |                             | stays
+    pod with its program on a volume |               | would | default directory
+    docker             |                             | would | container's writable layer
+    docker with a home |                             | would | docker run --rm
+    live system        |                             | would | restart
+    laptop             |                             | stays
     CI=true            |                             | would | CI is set
     CI=true            | /srv/program/talos-backups  | may   | CI job
     CI=true            | /mnt/backups                | stays
@@ -185,7 +207,8 @@ describe("backup location persistence", () => {
     BUILDER_OUTPUT=/out       |                      | would
     HARNESS_BUILD_ID=7        |                      | would
     TF_VAR_spacelift_run_id=7 |                      | would
-    Jenkins            |                             | may   | CI job, which the next job may clean
+    Jenkins            |                             | stays
+    Jenkins            | /srv/program/talos-backups  | may   | CI job, which the next job may clean
     Jenkins            | /mnt/backups                | stays
     Deployments        | /backups/talos              | would | deleted with the Pulumi Deployments runner
     Deployments        | /nas/talos                  | stays

@@ -6,14 +6,17 @@ import { backupStores } from "../../../../../provider/backup/stores/open-stores"
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import {
   verifiedContent,
-  recipientsFingerprint,
+  expectedFingerprint,
   encryptFile,
-  createEncrypt,
+  openEncryption,
   encryptInPlace,
 } from "../../../../../provider/backup/encryption/encrypt";
 import { once, digestOfBytes } from "../../../../../provider/backup/content";
-import { withTempDirectory } from "../../../../support/temp-directory";
+import { tempDirectory, withTempDirectory } from "../../../../support/temp-directory";
 import { collect, inChunks, invertBytes, quietPorts } from "../support";
+import type { BackupEncryption } from "../../../../../provider/model/backup-settings";
+import { succeeds } from "../../../../../provider/ports/waiting";
+import { keyPair } from "./scenarios";
 
 const ports = {
   files: systemFiles,
@@ -26,24 +29,71 @@ const encryptionFailed = (why: RegExp) => (error: Error & { code?: string }) => 
   return true;
 };
 
-describe("createEncrypt", () => {
-  it("returns undefined if encryption is off", async () => {
-    assert.equal(await createEncrypt(ports, undefined), undefined);
-  });
+const openWith = (encryption: BackupEncryption) => openEncryption(ports, { encryption }, undefined);
+
+describe("openEncryption", () => {
+  const clusterKey = new Uint8Array(32).fill(7);
+  // Whether there is a key file, the cluster's key and backup.encryption; then which keys decrypt the backup.
+  const rows = [
+    [true, true, false, ["user", "cluster"]],
+    [false, true, false, ["cluster"]],
+    [true, false, false, ["user"]],
+    [false, false, false, undefined],
+    [true, true, true, ["configured"]],
+  ] as const;
+  for (const [hasFile, hasClusterKey, isConfigured, expected] of rows)
+    it(`encrypts to ${expected?.join(" and ") ?? "nothing"}`, async () => {
+      const cipher = await ports.backupStores.openCipher();
+      const [user, configured] = [await keyPair(), await keyPair()];
+      const keyPath = join(tempDirectory(), "key.txt");
+      if (hasFile) writeFileSync(keyPath, `# a comment\n${user.identity}\n`);
+      const encryption = isConfigured
+        ? { recipients: [configured.recipient], passphrasePath: undefined }
+        : undefined;
+      const settings = { encryption, keyPath };
+      const opened = await openEncryption(ports, settings, hasClusterKey ? clusterKey : undefined);
+      if (expected === undefined) {
+        assert.equal(opened, undefined);
+        return;
+      }
+      assert.ok(opened);
+      const file = await collect((await opened.encrypt({ size: 4, chunks: once(etcd) })).chunks);
+      const all = {
+        user: user.identity,
+        cluster: cipher.identityFrom(clusterKey),
+        configured: configured.identity,
+      };
+      const fitting: string[] = [];
+      for (const [name, identities] of Object.entries(all)) {
+        const decrypted = collect(
+          cipher.decrypt(once(file), { identities, passphrase: undefined }),
+        );
+        if (await succeeds(decrypted)) fitting.push(name);
+      }
+      assert.deepEqual(fitting, expected);
+      // A backup that lacks the cluster's key is not reused.
+      const isAsExpected = opened.fingerprint === (await expectedFingerprint(ports, settings));
+      assert.equal(isAsExpected, hasClusterKey);
+    });
+
+  for (const content of ["", "# nothing\n", "AGE-SECRET-KEY-1DAMAGED\n"])
+    it(`refuses a key file with ${JSON.stringify(content)}, and does not quote it`, async () => {
+      const keyPath = join(tempDirectory(), "key.txt");
+      writeFileSync(keyPath, content);
+      const opening = openEncryption(ports, { encryption: undefined, keyPath }, clusterKey);
+      await assert.rejects(opening, encryptionFailed(/^(?![^]*DAMAGED)[^]*key\.txt/));
+    });
 
   it("rejects an invalid recipient", async () => {
     const encryption = { recipients: [`age1${"q".repeat(58)}`], passphrasePath: undefined };
-    await assert.rejects(
-      createEncrypt(ports, encryption),
-      encryptionFailed(/recipient 1 .*age recipient/),
-    );
+    await assert.rejects(openWith(encryption), encryptionFailed(/recipient 1 .*age recipient/));
   });
 
   it("does not reveal a passphrase given as passphrasePath", async () => {
     await withTempDirectory(async (dir) => {
       for (const passphrase of ["correct horse", "correct horse".repeat(30)]) {
         const encryption = { recipients: [], passphrasePath: join(dir, passphrase) };
-        await assert.rejects(createEncrypt(ports, encryption), (error: Error) => {
+        await assert.rejects(openWith(encryption), (error: Error) => {
           assert.doesNotMatch(`${error.stack ?? ""} ${String(error.cause)}`, /horse/);
           return encryptionFailed(/file of backup\.encryption\.passphrasePath/)(error);
         });
@@ -55,14 +105,13 @@ describe("createEncrypt", () => {
     await withTempDirectory(async (dir) => {
       const passphrasePath = join(dir, "passphrase");
       const encryption = { recipients: [], passphrasePath };
-      await assert.rejects(createEncrypt(ports, encryption), encryptionFailed(/does not exist/));
+      await assert.rejects(openWith(encryption), encryptionFailed(/does not exist/));
       writeFileSync(passphrasePath, "\nsecond line\n");
-      await assert.rejects(createEncrypt(ports, encryption), encryptionFailed(/no passphrase/));
+      await assert.rejects(openWith(encryption), encryptionFailed(/no passphrase/));
       writeFileSync(passphrasePath, "correct horse\r\nrest");
-      const encrypt = await createEncrypt(ports, encryption);
-      assert.equal(typeof encrypt, "function");
+      assert.ok(await openWith(encryption));
       const both = { recipients: ["age1wrong"], passphrasePath };
-      await assert.rejects(createEncrypt(ports, both), (error: Error) => {
+      await assert.rejects(openWith(both), (error: Error) => {
         assert.ok(!error.message.includes("correct horse"));
         return true;
       });
@@ -112,19 +161,19 @@ describe("encryptFile", () => {
 });
 
 const to = (recipients: readonly string[], passphrasePath?: string) =>
-  recipientsFingerprint({ recipients, passphrasePath });
+  expectedFingerprint(ports, { encryption: { recipients, passphrasePath } });
 
-describe("recipientsFingerprint", () => {
-  it("does not depend on the order of recipients", () => {
-    assert.match(to(["age1a", "age1b"]) ?? "", /^[0-9a-f]{64}$/);
-    assert.equal(to(["age1a", "age1b"]), to(["age1b", "age1a"]));
-    assert.equal(to([], "/one"), to([], "/two"));
+describe("expectedFingerprint", () => {
+  it("does not depend on the order of recipients", async () => {
+    assert.match(await to(["age1a", "age1b"]), /^[0-9a-f]{64}$/);
+    assert.equal(await to(["age1a", "age1b"]), await to(["age1b", "age1a"]));
+    assert.equal(await to([], "/one"), await to([], "/two"));
   });
 
-  it("differs between recipients, and is undefined without encryption", () => {
-    const all = [to(["age1a"]), to(["age1b"]), to(["age1a", "age1b"]), to([], "/one")];
-    assert.equal(new Set([...all, recipientsFingerprint(undefined)]).size, 5);
-    assert.equal(recipientsFingerprint(undefined), undefined);
+  it("differs between recipients", async () => {
+    const defaults = expectedFingerprint(ports, { encryption: undefined });
+    const all = [to(["age1a"]), to(["age1b"]), to(["age1a", "age1b"]), to([], "/one"), defaults];
+    assert.equal(new Set(await Promise.all(all)).size, 5);
   });
 });
 

@@ -26,6 +26,10 @@ import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { withTempDirectory } from "../../../../support/temp-directory";
 import { keyPair } from "../encryption/scenarios";
 import { eventLines } from "../../../../../provider/model/progress-event";
+import { openCipher } from "../../../../../provider/backup/encryption/age";
+import { clusterKeyIn } from "../../../../../provider/backup/encryption/cluster-key";
+import { configurationWithKey } from "../stored-backups";
+import { collect } from "../support";
 
 /** How an etcd member responds to a snapshot request. */
 type Member = (path: string) => Partial<CommandResult>;
@@ -49,10 +53,20 @@ const withWrites = (count: number): Uint8Array => {
   return withChecksum(buildEtcdHistory({ writes, memberIds }));
 };
 
+const configurationOf = (node: string): string => `# machine of ${node}\n${configurationWithKey()}`;
+
+async function decrypt(path: string): Promise<Buffer> {
+  const cipher = await openCipher();
+  const identities = cipher.identityFrom(clusterKeyIn(configurationWithKey()) ?? assert.fail());
+  return collect(cipher.decrypt(systemFiles.stream(path), { identities, passphrase: undefined }));
+}
+
 interface Scenario {
   readonly members: Readonly<Record<string, Member>>;
   readonly change?: Partial<BackupOptions>;
-  readonly isEncrypted?: boolean;
+  readonly hasRecipient?: boolean;
+  /** As with the role os:etcd:backup, no node returns its machine configuration. */
+  readonly isForbidden?: boolean;
   /** Address of a node that does not return its machine configuration. */
   readonly silent?: string;
 }
@@ -69,7 +83,7 @@ interface Outcome {
 
 async function take(
   directory: string,
-  { members, change, isEncrypted = false, silent }: Scenario,
+  { members, change, hasRecipient = false, isForbidden = false, silent }: Scenario,
 ): Promise<Outcome> {
   const requested: string[] = [];
   const lines: string[] = [];
@@ -82,13 +96,13 @@ async function take(
     },
   };
   const unexpected = () => Promise.reject(new Error("nothing is restored or compared"));
-  const encryption = isEncrypted
+  const encryption = hasRecipient
     ? { recipients: [(await keyPair()).recipient], passphrasePath: undefined }
     : undefined;
   const files: typeof systemFiles = {
     ...systemFiles,
     writeText: (path, text, mode) => {
-      assert.ok(!isEncrypted || !text.includes("machine of"), `${path} in clear text`);
+      assert.ok(!text.includes("machine of"), `${path} in clear text`);
       return systemFiles.writeText(path, text, mode);
     },
   };
@@ -97,9 +111,9 @@ async function take(
       talosctl: talosctl as Talosctl,
       talos: {
         machineConfiguration: (node) =>
-          node === silent
+          node === silent || isForbidden
             ? Promise.reject(new Error("permission denied"))
-            : Promise.resolve(`machine of ${node}\n`),
+            : Promise.resolve(configurationOf(node)),
       },
       backupStores: backupStores({ files, clock: systemClock }),
       files,
@@ -139,27 +153,27 @@ const comparedAt = (revision: number): Partial<BackupOptions> => ({
 const work = `demo.${buildSnapshot().clusterUid}-20261123T013000Z`;
 
 describe("takeBackup", () => {
-  it("writes one verified snapshot with its revision in the name", async () => {
+  it("writes one verified snapshot, named after its revision and encrypted to the cluster's key", async () => {
     await withTempDirectory(async (dir) => {
       const directory = join(dir, "talos-backups");
       const { backup, requested, left } = await take(directory, {
         members: { [first]: saves(good) },
       });
       const base = "demo-77-20261123T013000Z";
-      const path = join(directory, `${base}.snapshot`);
+      const path = join(directory, `${base}.snapshot.age`);
       const sha256 = createHash("sha256").update(good).digest("hex");
       const known = { etcdRevision: 77, proof: "checksum" };
       assert.deepEqual(backup, { path, size: good.length, sha256, ...known });
       assert.deepEqual(left, [
         ...[1, 2, 3].map(
-          (number) => `${base}.demo-control-plane-${String(number)}.machine-configuration.yaml`,
+          (number) => `${base}.demo-control-plane-${String(number)}.machine-configuration.yaml.age`,
         ),
         `${base}.manifest.json`,
-        `${base}.snapshot`,
+        `${base}.snapshot.age`,
       ]);
-      assert.deepEqual(readFileSync(path), good);
+      assert.deepEqual(await decrypt(path), good);
       const configuration = join(directory, left[0] ?? "");
-      assert.equal(readFileSync(configuration, "utf8"), `machine of ${leader}\n`);
+      assert.equal(String(await decrypt(configuration)), configurationOf(leader));
       for (const file of left)
         assert.equal(statSync(join(directory, file)).mode & 0o777, 0o600, file);
       assert.deepEqual(requested, [first]);
@@ -170,7 +184,7 @@ describe("takeBackup", () => {
     await withTempDirectory(async (dir) => {
       const staged = { fields: ["machine.env"], images: {}, settings: [], digest: "" };
       const subject = backupSubjectOf(withNode(buildSnapshot(), "demo-worker-1", { staged }));
-      const scenario = { members: { [first]: saves(good) }, isEncrypted: true };
+      const scenario = { members: { [first]: saves(good) } };
       const { left } = await take(dir, { ...scenario, change: { subject } });
       assert.deepEqual(
         left.filter((name) => name.includes("worker")),
@@ -192,7 +206,7 @@ describe("takeBackup", () => {
         change: { subject: { ...backupSubjectOf(buildSnapshot()), unread } },
       });
       assert.deepEqual(
-        left.flatMap((name) => /Z\.(.*)\.machine-configuration\.yaml$/.exec(name)?.[1] ?? []),
+        left.flatMap((name) => /Z\.(.*)\.machine-configuration\.yaml\.age$/.exec(name)?.[1] ?? []),
         ["demo-control-plane-1", "demo-control-plane-3"],
       );
       assertLike(
@@ -205,16 +219,30 @@ describe("takeBackup", () => {
     });
   });
 
-  it("leaves only the manifest in plaintext if backups are encrypted", async () => {
+  it("leaves only the manifest in plaintext with a recipient", async () => {
     await withTempDirectory(async (dir) => {
-      const given = { members: { [first]: saves(good) }, isEncrypted: true };
+      const given = { members: { [first]: saves(good) }, hasRecipient: true };
       const { backup, left } = await take(dir, given);
       assert.equal(backup?.path, join(dir, "demo-77-20261123T013000Z.snapshot.age"));
       assert.equal(left.length, 5);
+      await assert.rejects(decrypt(backup.path), { name: "EncryptionError" });
       for (const name of left) {
         const isAgeFile = readFileSync(join(dir, name)).toString("latin1").startsWith("age-enc");
         assert.equal(isAgeFile, !name.endsWith(".manifest.json"), name);
       }
+    });
+  });
+
+  it("keeps backing up for a scheduled job that has no key, and warns", async () => {
+    await withTempDirectory(async (dir) => {
+      const given = { members: { [first]: saves(good) }, isForbidden: true };
+      const { backup, left, lines } = await take(dir, {
+        ...given,
+        change: { isKeyOptional: true },
+      });
+      assert.deepEqual(readFileSync(backup?.path ?? ""), good);
+      assert.equal(left.length, 2);
+      assert.match(lines.at(-1) ?? "", /NOT encrypted/);
     });
   });
 
@@ -301,7 +329,7 @@ describe("takeBackup", () => {
       "broken, good",
       [/integrity check failed/],
       {},
-      `${work}.bad`,
+      `${work}.bad.age`,
     ],
     ["removes what a killed talosctl left", "killed, good", [/timed out after/]],
   ];
@@ -310,7 +338,7 @@ describe("takeBackup", () => {
       await withTempDirectory(async (dir) => {
         const members = membersOf(given);
         const outcome = await take(dir, { members, change });
-        assert.ok(outcome.backup?.path.endsWith(".snapshot"), outcome.error?.message);
+        assert.ok(outcome.backup?.path.endsWith(".snapshot.age"), outcome.error?.message);
         assert.deepEqual(outcome.requested, Object.keys(members));
         for (const pattern of logged)
           assert.equal(
@@ -344,14 +372,14 @@ describe("takeBackup", () => {
       "keeps a stale snapshot if no member has a newer one",
       "revision 4, revision 4, revision 4",
       /its revision 4 is older than 5/,
-      "untried",
+      "untried.age",
       { change: comparedAt(5) },
     ],
     [
       "keeps a stale snapshot if all other members fail",
       "revision 4, timed out, refused",
       /older than 5.*no other member[^]*timed out[^]*BACKUP_UNPROVEN$/,
-      "untried",
+      "untried.age",
       { change: comparedAt(5) },
     ],
     [
@@ -362,31 +390,31 @@ describe("takeBackup", () => {
       { change: { ...comparedAt(5), signal: stopping.signal } },
     ],
     [
-      "quarantines a file that fails verification, and stops",
+      "quarantines a file that fails verification, stops, and explains how to read it",
       "cut",
-      /Code: BACKUP_UNPROVEN$/,
-      "bad",
-    ],
-    [
-      "encrypts a quarantined file if backups are encrypted, and explains how to read it",
-      "cut",
-      /\.bad\.age: its content[^]* verify-backup \S+\.bad\.age --identity /,
+      /\.bad\.age: its content[^]* verify-backup \S+\.bad\.age[^]*BACKUP_UNPROVEN$/,
       "bad.age",
-      { isEncrypted: true },
     ],
     [
       "keeps the snapshot encrypted if Kubernetes fails afterwards",
       "good",
       /refused\. .*kept at [^]*Code: CLUSTER_CALL_FAILED$/,
       "untried.age",
-      { isEncrypted: true, change: { proof: "read", countObjects: countOnce } },
+      { change: { proof: "read", countObjects: countOnce } },
     ],
     [
       "keeps the snapshot as untried if the restore could not run",
       "revision 2",
-      /\.untried: the disk is full[^]*Code: BACKUP_UNPROVEN$/,
-      "untried",
+      /\.untried\.age: the disk is full[^]*Code: BACKUP_UNPROVEN$/,
+      "untried.age",
       { change: { ...comparedAt(2), proof: "restore", restorations } },
+    ],
+    [
+      "takes no snapshot without any key",
+      "",
+      /Code: BACKUP_NOT_SEALED$/,
+      undefined,
+      { isForbidden: true },
     ],
     ["tries no other member if the disk is full", "full", /DISK_FULL$/],
     ["tries no other member if permission is denied", "denied", /BACKUP_FOLDER_UNWRITABLE$/],

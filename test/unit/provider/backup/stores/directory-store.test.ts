@@ -51,10 +51,9 @@ describe("directoryStore", () => {
     assert.equal(await readFile(join(directory, ".gitignore"), "utf8"), "*\n");
   });
 
-  it("is local and located at its directory", async () => {
+  it("is located at its directory", async () => {
     const store = storeWith();
     assert.equal(store.place, directory);
-    assert.equal(store.isRemote, false);
     assert.equal(store.placeOf("a"), join(directory, "a"));
     await store.close();
   });

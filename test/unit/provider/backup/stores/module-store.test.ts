@@ -14,7 +14,6 @@ const inMemory = `
 const files = new Map();
 exports.openStore = async ({ place, broken = {} }) => ({
   place,
-  isRemote: true,
   placeOf: (name) => place + "/" + name,
   assertWritable: async () => {},
   write: async (name, content) => {
@@ -48,7 +47,6 @@ describe("openModuleStore", () => {
 
   it("wraps a custom store", async () => {
     const store = await open();
-    assert.equal(store.isRemote, true);
     assert.equal(store.placeOf("a"), "mine://a/a");
     await store.assertWritable();
     await store.write("b", contentOf(600_000), { size: 600_000 });
@@ -150,7 +148,7 @@ describe("openModuleStore", () => {
     [
       "an openStore that returns nothing",
       "exports.openStore = () => undefined;",
-      /has no place \(string\), no isRemote \(boolean\), no placeOf/,
+      /has no place \(string\), no placeOf/,
     ],
     [
       "a store without remove",
@@ -219,7 +217,6 @@ const silent = `
   const never = () => new Promise(() => undefined);
   exports.openStore = () => ({
     place: "memory://silence",
-    isRemote: true,
     placeOf: (name) => name,
     assertWritable: never,
     write: never,

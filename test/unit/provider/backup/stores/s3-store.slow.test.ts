@@ -64,7 +64,6 @@ describe("openS3Store", function () {
     const store = await s3.open(setting);
     assert.equal(store.place, `s3://${setting.bucket}`);
     assert.equal(store.placeOf("a"), `s3://${setting.bucket}/a`);
-    assert.equal(store.isRemote, true);
     await store.write("a", contentOf(1), {});
     assert.deepEqual(await s3.keysIn(setting), ["a"]);
     await assert.rejects(store.write("b/c", contentOf(1), {}), StoreError);

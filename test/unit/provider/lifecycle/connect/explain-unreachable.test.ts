@@ -5,9 +5,12 @@ import { stopMember } from "../../../../../simulator/cluster/etcd/membership";
 import { setService } from "../../../../../simulator/cluster/node/services";
 import { loseEtcd } from "../../../../../simulator/cluster/operations/etcd";
 import type { SimulatedCluster, SimulatedNode } from "../../../../../simulator/cluster/types";
-import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
+import { backupStoresPort, memoryFiles } from "../../../../../simulator/in-process/memory-files";
 import { startCluster } from "../../../simulator/in-process/start-cluster";
 import { sampleError } from "../../../../support/sample-error";
+import { backupDir, put } from "../../backup/stored-backups";
+import { buildRequest } from "../../../../support/request-builder";
+import type { StoreSetting } from "../../../../../provider/model/backup-settings";
 
 type Change = (sim: SimulatedCluster, node: SimulatedNode) => void;
 
@@ -35,10 +38,24 @@ interface Scenario {
   readonly members: readonly (keyof typeof changes)[];
   readonly minutesLater?: number;
   readonly talos?: Partial<TalosApi>;
+  readonly stores?: readonly StoreSetting[];
+  /** As the stack has stored it. */
+  readonly uid?: string;
   readonly code?: "CLUSTER_UNREACHABLE" | "ACCESS_REJECTED";
 }
 
-function explain({ members, minutesLater = 0, talos, code = "CLUSTER_UNREACHABLE" }: Scenario) {
+const talosAuthority = "a".repeat(64);
+const ours = { name: "demo", uid: "ours", talosAuthority };
+
+async function explain(scenario: Scenario) {
+  const {
+    members,
+    minutesLater = 0,
+    talos,
+    code = "CLUSTER_UNREACHABLE",
+    stores = [],
+    uid,
+  } = scenario;
   const { sim, ports, settle } = startCluster({
     controlPlanes: members.length,
     workers: 0,
@@ -47,15 +64,20 @@ function explain({ members, minutesLater = 0, talos, code = "CLUSTER_UNREACHABLE
   const nodes = [...sim.nodes.values()];
   for (const [index, node] of nodes.entries()) changes[members[index] ?? "running"](sim, node);
   const files = memoryFiles();
-  for (const name of ["demo-eu-9", "demo-7", "other-9"])
-    files.writeBytes(`/srv/backups/${name}-20261101T010101Z.snapshot`, Buffer.from("x"));
+  await put(files, "demo-7", { cluster: ours, takenAt: 7 });
+  await put(files, "demo-8", { cluster: ours, takenAt: 8, at: "/nas" });
+  const sameName = { ...ours, uid: "other", talosAuthority: "b".repeat(64) };
+  await put(files, "demo-9", { cluster: sameName, takenAt: 9 });
+  await put(files, "demo-10", { cluster: { ...ours, uid: "twin" }, takenAt: 10, at: "/shared" });
+  const { backupStorage } = buildRequest();
+  const request = { backupDirectory: backupDir, backupStorage: { ...backupStorage, stores } };
   const clock = { ...ports.clock, now: () => ports.clock.now() + minutesLater * 60_000 };
   const endpoints = nodes.map(({ address }) => address);
   return settle(
     explainUnreachable(
       sampleError(code),
-      { talos: { ...ports.talos, ...talos }, clock, files },
-      { directory: "/srv/backups", clusterName: "demo", endpoints },
+      { talos: { ...ports.talos, ...talos }, clock, backupStores: backupStoresPort(files) },
+      { request, identity: { uid, talosAuthority }, endpoints },
     ),
   );
 }
@@ -78,9 +100,33 @@ describe("explainUnreachable", () => {
     it(`names the cluster's newest backup if ${title}`, async () => {
       const error = await explain(scenario);
       assert.equal(error?.code, "ETCD_WITHOUT_LEADER");
-      assert.equal(error.values["backup"], "/srv/backups/demo-7-20261101T010101Z.snapshot");
+      assert.equal(error.values["backup"], "/srv/backups/demo-7.snapshot");
     });
   }
+
+  const folder = (directory: string): StoreSetting => ({ kind: "folder", directory });
+  const unreadable: StoreSetting = { kind: "module", module: "vault", options: {} };
+  const offers: readonly [string, Partial<Scenario>, string | undefined][] = [
+    ["the newer backup of a store", { stores: [folder("/nas")] }, "/nas/demo-8.snapshot"],
+    ["none if two clusters share their secrets", { stores: [folder("/shared")] }, undefined],
+    [
+      "that of the stack's cluster if two share their secrets",
+      { stores: [folder("/shared")], uid: "ours" },
+      "/srv/backups/demo-7.snapshot",
+    ],
+    ["none of another cluster", { uid: "other" }, undefined],
+  ];
+  for (const [title, scenario, backup] of offers)
+    it(`offers ${title}`, async () => {
+      const error = await explain({ members: ["lost"], ...scenario });
+      assert.equal(error?.code, "ETCD_WITHOUT_LEADER");
+      assert.equal(error.values["backup"], backup);
+    });
+
+  it("names a store that cannot be read", async () => {
+    const error = await explain({ members: ["lost"], stores: [unreadable] });
+    assert.match(error?.message ?? "", /vault cannot be read[^]*demo-7\.snapshot/);
+  });
 
   const notLost: Readonly<Record<string, Scenario>> = {
     "only the API server is down": { members: ["running", "running", "running"] },

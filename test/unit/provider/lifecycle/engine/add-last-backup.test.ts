@@ -1,31 +1,19 @@
 import assert from "node:assert/strict";
-import { manifestText } from "../../../../../provider/backup/manifest";
 import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { withLastBackup } from "../../../../../provider/lifecycle/engine/add-last-backup";
-import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
-import { buildManifest } from "../../../../support/manifest-builder";
 import { unreachable } from "../support/fake-dependencies";
 import { sampleError } from "../../../../support/sample-error";
+import { backupDir, disk, put } from "../../backup/stored-backups";
+import { buildRequest } from "../../../../support/request-builder";
 
 describe("withLastBackup", () => {
   const minute = 60_000;
   const taken = Date.parse("2026-11-23T10:00:00Z");
-  const query = { request: { backupDirectory: "/backups" }, clusterUid: "a-cluster" };
+  const query = { request: buildRequest({ backupDirectory: backupDir }), clusterUid: "a-cluster" };
   const explain = async (error: UpgradeError, uid: string | undefined, sinceMs: number) => {
-    const cluster = { ...buildManifest().cluster, uid: "a-cluster" };
-    const text = manifestText(buildManifest({ cluster, takenAt: taken }));
-    const files = {
-      ...memoryFiles(),
-      list: () =>
-        Promise.resolve([
-          { name: "demo.manifest.json", size: text.length, modified: taken },
-          { name: "demo.snapshot", size: 1, modified: taken },
-        ]),
-      readText: (path: string) =>
-        path === "/backups/demo.manifest.json" ? Promise.resolve(text) : assert.fail(path),
-    };
-    const clock = { now: () => taken + sinceMs, sleep: () => Promise.resolve() };
-    return withLastBackup(error, { ...query, clusterUid: uid }, { files, clock });
+    const ports = disk(taken + sinceMs);
+    await put(ports.files, "demo", { cluster: { name: "demo", uid: "a-cluster" }, takenAt: taken });
+    return withLastBackup(error, { ...query, clusterUid: uid }, ports);
   };
 
   it("mentions a backup taken shortly before the cluster became unreachable", async () => {
@@ -47,8 +35,8 @@ describe("withLastBackup", () => {
 
   it("leaves the error unchanged if the directory cannot be read", async () => {
     const error = unreachable();
-    const files = { ...memoryFiles(), list: () => Promise.reject(new Error("EACCES")) };
-    const clock = { now: () => taken, sleep: () => Promise.resolve() };
-    assert.equal(await withLastBackup(error, query, { files, clock }), error);
+    const ports = disk(taken);
+    Object.assign(ports.files, { list: () => Promise.reject(new Error("EACCES")) });
+    assert.equal(await withLastBackup(error, query, ports), error);
   });
 });

@@ -14,6 +14,7 @@ import { assertLike } from "../../../../support/assert-like";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { controlPlaneIn, disk, backupDir, put } from "../../backup/stored-backups";
+import { expectedFingerprint } from "../../../../../provider/backup/encryption/encrypt";
 
 const now = 10_000_000;
 const snapshot = buildSnapshot();
@@ -26,6 +27,8 @@ async function found(change: Partial<Request>): Promise<readonly string[]> {
     configured: controlPlaneIn(snapshot),
     cluster,
     takenAt: now - 1_000,
+    encryption: "age",
+    sealedTo: await expectedFingerprint(ports, { encryption: undefined }),
   });
   const before = new Map(ports.files.contents);
   const { backupStorage } = buildRequest();
@@ -35,9 +38,7 @@ async function found(change: Partial<Request>): Promise<readonly string[]> {
     ...change,
   });
   const planned = makePlan(snapshot, request);
-  const cipher = { assertRecipients: () => undefined };
-  const backupStores = { ...ports.backupStores, openCipher: () => Promise.resolve(cipher) };
-  const dependencies = { ...ports, backupStores } as unknown as Dependencies;
+  const dependencies = ports as unknown as Dependencies;
   const progress: Progress = {
     ...ports.reporter,
     overview: () => undefined,
@@ -51,13 +52,13 @@ async function found(change: Partial<Request>): Promise<readonly string[]> {
 describe("previewBackup", () => {
   it("names the backup that would be reused", async () => {
     assertLike(await found({}), [
-      "backup-unencrypted: … reuse … demo-7-young of 1970-01-01T02:46:39.000Z…",
+      "backup-planned: … reuse … demo-7-young of 1970-01-01T02:46:39.000Z…",
     ]);
   });
 
-  it("names the destinations of a new backup, and whether it is encrypted", async () => {
+  it("names the destinations of a new backup", async () => {
     const { backupStorage } = buildRequest();
-    assertLike(await found({ backupStorage }), [`backup-unencrypted: … ${backupDir}…`]);
+    assertLike(await found({ backupStorage }), [`backup-planned: … ${backupDir}…`]);
     const stores = [
       { kind: "folder", directory: "/mnt/nas" },
       { kind: "module", module: "./vault.js", options: {} },

@@ -95,8 +95,11 @@ describe("recordReport", () => {
       [backup("a1").path, true],
       [backup("a2").path, false],
     ]);
-    assert.deepEqual(await newestReport(directory, systemFiles, "a"), report);
-    assert.deepEqual(await newestReport(directory, systemFiles, "b"), ofOther.report);
+    assert.deepEqual(await newestReport({ directory, clusterUid: "a" }, systemFiles), report);
+    assert.deepEqual(
+      await newestReport({ directory, clusterUid: "b" }, systemFiles),
+      ofOther.report,
+    );
   });
 
   it("stores the error's code", async () => {
@@ -157,6 +160,9 @@ describe("recordReport", () => {
     ]);
     const other = await (await start("b", { unfinished })).end(backup("b1"));
     assert.equal(other.report.runs.length, 1);
-    assert.deepEqual(await newestReport(directory, systemFiles, oldClusterUid), report);
+    assert.deepEqual(
+      await newestReport({ directory, clusterUid: oldClusterUid }, systemFiles),
+      report,
+    );
   });
 });

@@ -21,6 +21,8 @@ import { memoryJournals, type MemoryJournals } from "./memory-journals";
 import { memoryLeases, type MemoryLeases } from "./memory-leases";
 import { talosconfigText } from "./talosconfig-text";
 import { eventLines } from "../../../../../provider/model/progress-event";
+import { userDirectoriesIn } from "../../../../support/user-directories";
+import { backupStoresPort } from "../../../../../simulator/in-process/memory-files";
 
 /** Fake dependencies for the lifecycle. The fields control what it sees and record what it does. */
 export interface FakeEnvironment {
@@ -68,6 +70,7 @@ export async function fakeEnvironment(): Promise<FakeEnvironment> {
     inputContext: () => ({
       environment: {},
       programDirectory: join(directory, "program"),
+      userDirectories: userDirectoriesIn(directory),
       temporaryDirectories: [],
     }),
     openProgress: () => ({
@@ -108,7 +111,7 @@ export async function fakeEnvironment(): Promise<FakeEnvironment> {
     newHolder: () => ({ who: "alice", host: "laptop", processId: 1, runId: "1" }),
     assertCanHoldBackups,
     restorations: unusedPort(),
-    backupStores: unusedPort(),
+    backupStores: backupStoresPort(systemFiles),
     external: unusedPort(),
     toolVersion: "0.0.0",
     leaseClock: undefined,

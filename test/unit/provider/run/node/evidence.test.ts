@@ -1,40 +1,33 @@
 import assert from "node:assert/strict";
-import { dirname } from "node:path";
-import { text } from "node:stream/consumers";
 import { retainBackups } from "../../../../../provider/backup/archive/retain-backups";
-import { storeEvidence } from "../../../../../provider/backup/archive/store-evidence";
-import { openCipher } from "../../../../../provider/backup/encryption/age";
-import type { BackupStores } from "../../../../../provider/backup/ports";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { PortError } from "../../../../../provider/ports";
 import { saveEvidence, withEvidence } from "../../../../../provider/run/node/evidence";
 import { backUpEtcd } from "../../../../../provider/run/steps/back-up";
 import { simulate } from "../../../../simulation/simulate";
+import { decryptInMemory } from "../../../../support/decrypt-in-memory";
 
 const node = "demo-control-plane-1";
 const remote = { kind: "folder", directory: "/remote" } as const;
 const hang = () => new Promise<never>(() => undefined);
 const deny = () => Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }));
 
-/** A run after its backup. The directory `/remote` counts as a remote store. */
+/** A run after its backup. */
 async function backedUp(stores: readonly (typeof remote)[] = []) {
-  const { start, settle, request, clock } = simulate({ sim: { workers: 0, workloads: [] } });
+  const { sim, start, settle, request, clock } = simulate({ sim: { workers: 0, workloads: [] } });
   const engine = start({}, { backupStorage: { ...request.backupStorage, stores } });
   const { ports } = engine;
-  const { open } = ports.backupStores;
-  Object.assign(ports.backupStores, {
-    openCipher,
-    open: async (setting) => ({ ...(await open(setting)), isRemote: setting === remote }),
-  } satisfies BackupStores);
   const run = await engine.begin();
   await settle(backUpEtcd.action(run, 0));
-  const saved = async (directory = request.backupDirectory): Promise<string[]> =>
+  const directory = stores[0]?.directory ?? request.backupDirectory;
+  const saved = async (): Promise<string[]> =>
     (await ports.files.list(directory))
       .filter(({ name }) => name.includes(".evidence."))
       .map(({ name }) => `${directory}/${name}`);
   const save = async (): Promise<string> => {
     await settle(saveEvidence(run, node));
-    return (await ports.files.readText((await saved())[0] ?? "/none")) ?? "";
+    const [path] = await saved();
+    return path === undefined ? "" : (await decryptInMemory(sim, ports.files, path)).toString();
   };
   return { engine, ports, run, settle, clock, saved, save };
 }
@@ -95,10 +88,9 @@ describe("saveEvidence", () => {
     });
 
   for (const stores of [[], [remote]])
-    it(`keeps clear text on this machine for as long as its backup: ${stores.length} remote stores`, async () => {
+    it(`keeps them for as long as their backup, with ${stores.length} stores`, async () => {
       const { ports, run, settle, save, saved } = await backedUp(stores);
       await save();
-      assert.deepEqual(await saved(remote.directory), []);
       await settle(ports.clock.sleep(7 * 3_600_000));
       await settle(backUpEtcd.action(run, 0));
       for (const newest of [2, 1]) {
@@ -114,20 +106,11 @@ describe("saveEvidence", () => {
       }
     });
 
-  it("uploads encrypted logs, and leaves no copy", async () => {
-    const { ports, run, saved } = await backedUp();
-    const age = await import("age-encryption");
-    const identities = await age.generateX25519Identity();
-    const recipients = [await age.identityToRecipient(identities)];
-    const logs = "hunter2 ".repeat(40_000);
-    const [path = ""] = await storeEvidence(ports, {
-      name: "a.evidence.txt",
-      text: logs,
-      directory: run.request.backupDirectory,
-      storage: { stores: [remote], encryption: { recipients, passphrasePath: undefined } },
-    });
-    assert.deepEqual([dirname(path), await saved()], [remote.directory, []]);
-    const by = { identities, passphrase: undefined };
-    assert.equal(await text((await openCipher()).decrypt(ports.files.stream(path), by)), logs);
+  it("saves nothing without a key", async () => {
+    const { ports, save, saved } = await backedUp();
+    ports.talos.machineConfiguration = deny;
+    await save();
+    assert.deepEqual(await saved(), []);
+    assert.equal(ports.reporter.lines.at(-1)?.kind, "warn");
   });
 });

@@ -9,6 +9,7 @@ import { assertLike } from "../../../../support/assert-like";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { perform } from "./perform";
 import { allowing } from "../../../../support/request-builder";
+import { decryptInMemory } from "../../../../support/decrypt-in-memory";
 
 const localOnly: BackupStorage = {
   stores: [],
@@ -29,7 +30,8 @@ describe("step back-up-etcd", () => {
     await perform(simulation, run, backUpEtcd);
     const { backup } = run.progress;
     assert.ok(backup !== undefined);
-    assert.equal(engine.ports.files.contents.get(backup.path)?.length, backup.size);
+    const snapshot = await decryptInMemory(simulation.sim, engine.ports.files, backup.path);
+    assert.equal(snapshot.length, backup.size);
     assert.equal(backup.etcdRevision, simulation.sim.etcd.revision);
   });
 
@@ -46,7 +48,7 @@ describe("step back-up-etcd", () => {
     const run = await engine.begin();
     await perform(simulation, run, backUpEtcd);
     const { backup, notes } = run.progress;
-    assert.match(backup?.path ?? "", /\.bad$/);
+    assert.match(backup?.path ?? "", /\.bad\.age$/);
     assert.match(backup?.problem ?? "", /checksum/);
     assert.equal(engine.ports.files.contents.get(backup?.path ?? "")?.length, backup?.size);
     assert.equal(notes.length, 1);

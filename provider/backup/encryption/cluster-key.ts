@@ -1,0 +1,50 @@
+import { hkdfSync } from "node:crypto";
+import { fieldsOf, textIn } from "../../model/fields";
+import { fromYaml, maxResponseLength, yamlDocuments } from "../../model/parse-yaml";
+import type { BackupPorts } from "../../ports";
+import { withinDeadline } from "../../ports/waiting";
+
+// The cluster's key is derived from the private key of etcd's CA. A restored etcd needs nodes with that CA, so whoever
+// can restore a backup can also decrypt it. `talosctl rotate-ca` replaces the other authorities, but not this one.
+//
+// The derivation is a storage format: a change would make every existing backup unreadable.
+
+/** The cluster's key in a control-plane machine configuration or a secrets.yaml. Undefined for any other text. */
+export function clusterKeyIn(text: string): Uint8Array | undefined {
+  const pem = Buffer.from(etcdKeyIn(text) ?? "", "base64").toString("latin1");
+  // Tools that pass the secrets on may wrap the PEM differently, so only its content counts.
+  const body = /-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----([^-]+)-----END /.exec(pem)?.[1];
+  const der = Buffer.from(body ?? "", "base64");
+  if (der.length === 0) return undefined;
+  return new Uint8Array(hkdfSync("sha256", der, "", "pulumi-talos-upgrade/backup/v1", 32));
+}
+
+function etcdKeyIn(text: string): string | undefined {
+  const read = fromYaml(text, maxResponseLength, (yaml) =>
+    yamlDocuments(yaml).map((document): unknown => document.toJS()),
+  );
+  return read.kind === "value" ? read.value.map(etcdKeyOf).find(Boolean) : undefined;
+}
+
+function etcdKeyOf(document: unknown): string | undefined {
+  const { cluster, certs, spec } = fieldsOf(document);
+  // `talosctl get machineconfig -o yaml` prints the configuration as the spec of a resource.
+  if (spec !== undefined) return typeof spec === "string" ? etcdKeyIn(spec) : etcdKeyOf(spec);
+  const authority = fieldsOf(fieldsOf(cluster)["etcd"])["ca"] ?? fieldsOf(certs)["etcd"];
+  return textIn(fieldsOf(authority)["key"]);
+}
+
+const readMs = 20_000;
+
+/** The cluster's key from the first of these control-plane nodes that provides it. Needs no etcd. Never rejects. */
+export function readClusterKey(
+  { talos, clock }: Pick<BackupPorts, "talos" | "clock">,
+  addresses: readonly string[],
+): Promise<Uint8Array | undefined> {
+  const reads = addresses.map(async (address) => {
+    const key = clusterKeyIn(await talos.machineConfiguration(address));
+    if (key === undefined) throw new Error(`${address} has no key of etcd's CA`);
+    return key;
+  });
+  return withinDeadline(clock, readMs, Promise.any(reads)).catch(() => undefined);
+}
