@@ -1,5 +1,4 @@
 import * as pulumi from "@pulumi/pulumi";
-import semver from "semver";
 import {
   type FallbackState,
   type Gate,
@@ -28,8 +27,7 @@ export interface ClusterUpgradeArgs extends TalosClusterVersionArgs {
 
 /**
  * Upgrades one cluster to the requested versions. Credentials come from the arguments, or from the stack that
- * provisioned the cluster. Warns while that stack declares older versions than the cluster runs, because its next
- * update could downgrade the cluster.
+ * provisioned the cluster. The preview of an upgrade warns if that stack declares older versions.
  */
 export class ClusterUpgrade extends pulumi.ComponentResource {
   /**
@@ -72,7 +70,10 @@ export class ClusterUpgrade extends pulumi.ComponentResource {
         ? undefined
         : new pulumi.StackReference(`${name}-cluster`, { name: clusterStack }, { parent: this });
     const provisioned = reference && readClusterStack(reference, clusterStackOutputs ?? {});
-    const access = provisioned === undefined ? {} : accessFrom(provisioned, request);
+    const access =
+      provisioned === undefined
+        ? {}
+        : { ...accessFrom(provisioned, request), __clusterStack: provisioned.declared };
     this.cluster = new TalosClusterVersion(name, { ...request, ...access }, { parent: this });
     this.talosVersion = this.cluster.talosVersion;
     this.kubernetesVersion = this.cluster.kubernetesVersion;
@@ -85,7 +86,6 @@ export class ClusterUpgrade extends pulumi.ComponentResource {
     this.versionHistory = this.cluster.versionHistory;
     this.talosctl = this.cluster.talosctl;
     this.clusterUid = this.cluster.clusterUid;
-    if (provisioned !== undefined) warnOfOlderDeclarations(this, provisioned.declared);
     // Not registered as outputs: after an upgrade they would differ from a saved plan (`pulumi up --plan`).
     this.registerOutputs({});
   }
@@ -210,57 +210,4 @@ function readText(stack: pulumi.StackReference, path: string): pulumi.Output<str
     const value = outputAt(values, path);
     return typeof value === "string" ? value : undefined;
   });
-}
-
-interface LiveVersions {
-  readonly talosVersion: string;
-  readonly kubernetesVersion: string;
-}
-
-interface UpgradedCluster extends pulumi.Resource {
-  readonly talosVersion: pulumi.Output<string>;
-  readonly kubernetesVersion: pulumi.Output<string>;
-  /** Unlike the versions, this is not also an argument. */
-  readonly lastUpgrade: pulumi.Output<unknown>;
-}
-
-/** Warns in the cluster's row, in previews and updates, while declared versions are older than live ones. */
-function warnOfOlderDeclarations(
-  cluster: UpgradedCluster,
-  declared: pulumi.Output<DeclaredVersions>,
-): void {
-  // In the preview of an upgrade, the versions have their requested values. `lastUpgrade` is unknown then, which
-  // suppresses the warning.
-  const live = pulumi.all([cluster.talosVersion, cluster.kubernetesVersion, cluster.lastUpgrade]);
-  pulumi.all([declared, live]).apply(([versions, [talosVersion, kubernetesVersion]]) => {
-    for (const line of describeOlderDeclarations(versions, { talosVersion, kubernetesVersion })) {
-      void pulumi.log.warn(line, cluster);
-    }
-  });
-}
-
-/** One warning for each declared version that is older than the live one. Versions may have a `v` prefix. */
-export function describeOlderDeclarations(
-  declared: DeclaredVersions,
-  live: LiveVersions,
-): readonly string[] {
-  return [
-    describeOlder("Talos", declared.talosVersion, live.talosVersion),
-    describeOlder("Kubernetes", declared.kubernetesVersion, live.kubernetesVersion),
-  ]
-    .filter((part) => part !== undefined)
-    .map(
-      (part) =>
-        `The stack ${declared.stack} still declares ${part}. Its next update could downgrade the cluster: update its versions first.`,
-    );
-}
-
-function describeOlder(
-  product: string,
-  declared: string | undefined,
-  live: string,
-): string | undefined {
-  const [older, newer] = [semver.parse(declared ?? null), semver.parse(live)];
-  if (older === null || newer === null || semver.gte(older, newer)) return undefined;
-  return `${product} ${older.version}, older than the cluster's ${newer.version}`;
 }

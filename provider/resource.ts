@@ -663,7 +663,9 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
   constructor(name: string, args: TalosClusterVersionArgs, opts?: pulumi.CustomResourceOptions) {
     assertEngine();
     const use = settingsUse(args);
-    const { clientConfiguration, endpoints, ...request } = args;
+    // ClusterUpgrade adds what its `clusterStack` declares.
+    const given: TalosClusterVersionArgs & { readonly __clusterStack?: unknown } = args;
+    const { clientConfiguration, endpoints, __clusterStack: clusterStack, ...request } = given;
     const generated =
       clientConfiguration && request.talosconfig === undefined
         ? talosconfigOf(name, clientConfiguration, endpoints ?? [])
@@ -696,6 +698,7 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
           organization: readOrganization(),
           namespace: use.namespaces.find((each) => each !== pulumi.getProject()),
           owner: configurationOwner(clientConfiguration !== undefined),
+          clusterStack,
         },
       },
       pulumi.mergeOptions(

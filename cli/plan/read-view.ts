@@ -5,7 +5,8 @@ import {
   previewUpgrade,
   scopedRequest,
 } from "../../provider/lifecycle/engine/preview";
-import { backupFindings, configurationFindings } from "../../provider/lifecycle/engine/precautions";
+import { configurationFindings } from "../../provider/lifecycle/engine/configuration-findings";
+import { backupFindings } from "../../provider/lifecycle/engine/precautions";
 import { gateError } from "../../provider/lifecycle/engine/read-gate";
 import { gateClosed, type VersionHistory } from "../../provider/model/gate";
 import type { Finding } from "../../provider/model/plan";

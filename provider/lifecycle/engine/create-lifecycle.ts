@@ -84,7 +84,12 @@ import { notifyExpiry } from "./notify-expiry";
 import { forgetRefusals, notifyProblems } from "./notify-refusal";
 import { asRefusal, releaseDespiteBlockers } from "./release-first";
 import { countingRows, logFindings, type Occasion, previewRows } from "./log-findings";
-import { configurationFindings, previewBackup } from "./precautions";
+import {
+  type ClusterStack,
+  configurationFindings,
+  readClusterStack,
+} from "./configuration-findings";
+import { previewBackup } from "./precautions";
 import { isRollback } from "../../state/repair";
 
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
@@ -124,13 +129,14 @@ export function createLifecycle(shared: Dependencies): Lifecycle {
   };
   return {
     check: providerCall((given, olds, { __run: run, __secretSettings: _notStored, ...news }) => {
-      const { isPreview, organization, owner } = fieldsOf(run);
+      const { isPreview, organization, owner, clusterStack } = fieldsOf(run);
       const call = {
         olds,
         isPreview: isPreview === true,
         isUpdate: isPreview === false,
         organization: textIn(organization),
         owner: textIn(owner),
+        clusterStack: readClusterStack(clusterStack),
       };
       checked.set(news["__urn"], call);
       return check(olds, news, contextOf(news, given));
@@ -174,6 +180,7 @@ interface Checked {
   readonly organization: string | undefined;
   /** The program's `ConfigurationOwner`. */
   readonly owner: string | undefined;
+  readonly clusterStack: ClusterStack | undefined;
   /** The gate because of which blockers were let through. It holds for this update, even if it opens meanwhile. */
   closedGate?: Gate | undefined;
   /** The error with which the update must fail. A failure of `check` would store nothing for later stacks. */
@@ -316,7 +323,7 @@ async function checkRequest(
     const shown = [
       ...withoutRepeatedAdvice(findings, problems, isRetrying),
       ...allowFindings({ ...preview, request, storedUid }),
-      ...(problems.length > 0 ? [] : configurationFindings(preview.planned, checked?.owner)),
+      ...(problems.length > 0 ? [] : configurationFindings(preview.planned, checked)),
       ...backup,
     ];
     const maxRows = previewRows(preview.planned.plan) - progress.rows() - excessRows(problems);

@@ -9,25 +9,6 @@ import type { Dependencies, Progress } from "../connect/dependencies";
 import { type Occasion, showsNotes } from "./log-findings";
 import type { Preview } from "./preview";
 
-/**
- * Machine configurations name the Kubernetes images, and Talos accepts older ones (siderolabs/talos#11754). `owner`
- * says whether the stack's program generates them, and whether it follows the running versions.
- */
-export function configurationFindings(planned: Planned, owner?: string): readonly Finding[] {
-  const version = planned.plan.hops.findLast(({ kind }) => kind === "kubernetes")?.to;
-  if (planned.kind === "refused" || version === undefined || owner === "follows") return [];
-  const code = "stored-configurations";
-  const page = "see docs/machine-configuration.md in the package.";
-  // A Pulumi program that provisions a cluster usually passes one version to all of its resources.
-  if (owner === "same-program") {
-    const message = `If this program generates machine configurations for Kubernetes ${version}, ConfigurationApply upgrades every node at once, before the backup. With an older version, its next apply reverts this upgrade.`;
-    const remedy = `Generate them with runningVersions(): ${page}`;
-    return [{ code, severity: "warning", message, remedy }];
-  }
-  const message = `Applying older machine configurations from Git or Terraform reverts Kubernetes ${version}.`;
-  return [{ code, severity: "note", message, remedy: `Update them after the upgrade: ${page}` }];
-}
-
 /** Where the run's backup will be stored, or that it would reuse `recent`. */
 export function backupFindings(
   { backupDirectory: directory, backupStorage: storage }: Request,

@@ -63,12 +63,15 @@ describe("engine: a cluster that another stack provisions", function () {
     assert.match(output, /The stack .*provisioning has no output "x" with a talosconfig/);
   });
 
-  it("does not treat a requested version as already running", async () => {
+  it("warns in the preview of an upgrade that the stack declares older versions", async () => {
     const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1", clusterStack };
     fixture.configure(request);
     const { output } = await fixture.succeeds("preview");
     assert.match(output, /1 to update/);
-    assert.doesNotMatch(output, /still declares/);
+    assert.match(
+      output,
+      /warning: .*provisioning declares Talos 1\.12\.0 and Kubernetes 1\.34\.1.*runningVersions/,
+    );
   });
 
   it("upgrades, and writes the versions into the profile that both stacks share", async () => {
@@ -81,19 +84,9 @@ describe("engine: a cluster that another stack provisions", function () {
     );
   });
 
-  it("warns while that stack still declares older versions than live", async () => {
+  it("does not warn of that once the upgrade is done", async () => {
     const { output } = await fixture.succeeds("preview --expect-no-changes");
-    assert.match(output, /warning: The stack .*provisioning still declares Talos 1\.12\.0, older/);
-    assert.match(
-      output,
-      /warning: The stack .*provisioning still declares Kubernetes 1\.34\.1, older/,
-    );
-  });
-
-  it("stops warning once that stack declares the new versions", async () => {
-    succeed(await provisioning.run("provisioning", "up", "--yes", "--skip-preview"));
-    const { output } = await fixture.succeeds("preview --expect-no-changes");
-    assert.doesNotMatch(output, /still declares/);
+    assert.doesNotMatch(output, /stored-configurations/);
   });
 
   it("uses the kubeconfig from Talos once the cluster rejects that stack's, and says so", async () => {

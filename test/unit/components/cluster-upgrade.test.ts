@@ -6,7 +6,6 @@ import { isSecret, type Output } from "@pulumi/pulumi";
 import {
   ClusterUpgrade,
   type ClusterUpgradeArgs,
-  describeOlderDeclarations,
   readClusterStack,
 } from "../../../components/cluster-upgrade";
 import { projectRoot } from "../../../scripts/project-root";
@@ -114,23 +113,4 @@ describe("readClusterStack", () => {
     const stack = new pulumi.StackReference("stack", { name: "org/p/s" });
     assert.equal(await valueOf(readClusterStack(stack, {}).kubeconfig()), undefined);
   });
-});
-
-describe("describeOlderDeclarations", () => {
-  const running = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
-  const ofTalos = /^The stack org\/p\/s still declares Talos 1\.12\.0, older than .* 1\.13\.0/;
-  const ofKubernetes = /Kubernetes 1\.34\.1, older than .* 1\.35\.1/;
-  const table: [string | undefined, string | undefined, RegExp[]][] = [
-    ["v1.12.0", "1.34.1", [ofTalos, ofKubernetes]],
-    ["1.13.0", "v1.36.0", []],
-    [undefined, "latest", []],
-  ];
-  for (const [talosVersion, kubernetesVersion, wanted] of table) {
-    it(`returns ${String(wanted.length)} warnings for ${String(talosVersion)} and ${String(kubernetesVersion)}`, () => {
-      const declared = { stack: "org/p/s", talosVersion, kubernetesVersion };
-      const lines = describeOlderDeclarations(declared, running);
-      assert.equal(lines.length, wanted.length);
-      for (const [index, line] of lines.entries()) assert.match(line, wanted[index] ?? /$^/);
-    });
-  }
 });

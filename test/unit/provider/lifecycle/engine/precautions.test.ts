@@ -4,10 +4,7 @@ import type {
   Dependencies,
   Progress,
 } from "../../../../../provider/lifecycle/connect/dependencies";
-import {
-  configurationFindings,
-  previewBackup,
-} from "../../../../../provider/lifecycle/engine/precautions";
+import { previewBackup } from "../../../../../provider/lifecycle/engine/precautions";
 import type { Request } from "../../../../../provider/model/request";
 import { makePlan } from "../../../../../provider/plan/make-plan";
 import { assertLike } from "../../../../support/assert-like";
@@ -81,23 +78,4 @@ describe("previewBackup", () => {
       code: "BACKUP_NOT_SEALED",
     });
   });
-});
-
-describe("configurationFindings", () => {
-  const { kubernetes } = factsOfCluster(backupSubjectOf(snapshot)).versions;
-  const newer = kubernetes.replace(/\d+$/, (patch) => String(Number(patch) + 1));
-  const cases = [
-    [newer, undefined, ["note"]],
-    [newer, "same-program", ["warning"]],
-    [newer, "follows", []],
-    [kubernetes, undefined, []],
-  ] as const;
-  for (const [kubernetesVersion, owner, expected] of cases)
-    it(`finds [${expected.join()}] for Kubernetes ${kubernetesVersion} and the owner ${owner ?? "unknown"}`, () => {
-      const planned = makePlan(snapshot, buildRequest({ kubernetesVersion }));
-      assert.deepEqual(
-        configurationFindings(planned, owner).map(({ severity }) => severity),
-        expected,
-      );
-    });
 });
