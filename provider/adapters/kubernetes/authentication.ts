@@ -11,11 +11,17 @@ import { codeOf, FileError } from "../../ports/file-error";
 import { fileLimits, readUpTo } from "../../ports/file-limits";
 import { tunnelAgent } from "../system/proxies";
 import { KubeconfigError, type KubeconfigAccess, type PlainCredentials } from "./kubeconfig";
+import { type PluginCredential, runCredentialPlugin } from "./credential-plugin";
+import { systemClock } from "../system/clock";
+import { fieldsOf } from "../../model/fields";
+import { timeOfDay } from "../../ports";
 
 /** The credentials of a request. Secret. */
 export interface Authentication {
   readonly agent: HttpAgent;
   readonly headers: Readonly<Record<string, string>>;
+  /** Present if they are from a plugin. Call it when the server has rejected them, so that the plugin runs again. */
+  readonly discard?: () => void;
 }
 
 /** Called for every request, because credentials can expire. `kept` connections are reused, `single` ones are not. */
@@ -125,7 +131,7 @@ function singleFlight<T>(fetch: () => Promise<T>): () => Promise<T> {
 }
 
 /**
- * Uses one client for all requests, because it caches a plugin's credential until it expires. Rejects with
+ * Reuses a plugin's credential until it expires or is discarded, and reads files again for every request. Rejects with
  * KubeconfigError. Does not contact the cluster.
  */
 function fetchedAuthentication(
@@ -134,10 +140,26 @@ function fetchedAuthentication(
   timeoutMs: number,
 ): () => Promise<Authentication> {
   let loaded: Promise<LoadedKubeconfig> | undefined;
+  let credential: PluginCredential | undefined;
+  const fetch = async ({
+    config,
+    user,
+    proxyUrl = proxy,
+  }: LoadedKubeconfig): Promise<Authentication> => {
+    if (!user?.exec) return fetchAuthentication(config, proxyUrl);
+    if (credential === undefined || credential.expiresAt <= timeOfDay(systemClock))
+      credential = await runCredentialPlugin(fieldsOf(user.exec), config.getCurrentCluster());
+    const used = credential;
+    config.users = [{ ...user, ...used, exec: undefined }];
+    const discard = (): void => {
+      if (credential === used) credential = undefined;
+    };
+    return { ...(await fetchAuthentication(config, proxyUrl)), discard };
+  };
   return async () => {
-    const { config, proxyUrl = proxy } = await (loaded ??= loadKubeconfig(kubeconfig));
+    const current = await (loaded ??= loadKubeconfig(kubeconfig));
     try {
-      const fetched = await withTimeout(timeoutMs, fetchAuthentication(config, proxyUrl));
+      const fetched = await withTimeout(timeoutMs, fetch(current));
       if (tokenFile === undefined) return fetched;
       // The client ignores tokenFile, which takes precedence over an inline token (Kubernetes: client-go
       // tools/clientcmd/api/types.go).
@@ -146,7 +168,7 @@ function fetchedAuthentication(
       return { ...fetched, headers: { ...fetched.headers, Authorization: `Bearer ${token}` } };
     } catch (error) {
       if (error instanceof KubeconfigError) throw error;
-      const reason = explainAuthFailure(config.getCurrentUser(), error);
+      const reason = explainAuthFailure(current.user, error);
       throw new KubeconfigError(reason, { cause: error });
     }
   };
@@ -154,6 +176,7 @@ function fetchedAuthentication(
 
 interface LoadedKubeconfig {
   readonly config: KubeConfig;
+  readonly user: User | null;
   /** The `proxy-url` of an HTTPS server. It is removed from `config`, so that the client does not use its own agent. */
   readonly proxyUrl?: string | undefined;
 }
@@ -172,9 +195,10 @@ async function loadKubeconfig(kubeconfig: string): Promise<LoadedKubeconfig> {
     throw new KubeconfigError(reason, { cause: error });
   }
   const { server = "", proxyUrl = "" } = config.getCurrentCluster() ?? {};
-  if (server.startsWith("http:") || !proxyUrl) return { config };
+  const user = config.getCurrentUser();
+  if (server.startsWith("http:") || !proxyUrl) return { config, user };
   config.clusters = config.clusters.map((cluster) => ({ ...cluster, proxyUrl: "" }));
-  return { config, proxyUrl };
+  return { config, user, proxyUrl };
 }
 
 async function fetchAuthentication(
@@ -215,7 +239,7 @@ function explainAuthFailure(user: User | null, error: unknown): string {
     : reasonOf(error);
 }
 
-/** The client uses a failed plugin's stderr as the error message. */
+/** The message of a failed plugin is its stderr. */
 function pluginProblem(command: string, error: unknown): string {
   const name = `its credential plugin ${executableOf([command])}`;
   // Node's spawn error quotes the full command.

@@ -1,6 +1,6 @@
 import { proxyForUrl } from "../system/proxies";
 import { renewable, type RequestLimiter, unlimited } from "../../ports/requests";
-import { authentication } from "./authentication";
+import { type Authentication, authentication } from "./authentication";
 import { exchange, HttpFailure, type HttpRequest } from "./http-exchange";
 import { parseKubeconfig } from "./kubeconfig";
 
@@ -79,14 +79,18 @@ export function kubernetesClient(
   });
   const send = ({ path, connection, ...request }: OutgoingRequest): Promise<string> =>
     onServer(({ server, authenticate }) =>
-      limiter(async () =>
-        exchange({
-          timeoutMs,
-          ...request,
-          url: server + path,
-          authentication: await authenticate(connection),
-        }),
-      ),
+      limiter(async () => {
+        const attempt = (used: Authentication): Promise<string> =>
+          exchange({ timeoutMs, ...request, url: server + path, authentication: used });
+        const first = await authenticate(connection);
+        try {
+          return await attempt(first);
+        } catch (error) {
+          if (first.discard === undefined || !isRefused(error)) throw error;
+          first.discard();
+          return attempt(await authenticate(connection));
+        }
+      }),
     );
   const read = (path: string, accept: string, limits?: ReadLimits): Promise<string> =>
     send({ method: "GET", path, headers: { accept }, body: "", connection: "kept", ...limits });

@@ -73,20 +73,40 @@ describe("authentication", () => {
     });
   }
 
-  it("runs a credential plugin once while its credential is valid", async () => {
-    const directory = tempDirectory();
-    const log = join(directory, "log");
-    const authenticate = authenticationByPlugin(`
+  for (const [expirationTimestamp, runs] of [
+    ["2999-01-01T00:00:00Z", 1],
+    [undefined, 1],
+    ["2001-01-01T00:00:00Z", 2],
+  ] as const)
+    it(`runs a credential plugin ${runs} times for a credential that expires ${expirationTimestamp ?? "never"}`, async () => {
+      const log = join(tempDirectory(), "log");
+      const status = JSON.stringify({ token: "t-1", expirationTimestamp });
+      const authenticate = authenticationByPlugin(`
         require("node:fs").appendFileSync(${JSON.stringify(log)}, "run\\n");
-        const status = { token: "t-1", expirationTimestamp: "2999-01-01T00:00:00Z" };
-        console.log(JSON.stringify({ kind: "ExecCredential", status }));
+        console.log(JSON.stringify({ kind: "ExecCredential", status: ${status} }));
       `);
-    const atOnce = await Promise.all([authenticate("kept"), authenticate("single")]);
-    for (const { headers } of [...atOnce, await authenticate("kept")]) {
-      assert.deepEqual(Object.values(headers), ["Bearer t-1"]);
-    }
-    assert.equal(await readFile(log, "utf8"), "run\n");
-  });
+      const atOnce = await Promise.all([authenticate("kept"), authenticate("single")]);
+      for (const { headers } of [...atOnce, await authenticate("kept")]) {
+        assert.deepEqual(Object.values(headers), ["Bearer t-1"]);
+      }
+      assert.equal(await readFile(log, "utf8"), "run\n".repeat(runs));
+    });
+
+  for (const provideClusterInfo of [false, true])
+    it(`gives a plugin KUBERNETES_EXEC_INFO, with provideClusterInfo ${provideClusterInfo}`, async () => {
+      const program =
+        "console.log(JSON.stringify({ status: { token: btoa(process.env.KUBERNETES_EXEC_INFO) } }))";
+      const { exec } = pluginOf(program);
+      const { headers } = await authenticationOf({ exec: { ...exec, provideClusterInfo } })("kept");
+      assert.deepEqual(JSON.parse(atob(Object.values(headers).join().replace("Bearer ", ""))), {
+        apiVersion: "client.authentication.k8s.io/v1",
+        kind: "ExecCredential",
+        spec: {
+          interactive: false,
+          ...(provideClusterInfo && { cluster: { server: "https://c" } }),
+        },
+      });
+    });
 
   it("runs a credential plugin again after it has failed", async () => {
     const directory = tempDirectory();
@@ -154,7 +174,7 @@ function authenticationByPlugin(
   return authenticationOf(pluginOf(program), timeoutMs);
 }
 
-function pluginOf(program: string): object {
+function pluginOf(program: string): { readonly exec: object } {
   const apiVersion = "client.authentication.k8s.io/v1";
   return { exec: { apiVersion, command: process.execPath, args: ["-e", program] } };
 }

@@ -13,6 +13,10 @@ import {
   startLoopbackSocks,
 } from "../../../../support/loopback-proxy";
 import { type ApiResponse, type FakeApiServer, startApiServer } from "./fake-api-server";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
+import { tempDirectory } from "../../../../support/temp-directory";
 
 const path = "/api/v1/namespaces/kube-system";
 
@@ -257,5 +261,28 @@ describe("listAll", () => {
   it("handles a page with more items than a call accepts as arguments", async () => {
     const get = () => Promise.resolve({ items: Array.from({ length: 200_000 }, () => 1) });
     assert.equal((await listAll({ get }, "/api/v1/pods")).length, 200_000);
+  });
+});
+
+describe("a credential plugin without an expiry", () => {
+  it("runs again only when the server rejects its certificate, and the request is repeated", async () => {
+    const statuses = [200, 200, 401, 200, 200];
+    const server = await startApiServer(() => ({ status: statuses.shift() ?? 500, body: {} }));
+    try {
+      const config = parse(server.kubeconfig) as { users: [{ user: Record<string, unknown> }] };
+      const [entry] = config.users;
+      const [clientCertificateData, clientKeyData] = ["certificate", "key"].map((name) =>
+        atob(String(entry.user[`client-${name}-data`])),
+      );
+      const log = join(tempDirectory(), "log");
+      const output = JSON.stringify({ status: { clientCertificateData, clientKeyData } });
+      const args = ["-c", 'echo run >> "$0"; printf %s "$1"', log, output];
+      entry.user = { exec: { command: "sh", args } };
+      const client = kubernetesClient(stringify(config), {});
+      for (let request = 0; request < 4; request += 1) await client.get("/version");
+      assert.deepEqual([readFileSync(log, "utf8"), statuses], ["run\nrun\n", []]);
+    } finally {
+      server.stop();
+    }
   });
 });

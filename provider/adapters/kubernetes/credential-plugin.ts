@@ -1,0 +1,53 @@
+// Runs the `exec` plugin of a kubeconfig as kubectl does (Kubernetes: client-go plugin/pkg/client/auth/exec/exec.go).
+// @kubernetes/client-node would run one without an expiry for every request, and sets no KUBERNETES_EXEC_INFO.
+import { execFile } from "node:child_process";
+import type { Cluster, User } from "@kubernetes/client-node";
+import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
+
+/** What a plugin has returned. Secret. */
+export interface PluginCredential extends Pick<User, "token" | "certData" | "keyData"> {
+  /** Milliseconds since 1970. Infinite if the plugin states none: the credential then holds until it is rejected. */
+  readonly expiresAt: number;
+}
+
+/** Rejects with the plugin's stderr, with the error of its start, or with a SyntaxError for its output. */
+export async function runCredentialPlugin(
+  exec: Fields,
+  cluster: Cluster | null,
+): Promise<PluginCredential> {
+  const own = listOf(exec["env"]).map(({ name, value }) => [String(name), String(value)] as const);
+  const env = {
+    ...process.env,
+    ...Object.fromEntries(own),
+    KUBERNETES_EXEC_INFO: JSON.stringify(execInfo(exec, cluster)),
+  };
+  const args = Array.isArray(exec["args"]) ? exec["args"].map(String) : [];
+  const stdout = await new Promise<string>((resolve, reject) => {
+    execFile(textIn(exec["command"]) ?? "", args, { env }, (error, output, stderr) => {
+      if (error === null) resolve(output);
+      // Node's message for an exit code quotes the arguments.
+      else reject("syscall" in error ? error : new Error(stderr));
+    }).stdin?.end();
+  });
+  const status = fieldsOf(fieldsOf(JSON.parse(stdout))["status"]);
+  const [token, certificate, key] = ["token", "clientCertificateData", "clientKeyData"].map(
+    (name) => textIn(status[name]),
+  );
+  if (!token && !certificate) throw new Error("it returned neither a token nor a certificate");
+  return {
+    ...(token && { token }),
+    ...(certificate && key && { certData: btoa(certificate), keyData: btoa(key) }),
+    expiresAt: Date.parse(textIn(status["expirationTimestamp"]) ?? "") || Infinity,
+  };
+}
+
+function execInfo({ apiVersion, provideClusterInfo }: Fields, cluster: Cluster | null): object {
+  const info = cluster && {
+    server: cluster.server,
+    "tls-server-name": cluster.tlsServerName,
+    "insecure-skip-tls-verify": cluster.skipTLSVerify || undefined,
+    "certificate-authority-data": cluster.caData,
+  };
+  const spec = { interactive: false, ...(provideClusterInfo === true && { cluster: info }) };
+  return { apiVersion, kind: "ExecCredential", spec };
+}
