@@ -2,13 +2,14 @@ import { type Fields, fieldsOf, listOf, parseJson } from "../../model/fields";
 import type { StackExport, StackUpdate, StackUpdates } from "../../ports/stacks";
 import { runChild } from "./run-child";
 
-const deadlineMs = 60_000;
 const maxReasonLength = 300;
 
 interface ExportOptions {
   readonly directory: string;
   /** The whole environment, since it selects the backend and its credentials. */
   readonly variables: Readonly<Record<string, string>>;
+  /** For each call of pulumi. Default: a minute. */
+  readonly deadlineMs?: number;
 }
 
 /**
@@ -20,9 +21,10 @@ export function exportStack(stack: string, options: ExportOptions): Promise<Stac
   return runStackCommand(["export"], stack, options);
 }
 
-const pageSize = 200;
+/** A bucket backend reads one object for each update, one after another (pulumi v3.259.0 pkg/backend/diy/state.go, getHistory). */
+const pageSize = 50;
 /** More than a year of hourly updates. */
-const maxPages = 50;
+const maxPages = 200;
 
 /** Runs `pulumi stack history`, page by page. Refreshes, and running or targeted updates, are left out. */
 export async function readUpdates(
@@ -60,9 +62,9 @@ function parseUpdate({ kind, result, startTime, endTime, environment }: Fields):
 async function runStackCommand(
   words: readonly [string, ...string[]],
   stack: string,
-  { directory, variables }: ExportOptions,
+  { directory, variables, deadlineMs = 60_000 }: ExportOptions,
 ): Promise<StackExport> {
-  const { exitCode, stdout, stderr, notStarted } = await runChild(
+  const { exitCode, stdout, stderr, notStarted, timedOut } = await runChild(
     {
       path: "pulumi",
       arguments: ["stack", ...words, `--stack=${stack}`, "--non-interactive"],
@@ -73,6 +75,10 @@ async function runStackCommand(
   );
   if (exitCode === 0) return { kind: "state", text: stdout };
   if (notStarted !== undefined) return { kind: "unreadable", reason: "pulumi is not on PATH" };
+  if (timedOut) {
+    const reason = `pulumi stack ${words[0]} did not finish within ${deadlineMs / 1000} s: check the connection to the backend`;
+    return { kind: "unreadable", reason };
+  }
   const error = /^error: (.+)/m.exec(stderr)?.[1] ?? (stderr.trim() || "it did not finish");
   return {
     kind: "unreadable",
