@@ -2,6 +2,7 @@
 // Fails if the upgrade is refused or the cluster is unreachable.
 /* global AbortSignal, fetch */
 import { spawnSync } from "node:child_process";
+import { setTimeout } from "node:timers/promises";
 
 const { env } = process;
 if (!env.STACK) {
@@ -31,15 +32,37 @@ function gitlab() {
 
 const platform = env.GITLAB_CI ? gitlab() : github();
 
+const maxAttempts = 4;
+const maxWaitSeconds = 120;
+
+/** Seconds until a rate limit ends, or undefined if the response is not one. GitHub also reports it with 403. */
+function rateLimitSeconds({ status, headers }) {
+  const isExhausted = headers.get("x-ratelimit-remaining") === "0";
+  if (status !== 429 && !(status === 403 && (isExhausted || headers.has("retry-after"))))
+    return undefined;
+  if (headers.has("retry-after")) return Number(headers.get("retry-after")) || 0;
+  return isExhausted ? Number(headers.get("x-ratelimit-reset")) - Date.now() / 1000 : 60;
+}
+
 async function send(method, url, body) {
-  const response = await fetch(url, {
-    method,
-    headers: { ...platform.headers, "content-type": "application/json" },
-    body: JSON.stringify(body),
-    signal: AbortSignal.timeout(60_000),
-  });
-  if (!response.ok) throw new Error(`${method} ${url} returned HTTP ${response.status}`);
-  return response.json();
+  for (let attempt = 1; ; attempt++) {
+    const response = await fetch(url, {
+      method,
+      headers: { ...platform.headers, "content-type": "application/json" },
+      body: JSON.stringify(body),
+      signal: AbortSignal.timeout(60_000),
+    });
+    if (response.ok) return response.json();
+    const failure = `${method} ${url} returned HTTP ${response.status}.`;
+    const seconds = rateLimitSeconds(response);
+    if (seconds === undefined)
+      throw new Error(
+        `${failure} ${response.status < 500 ? "Check that the token may write comments." : "Run the job again."}`,
+      );
+    if (attempt === maxAttempts || seconds > maxWaitSeconds)
+      throw new Error(`${failure} The rate limit is exhausted. Run the job again later.`);
+    await setTimeout(Math.max(1, seconds) * 1000);
+  }
 }
 
 /** Ignores other people's comments with the marker, because they could edit the plan. */
@@ -68,6 +91,6 @@ try {
   const [method, url] = earlier ? platform.edit(earlier.id) : ["POST", platform.comments];
   await send(method, url, { body: `${marker}\n\n${plan}` });
 } catch (error) {
-  console.error(`Cannot post the plan: ${error.message}. Check that the token may write comments.`);
+  console.error(`Cannot post the plan: ${error.message}`);
   process.exitCode = 1;
 }

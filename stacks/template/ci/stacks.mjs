@@ -4,14 +4,14 @@
 import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 
-/** The project, its dependencies and its program, in any language, affect every stack. */
-const sharedFile = /^(?:Pulumi\.yaml|package-lock\.json|requirements\.txt|.*\.(?:js|ts|py|go))$/;
+/** Any other file may affect every stack: the program, its dependencies, a profile or release data. */
+const stackFileOrText = /^Pulumi\..+\.yaml$|\.md$/s;
 
 function isAffectedSince(base) {
   if (!base) return () => true;
   const diff = ["diff", "--name-only", "--relative", "-z", base, "HEAD", "--"];
-  const changed = new Set(String(execFileSync("git", diff)).split("\0"));
-  const isShared = [...changed].some((file) => sharedFile.test(file));
+  const changed = new Set(String(execFileSync("git", diff)).split("\0").filter(Boolean));
+  const isShared = [...changed].some((file) => !stackFileOrText.test(file));
   return (file) => isShared || changed.has(file);
 }
 

@@ -61,6 +61,8 @@ describe("the CI scripts of the template", () => {
       { changed: "Pulumi.b.yaml", stacks: ["b"] },
       { changed: "Pulumi.yaml", stacks: ["a", "b"] },
       { changed: "__main__.py", stacks: ["a", "b"] },
+      { changed: "topf.yaml", stacks: ["a", "b"] },
+      { changed: "data/releases.json", stacks: ["a", "b"] },
       { changed: "README.md", stacks: [] },
     ];
     for (const { changed, stacks } of changes)
@@ -105,6 +107,20 @@ describe("the CI scripts of the template", () => {
           const own = { body: `${marker}\n\nplan ${planCode}`, isBot: true };
           assert.deepEqual(server.comments, [...others, own]);
         }
+      });
+
+    for (const [title, status, headers, isPosted] of [
+      ["retries GitLab's rate limit", 429, { "retry-after": "1" }, true],
+      ["retries GitHub's rate limit", 403, { "retry-after": "1" }, true],
+      ["does not wait for a rate limit of an hour", 429, { "retry-after": "3600" }, false],
+      ["does not retry a missing permission", 403, {}, false],
+    ] as const)
+      it(title, async () => {
+        const server = await serveComments("GitHub", [], [{ status, headers }]);
+        cleanUps.push(server.close);
+        fake("pulumi-talos-upgrade", "echo plan");
+        const { exitCode } = await run(["plan.mjs"], server.env);
+        assert.deepEqual([exitCode, server.comments.length], isPosted ? [0, 1] : [1, 0]);
       });
   });
 

@@ -8,8 +8,17 @@ export interface Comment {
   readonly isBot: boolean;
 }
 
+interface Failure {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
 /** The comments of pull request 7, served as by the API of GitHub or GitLab, and the variables of a job for it. */
-export async function serveComments(platform: "GitHub" | "GitLab", comments: Comment[] = []) {
+export async function serveComments(
+  platform: "GitHub" | "GitLab",
+  comments: Comment[] = [],
+  firstResponses: Failure[] = [],
+) {
   const [list, edit] =
     platform === "GitHub"
       ? ["/repos/o/r/issues/7/comments", "PATCH /repos/o/r/issues/comments/"]
@@ -33,6 +42,11 @@ export async function serveComments(platform: "GitHub" | "GitLab", comments: Com
   };
   const server = createServer((request, response) => {
     void text(request).then((sent) => {
+      const failure = firstResponses.shift();
+      if (failure !== undefined) {
+        response.writeHead(failure.status, failure.headers).end();
+        return;
+      }
       const { pathname, searchParams } = new URL(request.url ?? "", "http://localhost");
       const result =
         request.headers.authorization === "Bearer token"
