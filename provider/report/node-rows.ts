@@ -3,10 +3,9 @@ import type { ProgressEvent } from "../model/progress-event";
 import { phaseName } from "../model/timeline";
 import type { Version } from "../model/version";
 
-/** Texts for one row, from the longest to the shortest. Each is complete, so a display chooses instead of cutting. */
+/** Texts for one row, from the longest to the shortest. Each is complete, so a display chooses instead of cutting. The last has at most 12 characters. */
 export type Wordings = readonly string[];
 
-/** `1.13.14: installing` is the longest, and fits into the 19 characters that are left of 100 columns. */
 function withVersion(state: string, version: Version | undefined): readonly [string, ...string[]] {
   return version === undefined ? [state] : [`${version}: ${state.toLowerCase()}`, state];
 }
@@ -41,8 +40,12 @@ export class NodeRows {
       this.finished.set(node, [`Rolled back to ${version}`, "Rolled back"]);
     } else {
       // The node's kubelet is still to come.
-      const state = component === "control plane" ? "Control plane done" : "Done";
-      this.finished.set(node, withVersion(state, version));
+      this.finished.set(
+        node,
+        component === "control plane"
+          ? [...withVersion("Control plane done", version), "Partly done"]
+          : withVersion("Done", version),
+      );
     }
   }
 
@@ -56,7 +59,10 @@ export class NodeRows {
     const phase = this.describePhase(node);
     if (phase !== undefined) {
       const timed = elapsed === undefined ? phase[0] : `${phase[0]}, ${elapsed}`;
-      return [...(detail === undefined ? [] : [`${timed} · ${detail}`]), timed, ...phase];
+      const terse = phase
+        .slice(1)
+        .flatMap((each) => (elapsed === undefined ? [] : `${each}, ${elapsed}`));
+      return [...(detail === undefined ? [] : [`${timed} · ${detail}`]), timed, phase[0], ...terse, ...phase.slice(1)];
     }
     const queued = withVersion("Queued", this.versionFor(node));
     const idle = this.finished.get(node) ?? (this.queued.includes(node) ? queued : []);
@@ -86,7 +92,7 @@ export class NodeRows {
     const stopped = `Stopped while ${phaseName(before.phase).toLowerCase()}`;
     this.finished.set(
       node,
-      this.rollbacks.has(node) ? ["Rollback unfinished"] : [stopped, "Stopped"],
+      this.rollbacks.has(node) ? ["Rollback unfinished", "Unfinished"] : [stopped, "Stopped"],
     );
   }
 

@@ -158,8 +158,8 @@ function logDisplay(
 /** Pulumi leaves the last column empty, and its Status column grows by one after 1,000 seconds. */
 const reservedColumns = 2;
 
-/** With less width, the Info column is of no use. */
-const minInfoWidth = 20;
+/** The shortest wording of every row fits into this, with the reserved columns. */
+const minInfoWidth = 14;
 
 /** Pulumi needs nine more lines, and repeats its header in the scrollback once they exceed a terminal's 24. */
 const maxNarrowRows = 14;
@@ -227,7 +227,9 @@ function tableDisplay(log: EngineLog, { inContext, done, room }: Table): Display
       // A node's own row says what it does.
       const [latest = ""] = [...active.keys()].slice(-1);
       const ofCluster = names.has(latest) ? "" : headline;
-      const line = fit([inContext(ofCluster), inContext(""), done() || fitLabel(ofCluster, room)]);
+      const context = inContext("");
+      const terse = context.replace(" done,", ",");
+      const line = fit([inContext(ofCluster), context, terse, done() || fitLabel(ofCluster, room)]);
       if (isChanged("", line)) log.status(line);
       for (const [node, name] of names) {
         const text = fit(wordings.get(node) ?? []);

@@ -76,6 +76,7 @@ describe("openProgress", () => {
   });
 
   for (const [width, ofStack, ofNode] of [
+    [83, "2/5, ~4 min", "Draining, 5 s"],
     [89, "2/5 done, ~4 min", "Draining, 5 s"],
     [120, "2/5 done, ~4 min", "Draining, 5 s · pod default/web is still running"],
   ] as const)
@@ -111,7 +112,8 @@ describe("openProgress", () => {
   for (const [width, urn, isNarrow] of [
     [80, urnOf("cluster"), true],
     [89, urnOf("cluster"), false],
-    [89, inComponent, true],
+    [83, inComponent, true],
+    [100, inComponent.replace(/pulumi:\w+::\w+::/, "pulumi:production::clusters::"), false],
     [100, urnOf("cluster", "production-in-frankfurt-west"), true],
     [undefined, urnOf("cluster"), false],
   ] as const)
