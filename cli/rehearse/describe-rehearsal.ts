@@ -115,16 +115,11 @@ export function upgradeFacts(
 }
 
 function describeTime(upgrade: Upgrade): string {
-  const { durationMs, shortestMs, longestMs, planEstimateMs, windowMs } = upgrade;
-  const simulated = approximately(durationMs);
+  const { durationMs, shortestMs, longestMs, windowMs } = upgrade;
+  const typical = approximately(durationMs);
   const [shortest, longest] = [approximately(shortestMs), approximately(longestMs)];
   const range = shortest === longest ? "" : ` (${shortest} to ${longest})`;
-  const sentences = [`${simulated}${range}.`];
-  if (planEstimateMs !== null && approximately(planEstimateMs) !== simulated) {
-    sentences.push(
-      `The plan says ${approximately(planEstimateMs)}: it adds up average times per node and hop, while the simulation times every step, including the backup, image pulls, drains and checks.`,
-    );
-  }
+  const sentences = [`${typical}${range}.`];
   if (windowMs !== null && longestMs <= windowMs) {
     const spare = approximately(windowMs - longestMs);
     sentences.push(`It fits the maintenance window with ${spare} to spare.`);

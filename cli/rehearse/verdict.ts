@@ -1,7 +1,6 @@
 import { cliCommand, placeholder, pulumiUp } from "../../provider/errors/commands";
 import { type Message, msg } from "../../provider/errors/message";
 import { type CurrentStack, render } from "../../provider/errors/render";
-import { addedDuration } from "../../provider/plan/lines/estimate";
 import { mergeFindings } from "../../provider/lifecycle/engine/failures";
 import type { Finding, Refusal, Severity } from "../../provider/model/plan";
 import { counted, describeDuration, listed } from "../../provider/model/text";
@@ -88,9 +87,9 @@ export function predictsPause({ code }: Pick<Finding, "code">): boolean {
 export function assess({ preflight, simulated }: Evidence, stack?: CurrentStack): Rehearsal {
   const summary =
     simulated &&
-    withAddedTime(
+    withPlanEstimate(
       summarize(simulated.copy, simulated.simulation.results, preflight?.etcdVoters, stack),
-      addedDuration(preflight?.findings ?? []),
+      preflight?.planEstimateMs ?? null,
     );
   const findings = [
     ...(preflight === undefined ? [preflightSkipped] : preflightFindings(preflight)),
@@ -136,12 +135,16 @@ const preflightSkipped = finding(
   "Run rehearse without --from before the upgrade.",
 );
 
-/** The copy has one image for all pods, and no volume to move, so the preflight checks estimate that time. */
-function withAddedTime(summary: Summary, addedMs: number): Summary {
+/**
+ * An upgrade has one estimate, that of the preview, which also decides whether it fits a window. The simulation adds how
+ * much its runs vary.
+ */
+function withPlanEstimate(summary: Summary, durationMs: number | null): Summary {
   const { upgrade } = summary;
-  if (upgrade === undefined) return summary;
-  const durationMs = upgrade.durationMs + addedMs;
-  const [shortestMs, longestMs] = [upgrade.shortestMs + addedMs, upgrade.longestMs + addedMs];
+  if (upgrade === undefined || durationMs === null) return summary;
+  const ratio = durationMs / upgrade.durationMs;
+  const shortestMs = Math.round(upgrade.shortestMs * ratio);
+  const longestMs = Math.round(upgrade.longestMs * ratio);
   return { ...summary, upgrade: { ...upgrade, durationMs, shortestMs, longestMs } };
 }
 

@@ -181,7 +181,7 @@ describe("the command rehearse", () => {
       simulator.stop();
     });
 
-    it("is ready, and near the estimate that plan prints", async () => {
+    it("is ready, with the estimate that plan prints", async () => {
       const flags = target("1.13.0", "1.35.1");
       const { exitCode, verdict, upgrade, codes } = await asJson(...flags, "--runs", "1");
       assert.deepEqual([exitCode, verdict], [0, "ready"], codes.join());
@@ -189,7 +189,7 @@ describe("the command rehearse", () => {
       const { stdout } = await run("plan", ...flags);
       const printedMs = 60_000 * Number(/reboots, ~(\d+) min/.exec(stdout)?.[1]);
       assert.ok(Math.abs(printedMs - Number(planEstimateMs)) < 60_000, stdout);
-      assert.ok(Math.abs(durationMs / Number(planEstimateMs) - 1) < 0.2, String(durationMs));
+      assert.equal(durationMs, planEstimateMs);
     });
 
     it("is ready if nothing is pending, and replaces that page when the plan is refused", async () => {

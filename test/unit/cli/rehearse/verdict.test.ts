@@ -159,10 +159,12 @@ describe("the verdict of a rehearsal", () => {
     assert.doesNotMatch(proseOf(rehearse({ preflight: { findings } })), /No workload pauses/);
   });
 
-  it("mentions the plan's estimate only where it differs", () => {
-    const planEstimateMs = rehearse({}).upgrade?.durationMs ?? 0;
-    assert.doesNotMatch(proseOf(rehearse({ preflight: { planEstimateMs } })), /plan says/);
-    assert.match(proseOf(rehearse({ preflight: { planEstimateMs: 60_000 } })), /plan says ~1 min/);
+  it("gives the plan's estimate as the only duration, and compares the window with it", () => {
+    const rehearsal = rehearse({ preflight: { planEstimateMs: 6_000_000 } });
+    assert.equal(rehearsal.upgrade?.durationMs, 6_000_000);
+    assert.equal(proseOf(rehearsal).match(/~\d/g)?.length, 1);
+    const { findings } = rehearse({ preflight: { planEstimateMs: 6_000_000, windowMs: 5_400_000 } });
+    assert.ok(findings.some(({ code }) => code === "window-too-short"));
   });
 
   it("keeps the text short and within 80 columns, and the page complete", () => {
