@@ -4,7 +4,7 @@ import { msg } from "../../errors/message";
 import { textValue, UpgradeError } from "../../errors/upgrade-error";
 import { readEarlierStacks } from "../../gate/earlier-stacks";
 import { evaluateGate, type GateQuery } from "../../gate/evaluate-gate";
-import { finishable, needsGate } from "../../gate/held-plan";
+import { finishable, needsGate, withoutGatedHops } from "../../gate/held-plan";
 import { readStackState, type StoredCluster } from "../../gate/stack-state";
 import {
   describeTarget,
@@ -23,7 +23,8 @@ import {
   type Pause,
   paused,
 } from "../../model/gate";
-import type { Finding, Plan } from "../../model/plan";
+import { type Finding, isRebootOnly, type Plan } from "../../model/plan";
+import { counted, listed } from "../../model/text";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Unresolved } from "../../model/unresolved";
@@ -38,6 +39,8 @@ export interface PendingUpgrade {
   readonly plan: Plan;
   readonly unresolved: Pick<Unresolved, "begun" | "pause">;
 }
+
+const gateNote = "gate-note";
 
 type GateDependencies = Pick<Dependencies, "exportStack" | "readUpdates" | "clock">;
 
@@ -147,12 +150,12 @@ export function gateError(
 export function gateFindings(gate: Gate | undefined, pending: PendingUpgrade): readonly Finding[] {
   const severity = "warning" as const;
   const notes = (gate?.notes ?? []).map((message) => ({
-    code: "gate-note",
+    code: gateNote,
     severity,
     message,
     remedy: "To install only what has soaked, request the versions that the earlier stacks run.",
   }));
-  if (!isClosed(gate)) return notes;
+  if (!isClosed(gate)) return [...notes, ...ungatedImages(pending.plan, pending)];
   const message = describeGateState(gate);
   if (gate.pause !== undefined) {
     const remedy = msg`pulumi up succeeds without changing the cluster until you run: ${cliCommand("resume")}`;
@@ -163,5 +166,27 @@ export function gateFindings(gate: Gate | undefined, pending: PendingUpgrade): r
     error === undefined
       ? "Until the gate opens, pulumi up installs no newer version; for an urgent upgrade, remove after."
       : `Until the gate opens, pulumi up fails with ${error.code}.`;
-  return [{ code: gateClosed, severity, message, remedy: withPassingVersions(gate, remedy) }];
+  const { plan, snapshot, unresolved } = pending;
+  const passing = withoutGatedHops(plan, { snapshot, begun: finishable(unresolved.begun, gate) });
+  return [
+    { code: gateClosed, severity, message, remedy: withPassingVersions(gate, remedy) },
+    ...ungatedImages(passing, pending),
+  ];
+}
+
+/** The earlier stacks record only versions, so a hop that changes nothing but images passes the gate unchecked. */
+function ungatedImages({ hops }: Plan, { request: { after } }: PendingUpgrade): readonly Finding[] {
+  const nodes = hops
+    .filter(({ kind, changes }) => kind === "talos" && !changes.some(isUpgrade))
+    .flatMap(({ changes }) => changes)
+    .filter((change) => change.from === change.to && !isRebootOnly(change));
+  if (after === undefined || nodes.length === 0) return [];
+  return [
+    {
+      code: gateNote,
+      severity: "warning",
+      message: `pulumi up installs a new image on ${counted(nodes.length, "node")} without waiting for ${listed(after.stacks)}, because the gate compares only versions.`,
+      remedy: "Change the schematic here only after it has run there for long enough.",
+    },
+  ];
 }

@@ -95,6 +95,18 @@ describe("the gate of after, in the lifecycle", () => {
     assert.equal(await differs(bump, done), false);
   });
 
+  for (const [title, change, isAnnounced] of [
+    ["a new schematic", { schematicId: "a".repeat(64) }, true],
+    ["a new schematic that waits with a new version", { ...bump, schematicId: "a".repeat(64) }, false],
+    ["a new schematic without after", { schematicId: "a".repeat(64), after: undefined }, false],
+  ] as const)
+    it(`${isAnnounced ? "warns" : "does not warn"} that ${title} passes the gate`, async () => {
+      const checked = await lifecycle().check({}, inputs(change));
+      assert.deepEqual(checked.failures, []);
+      assert.notDeepEqual(checked.inputs["plan"], []);
+      assert.equal(/^warning: .*\(gate-note\)$/m.test(sim.logs.join("\n")), isAnnounced);
+    });
+
   it("keeps its own history while it waits, and forgets the gate when the bump is reverted", async () => {
     const adopted = await up({});
     sim.now += 60_000;
