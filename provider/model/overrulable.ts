@@ -96,6 +96,7 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
 
   "talos-version-broken": "overrulable",
   "component-image-overridden": "overrulable",
+  "kube-proxy-too-new": "overrulable",
   "kubernetes-image-unset": { protects: "a legal upgrade path" },
   "manifest-image-unusable": "overrulable",
   "manifest-downgrade": { protects: "data", ownEntry: "downgrade-manifests" },

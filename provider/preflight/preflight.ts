@@ -16,6 +16,7 @@ import { attachedVolumePdbs, drainBlockingPdbs, overlappingPdbs } from "./rules/
 import { changedObjects, otherManagers } from "./rules/changed-objects";
 import { defaultImages } from "./rules/default-images";
 import { disabledStaticPods, unmanagedKubeProxy } from "./rules/disabled-components";
+import { tooNewKubeProxy } from "./rules/kube-proxy";
 import { etcdHealth, pinnedEtcd } from "./rules/etcd";
 import { bootPartition, otherPlatform, overriddenImages, unsignedImage } from "./rules/images";
 import {
@@ -100,6 +101,7 @@ export const rules: readonly Rule[] = [
   bootingNodes,
   activeDiagnostics,
   disabledStaticPods,
+  tooNewKubeProxy,
   unmanagedKubeProxy,
   manualCordons,
   skippedWorkers,
