@@ -89,7 +89,9 @@ function upgradeSection({ upgrade, findings, runs }: Rehearsal): Html | undefine
             <dd>${text}</dd> `,
       )}
     </dl>
-    <p>The timeline shows the order of one simulation run. Its pace may differ from the estimate.</p>
+    <p>
+      The timeline shows the order of one simulation run. Its pace may differ from the estimate.
+    </p>
     ${drawChart({ ...picture, rows }, picture.length, upgrade.report)}
     ${
       rows.length === picture.rows.length

@@ -62,7 +62,13 @@ export class NodeRows {
       const terse = phase
         .slice(1)
         .flatMap((each) => (elapsed === undefined ? [] : `${each}, ${elapsed}`));
-      return [...(detail === undefined ? [] : [`${timed} · ${detail}`]), timed, phase[0], ...terse, ...phase.slice(1)];
+      return [
+        ...(detail === undefined ? [] : [`${timed} · ${detail}`]),
+        timed,
+        phase[0],
+        ...terse,
+        ...phase.slice(1),
+      ];
     }
     const queued = withVersion("Queued", this.versionFor(node));
     const idle = this.finished.get(node) ?? (this.queued.includes(node) ? queued : []);

@@ -9,7 +9,10 @@ import type { Facts } from "../facts";
  * Every Kubernetes hop applies the manifests of the control plane's Talos. From 1.10, its kube-proxy mounts
  * /usr/lib/modules, which an older node neither has nor can create (siderolabs/talos#11250).
  */
-export function tooNewKubeProxy({ snapshot, plan }: Pick<Facts, "snapshot" | "plan">): readonly Finding[] {
+export function tooNewKubeProxy({
+  snapshot,
+  plan,
+}: Pick<Facts, "snapshot" | "plan">): readonly Finding[] {
   if (snapshot.kubeProxy.length === 0) return [];
   const versions = new Map(snapshot.nodes.map(({ name, talosVersion }) => [name, talosVersion]));
   const controlPlane = snapshot.nodes.filter(({ role }) => role === "controlplane");

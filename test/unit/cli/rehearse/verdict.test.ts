@@ -163,7 +163,9 @@ describe("the verdict of a rehearsal", () => {
     const rehearsal = rehearse({ preflight: { planEstimateMs: 6_000_000 } });
     assert.equal(rehearsal.upgrade?.durationMs, 6_000_000);
     assert.equal(proseOf(rehearsal).match(/~\d/g)?.length, 1);
-    const { findings } = rehearse({ preflight: { planEstimateMs: 6_000_000, windowMs: 5_400_000 } });
+    const { findings } = rehearse({
+      preflight: { planEstimateMs: 6_000_000, windowMs: 5_400_000 },
+    });
     assert.ok(findings.some(({ code }) => code === "window-too-short"));
   });
 

@@ -97,7 +97,11 @@ describe("the gate of after, in the lifecycle", () => {
 
   for (const [title, change, isAnnounced] of [
     ["a new schematic", { schematicId: "a".repeat(64) }, true],
-    ["a new schematic that waits with a new version", { ...bump, schematicId: "a".repeat(64) }, false],
+    [
+      "a new schematic that waits with a new version",
+      { ...bump, schematicId: "a".repeat(64) },
+      false,
+    ],
     ["a new schematic without after", { schematicId: "a".repeat(64), after: undefined }, false],
   ] as const)
     it(`${isAnnounced ? "warns" : "does not warn"} that ${title} passes the gate`, async () => {

@@ -17,7 +17,12 @@ describe("tooNewKubeProxy", () => {
       const nodes = built.nodes.map((node) =>
         node.role === "worker" ? { ...node, talosVersion: workers } : node,
       );
-      const pods = nodes.map(({ name }) => ({ component: "kube-proxy", node: name, version: "1.32.9", ready: true }));
+      const pods = nodes.map(({ name }) => ({
+        component: "kube-proxy",
+        node: name,
+        version: "1.32.9",
+        ready: true,
+      }));
       const snapshot = { ...built, nodes, kubeProxy: hasProxy ? pods : [] };
       const talosVersion = upgradeType === "both" ? controlPlane : undefined;
       const versions = { talosVersion, kubernetesVersion: "1.32.10" };
