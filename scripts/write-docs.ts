@@ -27,6 +27,7 @@ import {
   findingOverruling,
   type Overruling,
   signalOverruling,
+  isOverrulable,
 } from "../provider/model/overrulable";
 import { groupBy } from "../provider/model/text";
 import {
@@ -36,6 +37,7 @@ import {
   lifetimes,
   withVersion,
 } from "../provider/errors/allow-entries";
+import type { Advisory } from "../provider/model/releases";
 
 /** Writes the generated pages, the Renovate preset and the plugin's schema into the repository. */
 async function writeDocs(root: string): Promise<void> {
@@ -149,12 +151,23 @@ function listFlags(flags: readonly NamedFlag[]): string {
   );
 }
 
+function describeSeverity({
+  code,
+  severity,
+  hazard,
+}: Pick<Advisory, "code" | "severity" | "hazard">): string {
+  if (hazard !== undefined) return `${severity}; warning if \`${hazard}\` is allowed`;
+  return severity === "warning" && isOverrulable(code)
+    ? "warning; blocker if a later patch fixes it"
+    : severity;
+}
+
 /** Only the table of advisories is generated. */
 function findingsPage(): string {
   const rows = builtInMatrix.advisories.map(
     ({ code, severity, hazard, message, remedy, source }) => [
       `[\`${code}\`](${source})`,
-      hazard === undefined ? severity : `${severity}; warning if \`${hazard}\` is allowed`,
+      describeSeverity({ code, severity, hazard }),
       escapeMarkdown(message),
       escapeMarkdown(remedy),
     ],

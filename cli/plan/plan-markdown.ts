@@ -77,7 +77,9 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
   ];
   const lastFailure = findings.find((each) => each.code === lastRunFailed);
   const warnings = others("warning").filter((each) => each !== lastFailure);
-  const skipped = findings.filter(({ code }) => code === "not-rehearsed").length;
+  const skipped = findings.filter(
+    ({ code, severity }) => code === "not-rehearsed" && severity === "note",
+  ).length;
   const pauses = [...new Set(view.findings.flatMap(({ pauses = [] }) => pauses))];
   const overrides = [
     ...new Set(

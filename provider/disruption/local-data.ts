@@ -130,10 +130,10 @@ export function hasProtectedData(pod: PodFacts, request: DataSettings): boolean 
   );
 }
 
-/** Such as `the emptyDir at /data`. */
+/** Such as `the ephemeral volume at /data`. */
 export function describeLosses(losses: readonly DataLoss[]): string {
   const phrases = losses.map(({ kind, path }) =>
-    kind === "emptyDir" ? `the emptyDir at ${path}` : `the hostPath ${path}`,
+    kind === "emptyDir" ? `the ephemeral volume at ${path}` : `the hostPath ${path}`,
   );
   return phrases.join(" and ");
 }

@@ -1,4 +1,5 @@
 import type { AcceptableLoss } from "./unresolved";
+import type { EntryName } from "../errors/allow-entries";
 
 /** What no `overrule` entry gives up. */
 type Protected =
@@ -11,7 +12,7 @@ type Protected =
 
 /** Whether `overrule:<name>@<version>` applies. `ownEntry` is the entry of `allow` that accepts the risk instead. */
 export type Overruling =
-  "overrulable" | { readonly protects: Protected; readonly ownEntry?: string };
+  "overrulable" | { readonly protects: Protected; readonly ownEntry?: EntryName };
 
 /** A check does not compile without its entry here. */
 export const checkOverruling = {
@@ -94,7 +95,12 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "kubernetes-image-missing": "overrulable",
   "kubernetes-version-missing": "overrulable",
 
+  "other-platform": "overrulable",
+  "unsigned-image": "overrulable",
+  // This machine may never reach the factory.
+  "schematics-not-compared": "overrulable",
   "talos-version-broken": "overrulable",
+  "kubernetes-tag-dropped": "overrulable",
   "component-image-overridden": "overrulable",
   "kube-proxy-too-new": "overrulable",
   "kubernetes-image-unset": { protects: "a legal upgrade path" },
@@ -111,7 +117,9 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "backup-location-needed": { protects: "the backup" },
   "certificate-expires": "overrulable",
   "kubernetes-out-of-talosctls-reach": "overrulable",
+  "not-rehearsed": "overrulable",
   "permission-missing": "overrulable",
+  "safety-unverified": { protects: "data" },
   "role-too-weak": { protects: "the backup" },
   "run-on-own-node": "overrulable",
 
@@ -125,9 +133,11 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "apiserver-flag-denied": "overrulable",
   "apiserver-webhook-file-rejected": "overrulable",
   "drbd-transport-not-loaded": { protects: "data" },
+  "empty-search-domains-dropped": "overrulable",
   "etcd-flag-denied": { protects: "quorum" },
   "etcd-flag-removed": { protects: "quorum" },
   "etcd-legacy-flag-removed": { protects: "quorum" },
+  "iscsi-records-unreadable": "overrulable",
   "kubelet-restart-hangs": "overrulable",
   "multipath-config-missing": { protects: "data", ownEntry: "manual-step" },
   "node-cidr-flag-conflicts": "overrulable",
@@ -135,9 +145,13 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "scheduling-api-removed": "overrulable",
 };
 
-const byName = new Map<string, Overruling>(
-  Object.entries({ ...checkOverruling, ...signalOverruling, ...findingOverruling }),
-);
+/** Overrules the warnings of newer release data that block because a later patch fixes them. Their codes are not known here. */
+export const otherAdvisories = "advisories";
+
+const byName = new Map<string, Overruling>([
+  ...Object.entries({ ...checkOverruling, ...signalOverruling, ...findingOverruling }),
+  [otherAdvisories, "overrulable"],
+]);
 
 /** Undefined if no blocker, check or signal has this name. */
 export function overrulingOf(name: string): Overruling | undefined {

@@ -256,6 +256,8 @@ export interface Finding {
   readonly shortRemedy?: Message;
   /** Replaces `remedy` in a retry, whose own error prints the way back. Some of its commands must run only once. */
   readonly remedyInRetry?: Message;
+  /** The name that overrules this blocker, if that is not its code. */
+  readonly overruledAs?: string;
   /** The release that a note recommends. */
   readonly recommendedTalos?: Version;
   /** All workloads that will have no ready replica for a while. The message names only the first few. */

@@ -30,13 +30,14 @@ export function applyOverrules(
   { request }: CurrentUpgrade,
 ): readonly Finding[] {
   const overruled = allowedSubjects(request, "overrule");
+  const nameOf = ({ code, overruledAs = code }: Finding): string => overruledAs;
   const blockers = findings.filter(
-    ({ code, severity }) => severity === "blocker" && isOverrulable(code),
+    (finding) => finding.severity === "blocker" && isOverrulable(nameOf(finding)),
   );
-  const remaining = blockers.map(({ code }) => code).filter((code) => !overruled.includes(code));
+  const remaining = blockers.map(nameOf).filter((name) => !overruled.includes(name));
   return findings.map((finding): Finding => {
     if (!blockers.includes(finding)) return finding;
-    if (overruled.includes(finding.code))
+    if (overruled.includes(nameOf(finding)))
       return { ...finding, severity: "warning", remedy: "An entry in allow overrules this." };
     const command = commandToOverrule(remaining, request);
     return {

@@ -2,19 +2,17 @@ import { isSingleNode as hasOneNode } from "../disruption/assess-node";
 import type { OwnersByPod } from "../disruption/pod-owners";
 import type { VolumeClients } from "../disruption/volume-servers";
 import type { FailClosedWebhook } from "../disruption/webhooks";
-import { UpgradeError } from "../errors/upgrade-error";
 import { type Plan, type UpgradeKubernetes, type UpgradeNode, rebootedNames } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
-import {
-  type PdbFacts,
-  type Clock,
-  type KubernetesApi,
-  PortError,
-  type PortFailure,
-  type TalosApi,
-  type ValidationMode,
+import type {
+  PdbFacts,
+  Clock,
+  KubernetesApi,
+  PortFailure,
+  TalosApi,
+  ValidationMode,
 } from "../ports";
 import type {
   AccessFacts,
@@ -52,6 +50,8 @@ export interface FailedRead {
   readonly node: string | undefined;
   readonly kind: PortFailure["kind"];
   readonly reason: string;
+  /** The codes of the blockers that it could have found. */
+  readonly finds: readonly string[];
 }
 
 /** The kubelets' Lease renewal times, and the local time before and after the request, in Unix milliseconds. */
@@ -185,36 +185,7 @@ export interface Facts {
   readonly lacksFallback?: PreflightInput["lacksFallback"];
   readonly rejected: readonly RejectedConfiguration[];
   readonly unread: readonly FailedRead[];
-}
-
-/** A read that may fail. */
-interface Attempt<Result> {
-  /** Such as `the PodDisruptionBudgets`. */
-  readonly what: string;
-  /** The node name, if the read is for one node. */
-  readonly node?: string;
-  readonly read: () => Promise<Result> | Result;
-}
-
-/** Runs a read. If the port fails, records the failure in `unread` and returns undefined. */
-export type Attempts = <Result>(attempt: Attempt<Result>) => Promise<Result | undefined>;
-
-export function recordFailedReads(unread: FailedRead[]): Attempts {
-  return async ({ what, node, read }) => {
-    try {
-      return await read();
-    } catch (error) {
-      if (error instanceof PortError) {
-        unread.push({ what, node, kind: error.kind, reason: error.message.replace(/\.$/, "") });
-        return undefined;
-      }
-      if (error instanceof UpgradeError) {
-        unread.push({ what, node, kind: "other", reason: `error ${error.code}` });
-        return undefined;
-      }
-      throw error;
-    }
-  };
+  readonly repair?: PreflightInput["repair"];
 }
 
 /** Every Node of Kubernetes, including those whose Talos API is unreachable and those that run no Talos. */
@@ -295,7 +266,7 @@ export interface PreflightPorts {
     Omit<KubernetesInspection, "pdbsOver">;
   /** If omitted, the images of the bootstrap manifests are not checked. */
   readonly registry?: Pick<ImageRegistry, "architectures">;
-  readonly clock: Pick<Clock, "now">;
+  readonly clock: Pick<Clock, "now" | "sleep">;
 }
 
 /**
@@ -325,6 +296,8 @@ export interface PreflightInput {
   readonly goAsTalosctl?: (() => Promise<unknown>) | undefined;
   /** The user has given a kubeconfig, and the one from Talos does not work from this machine. */
   readonly lacksFallback?: boolean | undefined;
+  /** Present if the plan starts with a revert or a repair. */
+  readonly repair?: object | undefined;
   /** What earlier runs have left. Default: nothing. */
   readonly unresolved?: Unresolved | undefined;
   /** The estimated duration of the plan, if known. */

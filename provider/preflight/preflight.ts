@@ -28,7 +28,6 @@ import {
   nodesAhead,
   skippedWorkers,
   stagedConfigurations,
-  failedReads,
 } from "./rules/nodes";
 import { rejectedConfigurations, removedApis, staleObjects } from "./rules/objects";
 import { adminAccounts, upgradePlans } from "./rules/other-upgraders";
@@ -69,6 +68,7 @@ import {
   unknownManifests,
   unusableImages,
 } from "./rules/manifest-changes";
+import { failedReads } from "./rules/failed-reads";
 
 /**
  * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in

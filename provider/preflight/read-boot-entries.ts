@@ -2,7 +2,8 @@ import { isLostInUpgrade } from "../model/fallback";
 import { runsImage } from "../model/images";
 import type { Node } from "../model/node";
 import { isRebootOnly } from "../model/plan";
-import { type Attempts, nodeMoves, type PreflightInput } from "./facts";
+import { nodeMoves, type PreflightInput } from "./facts";
+import type { Attempts } from "./attempts";
 
 /** The nodes that are about to get an installer, and seem to run another boot entry than their default. */
 export async function readBootedFromMenu(
@@ -18,6 +19,7 @@ export async function readBootedFromMenu(
     candidates.map(({ name, address }) =>
       attempt({
         what: "the boot log",
+        finds: ["boot-entry-not-default"],
         node: name,
         read: () => ports.talos.bootedWithUpgradeTag(address),
       }),

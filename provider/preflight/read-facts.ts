@@ -3,8 +3,6 @@ import { readFailClosedWebhooks } from "../disruption/webhooks";
 import { PortError, timeOfDay, unlessPortError } from "../ports";
 import type { ApiCall, VolumeFacts } from "../ports/inspection";
 import {
-  type Attempts,
-  recordFailedReads,
   type Facts,
   isSingleNode,
   kubernetesMoves,
@@ -14,6 +12,7 @@ import {
   type PreflightInput,
   type FailedRead,
   drainedNodes,
+  nodeMoves,
 } from "./facts";
 import { builtInMatrix } from "../releases/matrix";
 import { readManifests } from "./read-manifests";
@@ -28,6 +27,8 @@ import { groupBy } from "../model/text";
 import { listingOnce } from "../ports/requests";
 import { volumesByClaim } from "../ports/scheduling";
 import { mayForce } from "../model/allow";
+import { type Attempts, recordFailedReads } from "./attempts";
+import { isRebootOnly } from "../model/plan";
 
 /**
  * Gathers the facts that the rules need for this plan, reading each once. Failed reads are recorded; only a bug throws.
@@ -35,14 +36,18 @@ import { mayForce } from "../model/allow";
 export async function readFacts(input: PreflightInput): Promise<Facts> {
   const { snapshot, plan, request, ports } = input;
   const unread: FailedRead[] = [];
-  const attempt = recordFailedReads(unread);
+  const attempt = recordFailedReads({ unread, clock: ports.clock });
   const webhooks = readWebhooks(input, attempt);
   const announcements = readAnnouncements(input, attempt);
   const { matrix = builtInMatrix } = input;
   const featureStages =
     minorsWithUnknownGates(plan, matrix).length === 0
       ? undefined
-      : attempt({ what: "the feature gates", read: () => ports.kubernetes.featureStages() });
+      : attempt({
+          what: "the feature gates",
+          finds: [],
+          read: () => ports.kubernetes.featureStages(),
+        });
   // Per-node calls are queued last, because the calls before them take the longest.
   const [rejected, manifests, cluster, denied, unreachedByTalosctl, volumes, diagnostics, access] =
     await Promise.all([
@@ -53,13 +58,18 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
       probeTalosctlAccess(input),
       readVolumes(input, attempt),
       readDiagnostics(input),
-      attempt({ what: "the talosconfig's certificate", read: () => ports.talos.access() }),
+      attempt({
+        what: "the talosconfig's certificate",
+        finds: ["certificate-expires"],
+        read: () => ports.talos.access(),
+      }),
     ]);
   const drained = new Set(drainedNodes(input).map(({ name }) => name));
   const disrupted = (cluster.pods ?? []).filter(({ node }) => drained.has(node));
   return {
     podOwners: await attempt({
       what: "the owners of the pods",
+      finds: ["eviction-refused"],
       read: () => readPodOwners(ports.kubernetes, request, disrupted),
     }),
     deployments: await readSurgeFacts({ ...input, ...cluster }, attempt),
@@ -73,6 +83,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
     matrix,
     featureStages: await featureStages,
     damage: input.damage,
+    repair: input.repair,
     estimatedMs: input.estimatedMs,
     ownPod: input.ownPod,
     lacksFallback: input.lacksFallback,
@@ -93,17 +104,43 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
 async function readCluster(input: PreflightInput, attempt: Attempts) {
   const { kubernetes } = input.ports;
   const upgradesKubernetes = kubernetesMoves(input.plan).length > 0;
+  const ofDrains = (...codes: string[]): string[] =>
+    drainedNodes(input).length === 0 ? [] : codes;
   const [pdbs, pods, capacities, persistentVolumes, leases, deprecatedCalls, customResources] =
     await Promise.all([
-      attempt({ what: "the PodDisruptionBudgets", read: () => kubernetes.pdbs() }),
-      attempt({ what: "the pods", read: () => kubernetes.pods() }),
-      attempt({ what: "the nodes' capacities", read: () => kubernetes.capacities() }),
-      attempt({ what: "the persistent volumes", read: () => kubernetes.persistentVolumes() }),
-      attempt({ what: "the node leases", read: () => readLeases(input) }),
+      attempt({
+        what: "the PodDisruptionBudgets",
+        finds: ofDrains("drain-blocked-by-budget"),
+        read: () => kubernetes.pdbs(),
+      }),
+      attempt({
+        what: "the pods",
+        finds: ["managed-by-tuppr", ...ofDrains("bare-pod", "local-data")],
+        read: () => kubernetes.pods(),
+      }),
+      attempt({
+        what: "the nodes' capacities",
+        finds: ["managed-by-upgrade-plan", ...ofDrains("drain-has-no-place")],
+        read: () => kubernetes.capacities(),
+      }),
+      attempt({
+        what: "the persistent volumes",
+        finds: ofDrains("local-data"),
+        read: () => kubernetes.persistentVolumes(),
+      }),
+      attempt({ what: "the node leases", finds: [], read: () => readLeases(input) }),
       upgradesKubernetes
-        ? attempt({ what: "the deprecated API metrics", read: () => kubernetes.deprecatedCalls() })
+        ? attempt({
+            what: "the deprecated API metrics",
+            finds: ["removed-api-in-use"],
+            read: () => kubernetes.deprecatedCalls(),
+          })
         : undefined,
-      attempt({ what: "the custom resources", read: () => kubernetes.customResources() }),
+      attempt({
+        what: "the custom resources",
+        finds: ["managed-by-tuppr", "managed-by-upgrade-plan"],
+        read: () => kubernetes.customResources(),
+      }),
     ]);
   return {
     pdbs,
@@ -137,6 +174,7 @@ async function readWebhooks(input: PreflightInput, attempt: Attempts): Promise<F
   const { ports, request } = input;
   return attempt({
     what: "the admission webhooks",
+    finds: ["webhook-blocks-upgrade"],
     read: () => readFailClosedWebhooks(ports.kubernetes, request.lease.namespace),
   });
 }
@@ -148,6 +186,7 @@ async function readAnnouncements(
   if (drainedNodes(input).length === 0) return undefined;
   return attempt({
     what: "the load balancers",
+    finds: [],
     read: () => readCiliumAnnouncements(input.ports.kubernetes),
   });
 }
@@ -157,7 +196,11 @@ async function readDenied(input: PreflightInput, attempt: Attempts): Promise<rea
   const what = "the permissions of the kubeconfig's user";
   const results = await Promise.all(
     neededCalls(input).map(async (call) => {
-      const isPermitted = await attempt({ what, read: () => kubernetes.permits(call) });
+      const isPermitted = await attempt({
+        what,
+        finds: ["permission-missing"],
+        read: () => kubernetes.permits(call),
+      });
       return isPermitted === false ? [call] : [];
     }),
   );
@@ -195,10 +238,18 @@ async function readVolumes(
   attempt: Attempts,
 ): Promise<ReadonlyMap<string, readonly VolumeFacts[]>> {
   const { talos } = input.ports;
+  const installs = new Set(
+    nodeMoves(input.plan).flatMap((move) => (isRebootOnly(move) ? [] : move.node)),
+  );
   const read = await Promise.all(
     rebootedNodes(input).map(async ({ name, address }) => {
       const what = "the partitions";
-      const volumes = await attempt({ what, node: name, read: () => talos.volumes(address) });
+      const volumes = await attempt({
+        what,
+        finds: installs.has(name) ? ["boot-partition-small"] : [],
+        node: name,
+        read: () => talos.volumes(address),
+      });
       return [name, volumes ?? []] as const;
     }),
   );

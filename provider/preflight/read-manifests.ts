@@ -1,6 +1,5 @@
 import type { KubernetesInspection, ObjectReference } from "../ports/inspection";
 import {
-  type Attempts,
   kubernetesMoves,
   type ManifestPair,
   type PreflightInput,
@@ -17,6 +16,7 @@ import { lookUpImages } from "./manifest-images";
 import { manifestSyncs } from "./manifest-sync";
 import { workloadChanges } from "./workload-changes";
 import { findHeldManifests } from "./held-manifests";
+import type { Attempts } from "./attempts";
 
 /** v1.13.0 pkg/machinery/constants/constants.go, KubernetesBootstrapManifestsInventoryName. */
 const inventory: ObjectReference = {
@@ -25,6 +25,9 @@ const inventory: ObjectReference = {
   namespace: "kube-system",
   name: "talos-bootstrap-manifests-inventory",
 };
+
+/** The run reads the edits of an object again, and `manifest-unverified` covers its versions. */
+const manifestBlockers = ["manifest-refused", "manifest-image-unusable"];
 
 /**
  * Pairs Talos' manifests with the live objects, and checks that `upgrade-k8s` can apply them. Unlike
@@ -39,12 +42,20 @@ export async function readManifests(
   const { talos, kubernetes, registry } = input.ports;
   const nothing = { manifests: undefined, staleObjects: undefined };
   if (kubernetesMoves(input.plan).length === 0) return nothing;
-  const wanted = await attempt({ what: allManifests, read: () => talos.manifests() });
+  const wanted = await attempt({
+    what: allManifests,
+    finds: manifestBlockers,
+    read: () => talos.manifests(),
+  });
   if (wanted === undefined) return nothing;
   const [pairs, staleObjects] = await Promise.all([
     Promise.all(
       wanted.map((manifest) =>
-        attempt({ what: describeObject(manifest), read: () => readPair(manifest, kubernetes) }),
+        attempt({
+          what: describeObject(manifest),
+          finds: manifestBlockers,
+          read: () => readPair(manifest, kubernetes, attempt),
+        }),
       ),
     ),
     readStale(wanted, kubernetes, attempt),
@@ -72,10 +83,18 @@ export async function readManifests(
 async function readPair(
   manifest: ManifestPair["manifest"],
   kubernetes: Pick<KubernetesInspection, "object" | "refusal">,
+  attempt: Attempts,
 ): Promise<ManifestPair> {
   const { apiVersion, kind, namespace, name } = manifest;
   const live = await kubernetes.object({ apiVersion, kind, namespace, name });
-  const refusal = live && (await refusalOf({ manifest, live }, kubernetes));
+  const what = `the result of a dry run of ${describeObject(manifest)}`;
+  const refusal =
+    live &&
+    (await attempt({
+      what,
+      finds: ["manifest-refused"],
+      read: () => refusalOf({ manifest, live }, kubernetes),
+    }));
   return { manifest, live, ...(refusal === undefined ? {} : { refusal }) };
 }
 
@@ -87,7 +106,7 @@ async function refusalOf(
   kubernetes: Pick<KubernetesInspection, "refusal">,
 ): Promise<string | undefined> {
   if (manifest.kind === "Secret" || differencesOf(manifest.object, live).length === 0) return;
-  return unlessPortError(kubernetes.refusal(manifest));
+  return unlessPortError(kubernetes.refusal(manifest), "not-permitted", "unsupported", "not-found");
 }
 
 /** The objects that pruning would delete. Undefined if Talos keeps no inventory. */
@@ -98,6 +117,7 @@ export async function readStale(
 ): Promise<readonly StaleObject[] | undefined> {
   const map = await attempt({
     what: "Talos' inventory",
+    finds: [],
     read: () => kubernetes.object(inventory),
   });
   if (map === undefined) return undefined;
@@ -107,6 +127,7 @@ export async function readStale(
   const found = stale.map((object) =>
     attempt({
       what: `${object.kind} ${nameOf(object)}`,
+      finds: [],
       read: () => readAdoption(object, kubernetes),
     }),
   );

@@ -1,10 +1,11 @@
-import type { Attempts, PreflightInput, RejectedConfiguration } from "./facts";
+import type { PreflightInput, RejectedConfiguration } from "./facts";
 import { groupBy } from "../model/text";
 import { requestLimiter } from "../ports/requests";
 import type { Node } from "../model/node";
 import { PortError, type Talosctl, type ValidationMode } from "../ports";
 import { fateOfStaged } from "../plan/reboot-refusals";
 import { isRebootOnly } from "../model/plan";
+import type { Attempts } from "./attempts";
 
 /** The maximum number of concurrent talosctl processes. */
 const maxConcurrentValidations = 4;
@@ -44,7 +45,12 @@ export async function readRejected(
         return validate(staged ?? (await talos.machineConfiguration(first.address)), modeOf(first));
       };
       const reason = await limit(() =>
-        attempt({ what: "the machine configuration", node: first.name, read }),
+        attempt({
+          what: "the machine configuration",
+          finds: ["configuration-rejected"],
+          node: first.name,
+          read,
+        }),
       );
       if (reason === undefined) return [];
       const rejected = { nodes: nodes.map(({ name }) => name), reason: redactValues(reason) };

@@ -1,20 +1,25 @@
 import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
 import type { LabelSelector } from "../model/kubernetes-objects";
-import type { Attempts, PreflightPorts, Upgraders, UpgradePlan } from "./facts";
+import type { PreflightPorts, Upgraders, UpgradePlan } from "./facts";
+import type { Attempts } from "./attempts";
 
 /** Reads the custom resources through which other tools may upgrade this cluster, if their CRDs exist. */
 export async function readUpgraders(
   kubernetes: Pick<PreflightPorts["kubernetes"], "objects">,
   { customResources, attempt }: { customResources: readonly string[]; attempt: Attempts },
 ): Promise<Upgraders> {
-  const read = async (apiVersion: string, kind: string): Promise<readonly Fields[] | undefined> => {
+  const read = async (
+    apiVersion: string,
+    kind: string,
+    ...finds: string[]
+  ): Promise<readonly Fields[] | undefined> => {
     const name = `${kind.toLowerCase()}s.${apiVersion.split("/")[0] ?? ""}`;
     if (!customResources.includes(name)) return [];
     const selection = { apiVersion, kind, namespace: undefined };
-    return attempt({ what: `the ${name}`, read: () => kubernetes.objects(selection) });
+    return attempt({ what: `the ${name}`, finds, read: () => kubernetes.objects(selection) });
   };
   const [plans = [], accounts = [], ...tuppr] = await Promise.all([
-    read("upgrade.cattle.io/v1", "Plan"),
+    read("upgrade.cattle.io/v1", "Plan", "managed-by-upgrade-plan"),
     read("talos.dev/v1alpha1", "ServiceAccount"),
     read("tuppr.home-operations.com/v1alpha1", "TalosUpgrade"),
     read("tuppr.home-operations.com/v1alpha1", "KubernetesUpgrade"),

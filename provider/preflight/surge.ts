@@ -14,17 +14,12 @@ import { surgeObstacles } from "../model/surge";
 import { groupBy, listed } from "../model/text";
 import { unlessPortError } from "../ports";
 import type { PlacedPodFacts } from "../ports/inspection";
-import {
-  type Attempts,
-  type Facts,
-  isSingleNode,
-  type PreflightInput,
-  drainedNodes,
-} from "./facts";
+import { type Facts, isSingleNode, type PreflightInput, drainedNodes } from "./facts";
 import { schedulerFor } from "./placement";
 import type { PdbCoverage } from "../disruption/pdb-outlook";
 import { isKind, workloadName, workloadOf } from "../workloads/workload";
 import { isServing, type PodFacts } from "../workloads/pod";
+import type { Attempts } from "./attempts";
 
 /** Reads the Deployments that `drain.surge` would act on. If the setting is off, they are needed only to suggest it. */
 export async function readSurgeFacts(
@@ -47,7 +42,7 @@ export async function readSurgeFacts(
       pods,
     );
   if (input.request.drain.surge === undefined) return unlessPortError(read());
-  return attempt({ what: "the Deployments", read });
+  return attempt({ what: "the Deployments", finds: [], read });
 }
 
 function candidatesByNode(

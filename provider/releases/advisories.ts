@@ -16,6 +16,7 @@ import { conditionEvaluator, type ConditionSubject, type Evidence, evidenceOf } 
 import { isBetween } from "./matrix";
 import { isRebootOnly } from "../model/plan";
 import { machineConfigCommand } from "../model/lossy-talosctl";
+import { isOverrulable, otherAdvisories } from "../model/overrulable";
 
 export interface AdvisoryNode extends ConditionSubject {
   readonly name: string;
@@ -38,7 +39,9 @@ export interface AdvisoryMatch {
   readonly remedy?: string;
   /** The commands of the advisory's `fix`, one per node. */
   readonly commands?: readonly string[];
-  /** For an advisory about the Talos under a Kubernetes hop: the `talosVersion` that avoids it. */
+  /** A warning of the release data that blocks, because a later patch fixes it. */
+  readonly isAvoidable?: true;
+  /** The `talosVersion` that avoids it. */
   readonly fixedTalos?: Version;
 }
 
@@ -207,6 +210,7 @@ export function advisoryFinding(match: AdvisoryMatch): Finding {
   return {
     code,
     severity,
+    ...(match.isAvoidable && !isOverrulable(code) && { overruledAs: otherAdvisories }),
     message: `${message}${describeNodes(match)}`,
     remedy: joinMessages(sentences, " "),
     // What could not be checked must not read as certain.

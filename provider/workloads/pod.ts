@@ -11,7 +11,7 @@ export interface PodFacts {
   readonly mountedClaims?: readonly string[];
   /** The servers of its network volumes, other than those of claims. Absent if there are none. */
   readonly volumeHosts?: readonly string[];
-  /** The emptyDir volumes that its containers mount. Absent if they do not. */
+  /** The emptyDir and generic ephemeral volumes that its containers mount. Absent if they do not. */
   readonly emptyDirMounts?: readonly Mount[];
   /** The directories of its node to which its containers can write. Absent if there are none. */
   readonly hostPathMounts?: readonly (Mount & { readonly hostPath: string })[];

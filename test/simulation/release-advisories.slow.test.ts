@@ -236,7 +236,7 @@ describe("machine configurations without Kubernetes images", () => {
 
   it("are accepted for a patch with the same default", async () => {
     const cluster = stripped({ ...on113, talosVersion: "1.13.5", kubernetesVersion: "1.36.2" });
-    await assertCompletes(cluster, talosTo("1.13.8"));
+    await assertCompletes(cluster, talosTo("1.13.7"));
     assert.deepEqual(versionsOf(cluster.sim), ["1.36.2"]);
   });
 });
@@ -364,6 +364,7 @@ describe("a cloud node with GRUB and without machine.install", () => {
     await up({
       ...talosTo("1.14.1"),
       installerImage: `factory.talos.dev/metal-installer/${"ab".repeat(32)}`,
+      allow: ["overrule:other-platform@1.14.1"],
     });
     const [first] = upgradedNodes(sim, "1.14.1");
     assert.equal(first && platformOf(sim, first), "metal");

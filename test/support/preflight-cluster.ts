@@ -221,7 +221,7 @@ export function portsOf(cluster: PreflightCluster): PreflightPorts {
       object: (reference) => Promise.resolve(cluster.objects[keyOf(reference)]),
       refusal: (manifest) => Promise.resolve(cluster.refusals?.[keyOf(manifest)]),
     },
-    clock: { now: () => now },
+    clock: { now: () => now, sleep: () => Promise.resolve() },
   };
 }
 

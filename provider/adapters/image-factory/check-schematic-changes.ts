@@ -42,6 +42,8 @@ interface SchematicChange {
 interface Contents {
   readonly current: string | undefined;
   readonly next: string | undefined;
+  /** A request to the factory has failed, as opposed to a factory that lacks the schematic. */
+  readonly hasFailed: boolean;
 }
 
 const emptySchematic = "customization: {}\n";
@@ -105,15 +107,21 @@ async function readContents(
   request: Request,
   queries: ImageQueries,
 ): Promise<Contents> {
+  let hasFailed = false;
   const read = async (id: string, host: string | undefined): Promise<string | undefined> => {
     if (id === vanillaSchematic) return emptySchematic;
     const custom = customSchematics(request).find((each) => each.id === id);
-    return custom?.canonicalYaml ?? (await contentAt(host, id, queries));
+    if (custom !== undefined || host === undefined) return custom?.canonicalYaml;
+    const known = await queries.schematic(host, id);
+    hasFailed ||= known.kind === "unknown";
+    const content = known.kind === "answer" ? (known.value ?? "") : "";
+    return isSchematic(content) ? content : undefined;
   };
   const withoutSchematic = isStockInstaller(image) ? emptySchematic : undefined;
   return {
     current: from ? await read(from.id, from.factory ?? factory) : emptySchematic,
     next: to === undefined ? withoutSchematic : await read(to, factory),
+    hasFailed,
   };
 }
 
@@ -124,7 +132,12 @@ function compare(change: SchematicChange, contents: Contents, request: Request):
   // What an installer outside a factory contains is never known. That is worth a warning only for a board.
   const isExpected =
     to === undefined && schematicOverlay(current ?? "") === undefined && !change.mayBeBoard;
-  const unread = isExpected ? [] : [schematicsNotCompared(nodes, target)];
+  const mayLoseExtensions =
+    next === undefined && protectedExtensions(request, change.runs).length > 0;
+  // The comparison could have found a blocker.
+  const severity =
+    contents.hasFailed && (mayLoseExtensions || change.mayBeBoard) ? "blocker" : "warning";
+  const unread = isExpected ? [] : [schematicsNotCompared(nodes, target, severity)];
   if (next === undefined) return unread;
   const described = { ...change, target };
   return [
@@ -139,17 +152,6 @@ function compare(change: SchematicChange, contents: Contents, request: Request):
 
 /** `target` names the new schematic, or else the image. */
 type DescribedChange = SchematicChange & { readonly target: string };
-
-async function contentAt(
-  factory: string | undefined,
-  id: string,
-  queries: ImageQueries,
-): Promise<string | undefined> {
-  if (factory === undefined) return undefined;
-  const known = await queries.schematic(factory, id);
-  const content = known.kind === "answer" ? (known.value ?? "") : "";
-  return isSchematic(content) ? content : undefined;
-}
 
 /**
  * A factory always writes `customization` (image-factory pkg/schematic/schematic.go). A registry with copies of its

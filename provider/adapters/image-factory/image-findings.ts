@@ -1,6 +1,6 @@
 import { configSetCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
-import type { Finding } from "../../model/plan";
+import { type Finding, type Severity } from "../../model/plan";
 import { parseImageReference } from "../../model/images";
 import { highestVersion, minorOf, type Version } from "../../model/version";
 import type { PlannedImage } from "./planned-images";
@@ -155,10 +155,14 @@ export function overlayUnknown(nodes: readonly string[], target: string): Findin
   };
 }
 
-export function schematicsNotCompared(nodes: readonly string[], target: string): Finding {
+export function schematicsNotCompared(
+  nodes: readonly string[],
+  target: string,
+  severity: Severity,
+): Finding {
   return {
     code: "schematics-not-compared",
-    severity: "warning",
+    severity,
     node: onlyName(nodes),
     message: `${listed(nodes)}: cannot compare the running schematic with ${target}, because one of them cannot be read. A lost overlay, extension or kernel argument may go unnoticed.`,
     remedy: "Compare them yourself before the upgrade. A board does not boot without its overlay.",

@@ -77,7 +77,9 @@ function unlessEmpty<Item>(list: readonly Item[]): readonly Item[] | undefined {
 }
 
 function emptyDirMounts(pod: V1Pod): readonly Mount[] {
-  const volumes = (pod.spec?.volumes ?? []).filter(({ emptyDir }) => emptyDir !== undefined);
+  const volumes = (pod.spec?.volumes ?? []).filter(
+    ({ emptyDir, ephemeral }) => emptyDir ?? ephemeral,
+  );
   return volumes.flatMap(({ name }) => writableMounts(pod, name));
 }
 

@@ -14,9 +14,12 @@ import {
 import { talosMinorOf } from "../../releases/matrix";
 import type { PreflightRequest } from "../connect/dependencies";
 import { allowedHazards } from "../../model/allow";
+import { isOnWayOut } from "../../preflight/way-out";
+import type { Hop } from "../../model/plan";
+import { blockIfAvoidable } from "../../releases/avoidable-advisories";
 
 type Input = Pick<PreflightRequest, "cluster" | "snapshot" | "plan" | "matrix"> &
-  Partial<Pick<PreflightRequest, "request" | "unresolved">>;
+  Partial<Pick<PreflightRequest, "request" | "unresolved" | "repair">>;
 
 /** The advisories that apply to a plan on a live cluster. Uses the machine configurations that the observation read. */
 export async function clusterAdvisories({
@@ -26,6 +29,7 @@ export async function clusterAdvisories({
   matrix,
   request,
   unresolved,
+  repair,
 }: Input): Promise<readonly AdvisoryMatch[]> {
   const finalImages = new Map(nodeMoves(plan).map(({ node, image }) => [node, image]));
   const nodes = snapshot.nodes.map(async (node): Promise<AdvisoryNode> => {
@@ -41,8 +45,16 @@ export async function clusterAdvisories({
   });
   const advisories = withAllowedHazards(matrix.advisories, request ? allowedHazards(request) : []);
   const begun = begunKubernetes({ snapshot, unresolved });
-  const matches = matchAdvisories(advisories, plan.hops, await Promise.all(nodes), begun);
-  return matches.map((match) => withFixedTalos(match, { snapshot, matrix, request }));
+  const upgrade = {
+    hops: plan.hops,
+    nodes: await Promise.all(nodes),
+    matrix,
+    isWayOut: (hop: Hop) =>
+      isOnWayOut({ repair, unresolved }, hop) || (hop.kind === "kubernetes" && hop.to === begun),
+  };
+  return matchAdvisories(advisories, plan.hops, upgrade.nodes, begun)
+    .map((match) => blockIfAvoidable(match, upgrade))
+    .map((match) => withFixedTalos(match, { snapshot, matrix, request }));
 }
 
 /** The version of an unfinished Kubernetes hop. Without a record, as after talosctl, the newest API server has it. */
@@ -59,7 +71,11 @@ function withFixedTalos(
   match: AdvisoryMatch,
   { snapshot, matrix, request }: Pick<Input, "snapshot" | "matrix" | "request">,
 ): AdvisoryMatch {
-  const { talos } = match.advisory;
+  const {
+    component,
+    to,
+    talos = match.isAvoidable && component === "talos" ? to : undefined,
+  } = match.advisory;
   if (talos === undefined || request === undefined) return match;
   if ((request.overrides ?? request.profile ?? request.nodes ?? request.nodeSelector) !== undefined)
     return match;

@@ -10,7 +10,6 @@ import {
 import { type ImagePorts, imageQueries } from "../../adapters/image-factory/image-queries";
 import { checkReleases } from "../../adapters/image-factory/check-releases";
 import type { Finding } from "../../model/plan";
-import { ifSameHop } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { cachedConfiguration } from "../../observe/configuration-reader";
 import { planDuration } from "../../plan/lines/estimate";
@@ -18,7 +17,7 @@ import { isGoodPatch } from "../../plan/path/patches";
 import { type Clock, type Talosctl, timeOfDay, unlessPortError } from "../../ports";
 import type { OwnPod } from "../../ports/inspection";
 import type { External } from "../../ports/external";
-import type { ValidateConfiguration } from "../../preflight/facts";
+import { type ValidateConfiguration, type FailedRead } from "../../preflight/facts";
 import { validateConfiguration } from "../../preflight/read-rejected";
 import { runPreflight, sortFindings } from "../../preflight/preflight";
 import { advisoryFinding } from "../../releases/advisories";
@@ -36,9 +35,12 @@ import { applyOverrules, overruledFindings } from "../../plan/overruled";
 import { repairFindings } from "../../plan/declared-repair";
 import { withAllowScope } from "../../plan/allow-scope";
 import { withOffer } from "../../model/allow";
+import { watchReads, recordFailedReads } from "../../preflight/attempts";
+import { failedReads } from "../../preflight/rules/failed-reads";
+import { isOnWayOut } from "../../preflight/way-out";
 
 export interface PreflightDependencies {
-  readonly clock: Pick<Clock, "now">;
+  readonly clock: Pick<Clock, "now" | "sleep">;
   readonly images: ImagePorts;
   readonly withTalosctl: Dependencies["withTalosctl"];
   readonly external: External;
@@ -64,12 +66,28 @@ export async function preflightUpgrade(
   const now = timeOfDay(dependencies.clock);
   // The largest list of a preview is requested once.
   let listing: ReturnType<typeof inspection.kubernetes.pods> | undefined;
-  const pods = () => (listing ??= inspection.kubernetes.pods());
+  const pods = () =>
+    (listing ??= inspection.kubernetes.pods().catch((error: unknown) => {
+      listing = undefined;
+      throw error;
+    }));
   const shared = { ...inspection, kubernetes: { ...inspection.kubernetes, pods } };
   const drained = kubeletDrainNames(input.plan.changes, input);
-  const isWayOut =
-    input.repair !== undefined ||
-    ifSameHop(input.unresolved?.hopAtStart, input.plan.hops[0]) !== undefined;
+  const isWayOut = isOnWayOut(input, input.plan.hops[0]);
+  const recorder = { unread: new Array<FailedRead>(), clock: dependencies.clock };
+  const ofStorage = {
+    kubernetes: watchReads(
+      cluster.kubernetes,
+      { what: "the storage objects", finds: ["volume-with-last-copy"] },
+      recorder,
+    ),
+  };
+  // In a repair, that check only warns.
+  const ofStartup = watchReads(
+    { ...cluster.kubernetes, pods },
+    { what: "what the pods need to start", finds: input.repair ? [] : ["pod-cannot-restart"] },
+    recorder,
+  );
   const readStaying = async () =>
     (await readStayingPods(cluster.kubernetes, request, drained)).flatMap(({ stranded, tied }) => [
       ...stranded,
@@ -92,12 +110,16 @@ export async function preflightUpgrade(
     checkReleases({ ...input, isGood }, dependencies.images),
     previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, external }, input.repair),
     previewExecutables(request, external),
-    previewStorage({ ...input, now, drained, readStaying, isWayOut }),
+    previewStorage({ ...input, cluster: ofStorage, now, drained, readStaying, isWayOut }),
     clusterAdvisories(input),
-    // A configuration that cannot be read has its own finding, and the run checks it again.
-    unlessPortError(stagedFindings({ ...input, talos: cluster.talos })),
-    // Likewise for pods.
-    unlessPortError(startupFindings({ ...input, kubernetes: cluster.kubernetes, pods, now })),
+    recordFailedReads(recorder)({
+      what: "the staged configurations",
+      finds: ["etcd-flag-denied"],
+      read: () => stagedFindings({ ...input, talos: cluster.talos }),
+    }),
+    unlessPortError(
+      startupFindings({ ...input, kubernetes: ofStartup, pods: ofStartup.pods, now }),
+    ),
     unlessPortError(networkCoverage({ ...input, kubernetes: cluster.kubernetes, pods })),
   ]);
   const findings = [
@@ -114,6 +136,7 @@ export async function preflightUpgrade(
     ...(staged ?? []),
     ...(startup ?? []),
     ...(network ?? []),
+    ...failedReads({ ...input, unread: recorder.unread }),
     ...advisories.map(advisoryFinding),
     ...overruledFindings(input),
     ...repairFindings(input.plan.hops),
@@ -182,6 +205,7 @@ async function checkCluster(
     lacksFallback: cluster.lacksFallback?.(),
     estimatedMs: planDuration(plan, { snapshot, request }),
     unresolved,
+    repair,
     ownPod,
     validate,
   });

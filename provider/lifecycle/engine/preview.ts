@@ -252,7 +252,12 @@ export function volumePrefetch(talos: TalosInspection) {
     },
     talos: {
       ...talos,
-      volumes: (address: string) => requests.get(address) ?? talos.volumes(address),
+      volumes: (address: string) => {
+        const response = requests.get(address);
+        // A retry sends a new request.
+        requests.delete(address);
+        return response ?? talos.volumes(address);
+      },
     },
   };
 }

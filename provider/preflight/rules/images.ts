@@ -1,6 +1,6 @@
 import { addToAllow } from "../../errors/commands";
 import { msg } from "../../errors/message";
-import { type Finding, isRebootOnly } from "../../model/plan";
+import { type Finding, isRebootOnly, type Hop, type Severity } from "../../model/plan";
 import {
   type ImageReference,
   type ImageSource,
@@ -16,12 +16,14 @@ import { groupBy, listed } from "../../model/text";
 import { desiredSystem, desiredVersions } from "../../model/desired-system";
 import { machineConfigCommand } from "../../model/lossy-talosctl";
 import { allows } from "../../model/allow";
+import { isOnWayOut } from "../way-out";
 
 /**
  * Image settings in the machine configuration that `upgrade-k8s` would overwrite. It writes one repository for all
  * nodes, with the plain version as the tag (v1.9 to v1.14 pkg/cluster/kubernetes/talos_managed.go).
  */
-export function overriddenImages({ plan, snapshot, request }: Facts): readonly Finding[] {
+export function overriddenImages(facts: Facts): readonly Finding[] {
+  const { plan, snapshot, request } = facts;
   if (kubernetesMoves(plan).length === 0) return [];
   const { nodes } = snapshot;
   // talosctl keeps -fat and -slim from 1.9.6 on (pkg/cluster/kubernetes/kubelet.go). Any patch of a minor may be used.
@@ -31,13 +33,19 @@ export function overriddenImages({ plan, snapshot, request }: Facts): readonly F
   ].some((version) => isAtLeastMinor(version, 10));
   const sources = groupBy(imageSources(nodes), ({ component }) => component);
   return [
-    ...droppedTags(nodes, isKubeletSuffixKept),
+    ...droppedTags(nodes, { isKubeletSuffixKept, severity: severityIn(facts, "kubernetes") }),
     ...[...sources].flatMap(([component, ofComponent]) =>
       ofComponent.length > 1
         ? [differingSources(component, ofComponent, talosVersionsOf(snapshot))]
         : [],
     ),
   ];
+}
+
+/** For a problem of the component's first hop. */
+function severityIn(facts: Facts, kind: Hop["kind"]): Severity {
+  const hop = facts.plan.hops.find((each) => each.kind === kind);
+  return isOnWayOut(facts, hop) ? "warning" : "blocker";
 }
 
 function differingSources(
@@ -60,7 +68,13 @@ function differingSources(
 }
 
 /** A digest identifies a single version, and a tag suffix, as in `v1.34.1-fat`, selects a different image. */
-function droppedTags(nodes: readonly Node[], isKubeletSuffixKept: boolean): readonly Finding[] {
+function droppedTags(
+  nodes: readonly Node[],
+  {
+    isKubeletSuffixKept,
+    severity,
+  }: { readonly isKubeletSuffixKept: boolean; readonly severity: Severity },
+): readonly Finding[] {
   const having = (isDropped: (image: ImageReference, component: string) => boolean): string[] =>
     nodes
       .filter(({ configuration }) =>
@@ -79,7 +93,7 @@ function droppedTags(nodes: readonly Node[], isKubeletSuffixKept: boolean): read
   });
   return [
     ...(pinned.length === 0 ? [] : [droppedDigest(pinned)]),
-    ...(suffixed.length === 0 ? [] : [droppedSuffix(suffixed)]),
+    ...(suffixed.length === 0 ? [] : [droppedSuffix(suffixed, severity)]),
   ];
 }
 
@@ -93,14 +107,14 @@ function droppedDigest(names: readonly string[]): Finding {
   };
 }
 
-function droppedSuffix(names: readonly string[]): Finding {
+function droppedSuffix(names: readonly string[], severity: Severity): Finding {
   return {
     code: "kubernetes-tag-dropped",
-    severity: "warning",
+    severity,
     node: names.length === 1 ? names[0] : undefined,
     message: `The machine configuration of ${listed(names)} names a Kubernetes image whose tag has a suffix. upgrade-k8s replaces it with the standard image of the new version.`,
     remedy:
-      "Provide what that image adds through a system extension, such as siderolabs/iscsi-tools, or set the image again after the upgrade.",
+      "Provide what that image adds through a system extension, such as siderolabs/iscsi-tools, and remove the suffix from the machine configuration.",
   };
 }
 
@@ -176,7 +190,9 @@ function mebibytes(bytes: number): number {
  * pkg/imager), so the node would look for its network and machine configuration in the wrong source. Only
  * `installerImage` can cause this.
  */
-export function otherPlatform({ snapshot, plan, request }: Facts): readonly Finding[] {
+export function otherPlatform(facts: Facts): readonly Finding[] {
+  const { snapshot, plan, request } = facts;
+  const severity = severityIn(facts, "talos");
   const moves = nodeMoves(plan).filter(({ to, image }) => image && isAtLeastMinor(to, 10));
   return withInstallerImage(snapshot.nodes, request).flatMap(
     ({ name, platform, bootedWithUki, install }) => {
@@ -190,7 +206,9 @@ export function otherPlatform({ snapshot, plan, request }: Facts): readonly Find
       const built = reference && installerNameIn(reference);
       if (built === undefined) return [];
       const imagePlatform = built.platform ?? "metal";
-      return imagePlatform === platform ? [] : [platformFinding(name, { platform, imagePlatform })];
+      return imagePlatform === platform
+        ? []
+        : [platformFinding(name, { platform, imagePlatform }, severity)];
     },
   );
 }
@@ -202,10 +220,11 @@ function withInstallerImage(nodes: readonly Node[], request: Facts["request"]): 
 function platformFinding(
   node: string,
   { platform, imagePlatform }: { readonly platform: string; readonly imagePlatform: string },
+  severity: Severity,
 ): Finding {
   return {
     code: "other-platform",
-    severity: "warning",
+    severity,
     node,
     message: `This node runs on the platform ${platform}, but installerImage is for ${imagePlatform}. The node may come back without network.`,
     remedy: `Set installerImage to a ${platform}-installer image, or omit it so that each node keeps its own.`,
@@ -217,7 +236,8 @@ function platformFinding(
  * disks whose keys are sealed to the TPM measurements of a signed image (v1.13.0 internal/pkg/uki). Only
  * `installerImage` can cause this. If the firmware enforces Secure Boot, the plan is refused instead.
  */
-export function unsignedImage({ snapshot, plan, request }: Facts): readonly Finding[] {
+export function unsignedImage(facts: Facts): readonly Finding[] {
+  const { snapshot, plan, request } = facts;
   return withInstallerImage(snapshot.nodes, request).flatMap(
     ({ name, secureBoot, bootedSigned }) => {
       const image = nodeMoves(plan).find(({ node, image }) => image && node === name)?.image;
@@ -227,7 +247,7 @@ export function unsignedImage({ snapshot, plan, request }: Facts): readonly Find
       return [
         {
           code: "unsigned-image",
-          severity: "warning",
+          severity: severityIn(facts, "talos"),
           node: name,
           message:
             "This node booted an image signed for Secure Boot, but installerImage is not signed. Disks sealed to the TPM would stay locked.",

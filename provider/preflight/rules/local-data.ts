@@ -16,11 +16,12 @@ import { listed, nameOf } from "../../model/text";
 import type { PlacedPodFacts } from "../../ports/inspection";
 import { volumesByClaim } from "../../ports/scheduling";
 import { isActive, type PodFacts } from "../../workloads/pod";
-import { workloadName, workloadOf } from "../../workloads/workload";
+import { workloadName, workloadOf, isKind } from "../../workloads/workload";
 import { workloadObjects } from "../affected-workloads";
 import { assessNodes } from "../assess-nodes";
-import { type Facts, isSingleNode, rebootedNodes } from "../facts";
+import { type Facts, isSingleNode, rebootedNodes, kubernetesMoves } from "../facts";
 import { schedulerFor } from "../placement";
+import { isBetween } from "../../releases/matrix";
 
 const maxListed = 20;
 
@@ -48,8 +49,17 @@ function disruptedPods(facts: Facts): readonly PlacedPodFacts[] {
   const pods = new Set([
     ...assessNodes(facts).flatMap(({ evicted }) => evicted),
     ...(facts.pods ?? []).filter(({ node, isMirror }) => rebooted.has(node) && !isMirror),
+    ...restartedStatefulSets(facts),
   ]);
   return [...pods].filter(isActive);
+}
+
+/** The controller manager of some Kubernetes releases replaces their pods. */
+function restartedStatefulSets({ matrix, plan, pods = [] }: Facts): readonly PlacedPodFacts[] {
+  const advisory = matrix.advisories.find(({ code }) => code === "statefulsets-roll-out");
+  const applies =
+    advisory && kubernetesMoves(plan).some(({ from, to }) => isBetween(advisory, from, to));
+  return applies ? pods.filter((pod) => isKind(workloadOf(pod), "StatefulSet")) : [];
 }
 
 function knownLosses(facts: Facts): Losses {

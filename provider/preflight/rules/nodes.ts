@@ -5,8 +5,7 @@ import { closedUntil } from "../../model/maintenance-window";
 import type { Node } from "../../model/node";
 import { isOlder } from "../../model/version";
 import { bootRemedy, describeStage, isExtensionService } from "../../ports/pending-services";
-import type { Facts, LeaseFacts, FailedRead } from "../facts";
-import { groupBy, listed } from "../../model/text";
+import type { Facts, LeaseFacts } from "../facts";
 import { desiredSystem, selects } from "../../model/desired-system";
 import { fateOfStaged } from "../../plan/reboot-refusals";
 import { describeFields, talosctlCordonAnnotation } from "../../model/node";
@@ -246,34 +245,3 @@ export function stagedConfigurations({ snapshot, plan, request }: Facts): readon
     ];
   });
 }
-
-/**
- * Reports the preflight checks that were skipped because a read failed. The run repeats the checks that it can.
- * Identical failures on many nodes produce one note.
- */
-export function failedReads({ unread }: Facts): readonly Finding[] {
-  const groups = groupBy(unread, ({ what, kind, reason }) => JSON.stringify([what, kind, reason]));
-  return [...groups.values()].map((group) => findingOf(group[0], group));
-}
-
-function findingOf({ what, kind, reason }: FailedRead, group: readonly FailedRead[]): Finding {
-  const nodes = group.flatMap(({ node }) => node ?? []).toSorted();
-  const where = nodes.length === 0 ? "" : ` of ${listed(nodes)}`;
-  return {
-    code: "not-rehearsed",
-    severity: "note",
-    node: nodes.length === 1 ? nodes[0] : undefined,
-    message: `${what.charAt(0).toUpperCase()}${what.slice(1)}${where} could not be read: ${reason}.`,
-    remedy: remedies[kind],
-  };
-}
-
-const remedies: Readonly<Record<FailedRead["kind"], string>> = {
-  "not-permitted":
-    "Use a talosconfig or kubeconfig with permission to read it, or continue without this check.",
-  unsupported: "Continue without this check, or run the preview again on a newer cluster version.",
-  "not-found": "Continue without this check.",
-  unreachable: "Run the preview again.",
-  conflict: "Run the preview again.",
-  other: "Run the preview again. If it happens again, report it.",
-};

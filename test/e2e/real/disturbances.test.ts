@@ -27,7 +27,7 @@ import { sensors } from "./untidy-workloads";
 import { replicaOn, unevictableReplica } from "./workloads";
 
 /** Each test that upgrades Talos takes the next of these, which is quicker than going back. */
-const talosPatches = ["1.13.0", "1.13.4", "1.13.5", "1.13.6", "1.13.7", "1.13.8"];
+const talosPatches = ["1.13.0", "1.13.4", "1.13.5", "1.13.6", "1.13.7", "1.13.9"];
 
 interface NodeObject {
   readonly metadata: { readonly labels: object; readonly annotations: Record<string, string> };

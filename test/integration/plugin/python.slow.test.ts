@@ -162,7 +162,7 @@ describe("the plugin in a Python program that follows the guide", () => {
   it("takes typed arguments, waits for the stack in after, and returns typed outputs", async () => {
     write("__main__.py", programWithArguments);
     await project.shell("pulumi stack init production");
-    await project.shell("pulumi config set talosVersion 1.13.8 && pulumi up --skip-preview");
+    await project.shell("pulumi config set talosVersion 1.13.7 && pulumi up --skip-preview");
     const { patches, reason, ...outputs } = JSON.parse(
       await project.shell("pulumi stack output --json"),
     ) as Record<string, unknown>;

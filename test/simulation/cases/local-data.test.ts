@@ -74,6 +74,7 @@ describe("data that a pod keeps on its node", () => {
     ["the same with a selector for other pods", database, "1+2", { drain: { localData: "app=other" } }],
     ["the same in a drain for a kubelet", database, "1+2", kubelets],
     ["the same in a rolling reboot", database, "1+2", { talosVersion: "1.13.0", rebootRequest: "now" }],
+    ["a generic ephemeral volume", { ...database, volume: { ephemeral: { volumeClaimTemplate: {} } } }, "1+0"],
     ["a hostPath", notes, "1+2"],
     ["a hostPath in a PersistentVolume", onVolume, "1+2"],
     ["a cache with drain.localData: refuse", { kind: "Deployment", volume: emptyDir }, "1+2", { drain: { localData: "refuse" } }],

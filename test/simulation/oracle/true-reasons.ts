@@ -155,6 +155,8 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
   "etcd-alarm": ({ sim, fired, history, startedAt }) =>
     sim.etcd.members.some(({ alarms }) => alarms.length > 0) ||
     (fired.has("etcd-alarm") && history.wasUnhealthy("etcd", startedAt)),
+  "not-rehearsed": hasReadFailed,
+  "safety-unverified": hasReadFailed,
   "bare-pod": isRefusedBySetting,
   "local-data": wouldLoseData,
   "etcd-member-missing": isEtcdAtFault,
@@ -310,6 +312,11 @@ function isAnyLocked({ actions, scenario }: GroundTruth): boolean {
     ({ action }) => action.kind === "lock" || (action.kind === "keep-node" && action.by === "lock"),
   );
   return locks && (actions.has("lock") || actions.has("keep-node"));
+}
+
+/** A preflight read fails for the same causes as a request of the run. */
+function hasReadFailed(seen: GroundTruth, reason: Reason): boolean {
+  return wasUnhealthyOrCaused(seen, { ...reason, code: "CLUSTER_CALL_FAILED" });
 }
 
 function wasUnhealthyOrCaused(seen: GroundTruth, reason: Reason): boolean {

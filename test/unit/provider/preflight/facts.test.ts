@@ -1,13 +1,9 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../provider/errors/upgrade-error";
-import { PortError } from "../../../../provider/ports";
 import {
-  recordFailedReads,
   kubernetesMoves,
   nodeMoves,
   reachesKubernetesMinor,
   rebootedNodes,
-  type FailedRead,
 } from "../../../../provider/preflight/facts";
 import { assessNodes } from "../../../../provider/preflight/assess-nodes";
 import { buildFacts } from "../../../support/facts-builder";
@@ -15,37 +11,6 @@ import { buildPlacedPod, buildPlan } from "../../../support/preflight-cluster";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 import { hasFinished } from "../../../../provider/workloads/pod";
 import { buildRequest } from "../../../support/request-builder";
-
-describe("recordFailedReads", () => {
-  it("returns the result of a successful read", async () => {
-    const unread: FailedRead[] = [];
-    assert.equal(await recordFailedReads(unread)({ what: "the pods", read: () => 3 }), 3);
-    assert.deepEqual(unread, []);
-  });
-
-  it("records a port failure", async () => {
-    const unread: FailedRead[] = [];
-    const failure = new PortError({ kind: "unsupported", message: "not known here." });
-    const read = () => Promise.reject(failure);
-    await recordFailedReads(unread)({ what: "the partitions", node: "a", read });
-    assert.deepEqual(unread, [
-      { what: "the partitions", node: "a", kind: "unsupported", reason: "not known here" },
-    ]);
-  });
-
-  it("records only the error code if talosctl cannot be run", async () => {
-    const unread: FailedRead[] = [];
-    const values = { looked: "PATH", seen: "nothing", wanted: "1.13", download: "a talosctl" };
-    const read = () => Promise.reject(new UpgradeError("TALOSCTL_MISSING", { values }));
-    await recordFailedReads(unread)({ what: "the machine configuration", read });
-    assert.equal(unread[0]?.reason, "error TALOSCTL_MISSING");
-  });
-
-  it("does not hide a bug", async () => {
-    const read = () => Promise.reject(new TypeError("bug"));
-    await assert.rejects(recordFailedReads([])({ what: "the pods", read }), TypeError);
-  });
-});
 
 const snapshot = buildSnapshot();
 const plan = buildPlan(snapshot);

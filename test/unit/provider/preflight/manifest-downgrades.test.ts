@@ -134,7 +134,7 @@ describe("bootstrap manifests with other versions than the live objects", () => 
 
   const fail = () => Promise.reject(new PortError({ kind: "unreachable", message: "timeout" }));
   for (const unreadable of ["manifests", "live objects"]) {
-    it(`blocks when the ${unreadable} cannot be read, unless the hazard is allowed`, async () => {
+    it(`blocks when the ${unreadable} cannot be read, and for a downgrade unless that is allowed`, async () => {
       const blockers = async (...allow: readonly Hazard[]) => {
         const input = inputOf(
           healthyCluster({ manifests: [cilium.manifest], ...withAllowed(...allow) }),
@@ -147,8 +147,8 @@ describe("bootstrap manifests with other versions than the live objects", () => 
         const found = await runPreflight({ ...input, ports: { ...input.ports, ...broken } });
         return found.filter(({ severity }) => severity === "blocker").map(({ code }) => code);
       };
-      assert.deepEqual(await blockers(), ["manifest-unverified"]);
-      assert.deepEqual(await blockers("downgrade-manifests"), []);
+      assert.deepEqual(await blockers(), ["manifest-unverified", "not-rehearsed"]);
+      assert.deepEqual(await blockers("downgrade-manifests"), ["not-rehearsed"]);
     });
   }
 });

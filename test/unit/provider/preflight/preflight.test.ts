@@ -162,12 +162,12 @@ describe("runPreflight", () => {
     assert.deepEqual(await runPreflight(withoutPods(cluster, new Error("unexpected call"))), []);
   });
 
-  it("notes forbidden reads and runs the other checks", async () => {
+  it("reports forbidden reads and runs the other checks", async () => {
     const cluster = healthyCluster({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const forbidden = new PortError({ kind: "not-permitted", message: "list pods: forbidden" });
     const findings = await runPreflight(withoutPods(cluster, forbidden));
-    assert.deepEqual(summarize(findings), ["blocker role-too-weak", "note not-rehearsed"]);
-    assertLike(findings[1]?.message, "The pods …: list pods: forbidden.");
+    assert.deepEqual(summarize(findings), ["blocker permission-missing", "blocker role-too-weak"]);
+    assertLike(findings[0]?.message, "The pods …: list pods: forbidden. …");
   });
 
   it("does not hide a bug of an adapter", async () => {

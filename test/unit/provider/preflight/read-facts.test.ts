@@ -64,7 +64,11 @@ describe("readFacts", () => {
     const cluster = healthyCluster();
     let time = now;
     const clock = { now: () => (time += 10) };
-    const { leases } = await readFacts(inputOf(cluster, { ports: { ...portsOf(cluster), clock } }));
+    const { leases } = await readFacts(
+      inputOf(cluster, {
+        ports: { ...portsOf(cluster), clock: { ...clock, sleep: () => Promise.resolve() } },
+      }),
+    );
     assert.equal((leases?.respondedAt ?? 0) - (leases?.requestedAt ?? 0) >= 10, true);
   });
 

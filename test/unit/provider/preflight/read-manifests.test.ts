@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { coreDns, healthyCluster, inputOf } from "../../../support/preflight-cluster";
 import { parseInventoryKey, readManifests } from "../../../../provider/preflight/read-manifests";
-import { recordFailedReads } from "../../../../provider/preflight/facts";
+import { attemptsInto } from "../../../support/attempts";
 
 const inventory = "ConfigMap kube-system/talos-bootstrap-manifests-inventory";
 
@@ -11,13 +11,13 @@ async function staleOf(
 ) {
   const data = Object.fromEntries(keys.map((key) => [key, ""]));
   const cluster = healthyCluster({ objects: { ...objects, [inventory]: { data } } });
-  const { staleObjects } = await readManifests(inputOf(cluster), recordFailedReads([]));
+  const { staleObjects } = await readManifests(inputOf(cluster), attemptsInto([]));
   return staleObjects?.map(({ name }) => name);
 }
 
 describe("readManifests", () => {
   it("pairs each manifest with its live object", async () => {
-    const { manifests } = await readManifests(inputOf(healthyCluster()), recordFailedReads([]));
+    const { manifests } = await readManifests(inputOf(healthyCluster()), attemptsInto([]));
     assert.deepEqual(manifests, [{ manifest: coreDns, live: coreDns.object }]);
   });
 
@@ -26,7 +26,7 @@ describe("readManifests", () => {
     const refusals = { [name]: "spec.selector: field is immutable" };
     const refusalOf = async (live: object) => {
       const cluster = healthyCluster({ objects: { [name]: { ...live } }, refusals });
-      const { manifests } = await readManifests(inputOf(cluster), recordFailedReads([]));
+      const { manifests } = await readManifests(inputOf(cluster), attemptsInto([]));
       return manifests?.[0]?.refusal;
     };
     assert.equal(await refusalOf({ ...coreDns.object, spec: {} }), refusals[name]);
@@ -51,7 +51,7 @@ describe("readManifests", () => {
   });
 
   it("finds no stale objects without an inventory", async () => {
-    const { staleObjects } = await readManifests(inputOf(healthyCluster()), recordFailedReads([]));
+    const { staleObjects } = await readManifests(inputOf(healthyCluster()), attemptsInto([]));
     assert.equal(staleObjects, undefined);
   });
 });

@@ -1,15 +1,12 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { Node } from "../../../../provider/model/node";
-import {
-  recordFailedReads,
-  type PreflightInput,
-  type FailedRead,
-} from "../../../../provider/preflight/facts";
+import type { PreflightInput, FailedRead } from "../../../../provider/preflight/facts";
 import { healthyCluster, inputOf, portsOf } from "../../../support/preflight-cluster";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 import { readRejected, redactValues } from "../../../../provider/preflight/read-rejected";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { attemptsInto } from "../../../support/attempts";
 
 function inputWith(eachNode: Partial<Node>, workers: number): PreflightInput {
   return inputOf(healthyCluster({ snapshot: buildSnapshot({ workers, eachNode }) }));
@@ -35,7 +32,7 @@ describe("readRejected", () => {
     };
     const rejected = await readRejected(
       { ...inputWith(shaped("a"), 500), validate },
-      recordFailedReads([]),
+      attemptsInto([]),
     );
     assert.deepEqual(queried, ["metal machine: {}", "metal machine: {}"]);
     assert.deepEqual(
@@ -53,7 +50,7 @@ describe("readRejected", () => {
     let queried = 0;
     const validate = () => Promise.resolve(void (queried += 1));
     const snapshot = { ...input.snapshot, nodes };
-    await readRejected({ ...input, snapshot, validate }, recordFailedReads([]));
+    await readRejected({ ...input, snapshot, validate }, attemptsInto([]));
     assert.equal(queried, nodes.length);
   });
 
@@ -64,7 +61,7 @@ describe("readRejected", () => {
       return Promise.resolve(undefined);
     };
     for (const platform of ["aws", "container", "metal"])
-      await readRejected({ ...inputWith({ platform }, 1), validate }, recordFailedReads([]));
+      await readRejected({ ...inputWith({ platform }, 1), validate }, attemptsInto([]));
     assert.deepEqual([...modes], ["cloud", "container", "metal"]);
   });
 
@@ -75,14 +72,14 @@ describe("readRejected", () => {
     const { validate: _validate, ...input } = inputOf(cluster, {
       ports: { ...ports, talos: { ...ports.talos, machineConfiguration } },
     });
-    assert.deepEqual(await readRejected(input, recordFailedReads([])), []);
+    assert.deepEqual(await readRejected(input, attemptsInto([])), []);
   });
 
   it("records a missing talosctl", async () => {
     const unread: FailedRead[] = [];
     const values = { looked: "PATH", seen: "nothing", wanted: "1.13", download: "a talosctl" };
     const validate = () => Promise.reject(new UpgradeError("TALOSCTL_MISSING", { values }));
-    await readRejected({ ...inputWith({}, 1), validate }, recordFailedReads(unread));
+    await readRejected({ ...inputWith({}, 1), validate }, attemptsInto(unread));
     assert.deepEqual(
       unread.map(({ reason }) => reason),
       ["error TALOSCTL_MISSING", "error TALOSCTL_MISSING"],

@@ -19,6 +19,7 @@ import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { serveCluster } from "../../../simulator/image-factory/serve-cluster";
 import { builtImage, type QueryOptions, releaseQuery } from "./release-query";
 import { recordingClock, withWeb } from "./fake-web";
+import { PortError } from "../../../../../provider/ports";
 
 const id = "ab".repeat(32);
 const yaml =
@@ -79,6 +80,26 @@ describe("checkSchematicChanges", () => {
       ["schematics-not-compared"],
     );
   });
+
+  for (const [extensions, severity] of [
+    [[], "warning"],
+    [[{ name: "gvisor", version: "1" }], "blocker"],
+  ] as const)
+    it(`gives a ${severity} for nodes with ${extensions.length} extensions if the factory does not respond`, async () => {
+      const talos = [{ to: "1.13.0", image: builtImage(id, "1.13.0") }];
+      const query = releaseQuery({ talos, eachNode: { extensions } });
+      const schematic = () =>
+        Promise.reject(new PortError({ kind: "unreachable", message: "timeout" }));
+      const queries = imageQueries({
+        factory: { schematic } as unknown as ImageFactory,
+        registry: {} as ImageRegistry,
+      });
+      const { findings } = await checkSchematicChanges(plannedImages(query), query, queries);
+      assert.deepEqual(
+        findings.map((each) => each.severity),
+        [severity],
+      );
+    });
 
   it("does not parse a web page as a schematic without extensions", async () => {
     const page = "<!doctype html>\n<html>\n<head>\n<title>Harbor</title>\n</head>\n</html>\n";

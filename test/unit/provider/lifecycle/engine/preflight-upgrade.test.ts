@@ -61,7 +61,7 @@ async function preflight({ cluster = planned(), talosctl, exists = true, inspect
     },
   } as unknown as OpenCluster;
   const dependencies: PreflightDependencies = {
-    clock: { now: () => now },
+    clock: { now: () => now, sleep: () => Promise.resolve() },
     images: {
       registry: {
         exists: () => Promise.resolve(exists),
@@ -125,7 +125,7 @@ describe("preflightUpgrade", () => {
 
   it("still reads the PDBs if the pods of the whole cluster may not be listed", async () => {
     const pods = () => Promise.reject(new PortError({ kind: "not-permitted", message: "no" }));
-    assert.deepEqual(await preflight({ inspection: { pods } }), ["note not-rehearsed"]);
+    assert.deepEqual(await preflight({ inspection: { pods } }), ["blocker permission-missing"]);
   });
 
   it("combines cluster and registry findings, blockers first", async () => {
@@ -150,11 +150,7 @@ describe("preflightUpgrade", () => {
   it("treats a crashed talosctl as unknown, not as a rejection", async () => {
     for (const exitCode of [2, undefined]) {
       const findings = await preflight({ talosctl: commandResult(exitCode, "panic: …") });
-      assert.ok(findings.some((finding) => !usualNotes.includes(finding)));
-      assert.ok(
-        findings.every((finding) => finding.startsWith("note ")),
-        findings.join(),
-      );
+      assert.deepEqual(findings, ["blocker not-rehearsed", ...usualNotes]);
     }
   });
 

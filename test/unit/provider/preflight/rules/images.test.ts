@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { customRepositories } from "../../../../../provider/model/images";
 import type { KubernetesImages, Node } from "../../../../../provider/model/node";
-import type { Plan } from "../../../../../provider/model/plan";
+import { type Plan, type Hop } from "../../../../../provider/model/plan";
 import {
   bootPartition,
   otherPlatform,
@@ -13,6 +13,8 @@ import { buildFacts } from "../../../../support/facts-builder";
 import { buildPlan, mebibyte } from "../../../../support/preflight-cluster";
 import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
+import { makePlan } from "../../../../../provider/plan/make-plan";
+import type { Unresolved } from "../../../../../provider/model/unresolved";
 
 const plain = { documentKinds: [], settings: [], installsExtensions: false, shape: "a" };
 
@@ -46,11 +48,11 @@ describe("rule overridden-images", () => {
     [{ kubelet: "ghcr.io/siderolabs/kubelet:v1.35.0-rc.1-slim" }, []],
     [
       { kubelet: "ghcr.io/siderolabs/kubelet:v1.34.1-fips" },
-      [["kubernetes-tag-dropped", "warning"]],
+      [["kubernetes-tag-dropped", "blocker"]],
     ],
     [
       { "kube-proxy": "registry.k8s.io/kube-proxy:v1.34.1-slim" },
-      [["kubernetes-tag-dropped", "warning"]],
+      [["kubernetes-tag-dropped", "blocker"]],
     ],
     [
       { kubelet: `ghcr.io/siderolabs/kubelet:v1.32.2${digest}` },
@@ -256,4 +258,26 @@ describe("rule unsigned-image", () => {
     assert.deepEqual(found("metal-installer", {}), []);
     assert.deepEqual(found("metal-installer", { bootedSigned: true, secureBoot: true }), []);
   });
+});
+
+describe("the rules on an image that changes more than the version", () => {
+  const installerImage = `factory.talos.dev/nocloud-installer/${"ab".repeat(32)}`;
+  const snapshot = withNode(buildSnapshot(), "demo-worker-1", { bootedSigned: true });
+  const request = buildRequest({ installerImage });
+  const { plan } = makePlan(snapshot, request);
+  const begun = (hop: Hop | undefined) => ({ unresolved: { hopAtStart: hop } as Unresolved });
+  const hopOf = (kind: Hop["kind"]) => plan.hops.find((hop) => hop.kind === kind);
+  for (const [title, facts, severity] of [
+    ["a new hop", {}, "blocker"],
+    ["a repair", { repair: {} }, "warning"],
+    ["a hop that has begun", begun(hopOf("talos")), "warning"],
+    ["a hop that follows one that has begun", begun(hopOf("kubernetes")), "blocker"],
+  ] as const)
+    it(`give a ${severity} in ${title}`, () => {
+      for (const rule of [otherPlatform, unsignedImage])
+        assert.equal(
+          rule(buildFacts({ snapshot, request, plan, ...facts }))[0]?.severity,
+          severity,
+        );
+    });
 });

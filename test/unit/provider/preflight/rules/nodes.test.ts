@@ -10,7 +10,6 @@ import {
   manualCordons,
   nodesAhead,
   stagedConfigurations,
-  failedReads,
 } from "../../../../../provider/preflight/rules/nodes";
 import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
@@ -142,35 +141,6 @@ describe("rule closed-windows", () => {
   it("reports nothing if a window is open or none is configured", () => {
     assert.deepEqual(found("2026-12-19T22:00:00Z"), []);
     assert.deepEqual(found("2026-12-18T12:00:00Z", buildRequest()), []);
-  });
-});
-
-describe("rule failed-reads", () => {
-  it("merges identical failures into one note", () => {
-    const failure = { what: "the partitions", kind: "unsupported", reason: "not known" } as const;
-    const unread = ["c", "a", "b", "d"].map((node) => ({ ...failure, node }));
-    assertLike(
-      failedReads(buildFacts({ unread })).map(({ severity, node, message }) => [
-        severity,
-        node,
-        message,
-      ]),
-      [["note", undefined, "… partitions of a, b, c and 1 more …: not known."]],
-    );
-  });
-
-  it("sets the node if there is only one", () => {
-    const unread = [
-      { what: "the partitions", node: "a", kind: "not-permitted", reason: "no" } as const,
-      { what: "the pods", node: undefined, kind: "unreachable", reason: "silent" } as const,
-    ];
-    assertLike(
-      failedReads(buildFacts({ unread })).map(({ node, remedy }) => [node, remedy]),
-      [
-        ["a", "… permission …"],
-        [undefined, "… preview again."],
-      ],
-    );
   });
 });
 

@@ -1,16 +1,17 @@
 import assert from "node:assert/strict";
 import type { Fields } from "../../../../../provider/model/fields";
-import { type Facts, recordFailedReads } from "../../../../../provider/preflight/facts";
+import type { Facts } from "../../../../../provider/preflight/facts";
 import { findingsOf } from "../../../../../provider/preflight/preflight";
 import { readUpgraders } from "../../../../../provider/preflight/read-upgraders";
 import { buildFacts } from "../../../../support/facts-builder";
 import { buildCapacity, buildPlacedPod } from "../../../../support/preflight-cluster";
+import { attemptsInto } from "../../../../support/attempts";
 
 async function found(objects: readonly Fields[], facts: Partial<Facts>): Promise<string> {
   const customResources = objects.map(({ crd }) => String(crd));
   const upgraders = await readUpgraders(
     { objects: ({ kind }) => Promise.resolve(objects.filter((each) => each["kind"] === kind)) },
-    { customResources, attempt: recordFailedReads([]) },
+    { customResources, attempt: attemptsInto([]) },
   );
   return findingsOf(buildFacts({ ...facts, customResources, upgraders }))
     .filter(({ code }) => /^managed-by|^talos-admin/.test(code))
