@@ -52,7 +52,8 @@ async function* restOf(read: ObjectRead): AsyncGenerator<Uint8Array> {
       yield chunk;
     }
   } catch (error) {
-    throw bodyFailure(read, error);
+    if (read.signal?.aborted === true) throw error;
+    if (read.offset !== read.size) throw new ConnectionLost(placeOf(read), failureFacts(error));
   } finally {
     body.destroy();
   }
@@ -82,14 +83,6 @@ async function openBody(read: ObjectRead): Promise<Readable> {
     read.size = response.ContentLength;
   }
   return response.Body;
-}
-
-function bodyFailure(read: ObjectRead, error: unknown): unknown {
-  if (read.signal?.aborted === true) return error;
-  if (read.offset !== read.size) return new ConnectionLost(placeOf(read), failureFacts(error));
-  return new StoreError(
-    `${placeOf(read)}: the data does not match the store's own checksum. Check the store.`,
-  );
 }
 
 function placeOf({ bucket, name }: ObjectRead): string {

@@ -105,6 +105,9 @@ function configuration(
     ...(credentials === undefined ? {} : { credentials }),
     forcePathStyle: pathStyle,
     maxAttempts: limits.attempts,
+    // Garage 2.2.0 omits the "-<parts>" of a multipart object's checksum, so the SDK would reject intact data. Every
+    // file is compared with its SHA-256 anyway.
+    responseChecksumValidation: "WHEN_REQUIRED",
     requestHandler: {
       httpsAgent: proxyAgent(variables),
       connectionTimeout: limits.connectMs,

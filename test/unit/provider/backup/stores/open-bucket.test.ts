@@ -244,6 +244,19 @@ describe("compatibility fallbacks", function () {
     });
   }
 
+  it("reads a multipart object whose checksum looks like that of a whole object", async () => {
+    const server = await startPlainS3({ headers: /^$/, status: 400, code: "", message: () => "" });
+    const store = await open(server);
+    try {
+      const size = 6_000_000;
+      await store.write("in-parts", contentOf(size), { size });
+      assert.deepEqual(await digestOf(store.read("in-parts")), await digestOf(contentOf(size)));
+    } finally {
+      await store.close();
+      await server.close();
+    }
+  });
+
   it("writes unconditionally if conditional writes are unsupported", async () => {
     const server = await startPlainS3({
       headers: /^if-none-match$/,

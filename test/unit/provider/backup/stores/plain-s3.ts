@@ -91,7 +91,11 @@ export async function startPlainS3(refusal: Refusal): Promise<PlainS3> {
     }
     return {
       status: 200,
-      headers: { "x-amz-meta-write-mark": writeIds.get(key) ?? "" },
+      headers: {
+        "x-amz-meta-write-mark": writeIds.get(key) ?? "",
+        // As Garage does, the checksum of the parts' checksums comes without the number of parts.
+        ...(!writeIds.has(key) && { "x-amz-checksum-crc32": "Q3Jj/w==" }),
+      },
       body: found,
     };
   };
