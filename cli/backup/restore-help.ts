@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import { systemFiles } from "../../provider/adapters/system/files";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { ValidationError } from "../../provider/inputs/validation-error";
+import { printable } from "../../provider/model/text";
 import type { Request } from "../../provider/model/request";
 import type {
   CommandResult,
@@ -21,7 +22,7 @@ import {
   textOf,
 } from "./restore/location";
 import { identityFlag } from "./identities";
-import type { CliInvocation } from "./restore/recovery-script";
+import type { CliInvocation, Recovery } from "./restore/recovery-script";
 import { resolvePath } from "../../provider/model/home-directory";
 
 /** A stack whose name pulumi did not report has a description instead. */
@@ -152,9 +153,14 @@ async function execute(given: ParsedArguments, wanted: ScriptRequest): Promise<C
         readClusterKey: () => readKeyFromNodes({ talos, endpoints }, dependencies.clock),
       },
     });
+    const notes = [
+      ...(await readNotes(request, { manifest, talosAuthority, nodes })),
+      ...(warning === undefined ? [] : [warning]),
+    ];
     const stdout = recoveryScript({
       ...snapshot,
       encryption,
+      notes,
       origin,
       cluster: name,
       location,
@@ -164,10 +170,37 @@ async function execute(given: ParsedArguments, wanted: ScriptRequest): Promise<C
       cli: cliInvocation(wanted, name),
     });
     // On stderr, so that it is visible when stdout is redirected to a file.
-    const notes = [origin.kind === "same" ? [] : describeOrigin(origin), warning ?? []].flat();
-    const stderr = notes.map((note) => `${note}\n`).join("");
+    const printed = origin.kind === "same" ? notes : [describeOrigin(origin), ...notes];
+    const stderr = printed.map((note) => `${printable(note)}\n`).join("");
     return { exitCode: 0, stdout, stderr };
   } finally {
     talos.close();
   }
+}
+
+const readMs = 15_000;
+
+/** Neither an unreachable node nor an unreadable store may prevent a restore. */
+async function readNotes(
+  request: Request,
+  { manifest, talosAuthority, nodes }: Pick<Recovery, "manifest" | "talosAuthority" | "nodes">,
+): Promise<readonly string[]> {
+  const { dependencies } = await import("../../provider/lifecycle.js");
+  const { findBackups } = await import("../../provider/backup/archive/find-backups.js");
+  const { readRunningVersions } =
+    await import("../../provider/lifecycle/connect/read-running-versions.js");
+  const { withinDeadline } = await import("../../provider/ports/waiting.js");
+  const { describeLimits, describeNewer } = await import("./restore/recovery-notes.js");
+  const isOwn = manifest?.cluster.talosAuthority === talosAuthority;
+  const uid = request.storedClusterUid ?? (isOwn ? manifest.cluster.uid : undefined);
+  const addresses = nodes.flatMap(({ address, isReachable }) => (isReachable ? (address ?? []) : []));
+  const reading = readRunningVersions({ ...request, addresses, stored: new Map(), waitMs: 0 });
+  const [found, running] = await Promise.all([
+    findBackups(dependencies, { request, cluster: { uid, talosAuthority }, deadlineMs: readMs }),
+    withinDeadline(dependencies.clock, readMs, reading).catch(() => ({
+      talosVersion: undefined,
+      kubernetesVersion: undefined,
+    })),
+  ]);
+  return [...describeNewer(manifest, found), ...describeLimits(manifest, running)];
 }

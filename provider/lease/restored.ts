@@ -26,4 +26,4 @@ export function describeRestore(lease: LeaseFacts): string {
 }
 
 export const restoreAdvice =
-  "pulumi up takes over the Lease and upgrades to the requested versions again. If the restore was meant to undo that upgrade, change the versions first.";
+  "pulumi up takes over the Lease and upgrades to the requested versions again. The restore has not changed the versions that the nodes run. To stop that upgrade, request those first.";

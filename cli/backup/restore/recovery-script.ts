@@ -24,6 +24,8 @@ export interface Recovery extends BackupSource {
   readonly origin: Origin;
   /** Whether the snapshot ends with etcd's checksum. Undefined if unknown. */
   readonly hasChecksum: boolean | undefined;
+  /** What the operator must know before running the script. One paragraph per entry. */
+  readonly notes: readonly string[];
   readonly nodes: readonly RecoveryNode[];
   readonly cli: CliInvocation;
 }
@@ -120,14 +122,14 @@ function credentialLines({ cli, talosAuthority }: Recovery): string[] {
   ];
 }
 
-function heading({ cluster, location, manifest, origin }: Recovery): string[] {
+function heading({ cluster, location, manifest, origin, notes }: Recovery): string[] {
   return [
     "#!/bin/sh",
     `# Recovers etcd of the cluster ${inComment(cluster)} from ${inComment(textOf(location))}.`,
     ...(manifest === undefined
       ? ["# The snapshot has no manifest, so its contents are unknown."]
       : [`# ${describe(manifest)}`]),
-    `# ${inComment(describeOrigin(origin))}`,
+    ...[describeOrigin(origin), ...notes].map((note) => `# ${inComment(note)}`),
     "# Use this only if etcd does not recover by itself, even with all machines running and able to reach each other.",
     "# Everything written to etcd after the snapshot is permanently lost. None of these commands has been run yet.",
     "# This wipes the EPHEMERAL partition of the control-plane nodes, and ETCD if present. Back up volume data under /var first.",

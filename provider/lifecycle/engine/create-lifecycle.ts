@@ -322,6 +322,7 @@ async function checkRequest(
     const isRetrying = !isPreview && !isClosed(preview.gate);
     const shown = [
       ...withoutRepeatedAdvice(findings, problems, isRetrying),
+      ...pausedRefusals(preview),
       ...allowFindings({ ...preview, request, storedUid }),
       ...(problems.length > 0 ? [] : configurationFindings(preview.planned, checked)),
       ...backup,
@@ -383,6 +384,17 @@ function warnIfPostponed(finding: Finding, { gate, postponed = [] }: Preview): F
   if (finding.severity !== "blocker" || !isPostponed) return finding;
   const remedy = msg`This blocks the upgrade once it may start. ${finding.remedy}`;
   return { ...finding, severity: "warning", remedy };
+}
+
+/** During a pause the preview passes, but it must not look as if the requested versions were accepted. */
+function pausedRefusals({ planned, gate }: Preview): readonly Finding[] {
+  if (planned.kind !== "refused" || gate?.pause === undefined) return [];
+  return planned.refusals.map(({ code, message }) => ({
+    code: "refused-after-pause",
+    severity: "warning",
+    message: `Once the pause ends, this request is refused with ${code}.`,
+    remedy: message,
+  }));
 }
 
 function findProblems({ snapshot, planned, findings, gate }: Preview): readonly CheckProblem[] {

@@ -33,6 +33,7 @@ export const exampleRecovery: Recovery = {
   bucket: { endpoint: undefined, region: undefined, pathStyle: false },
   manifest: exampleManifest,
   origin: { kind: "same" },
+  notes: [],
   encryption: { kind: "identity", path: "key.txt" },
   hasChecksum: undefined,
   talosAuthority: "d".repeat(64),
