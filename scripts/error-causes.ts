@@ -344,7 +344,6 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     "The file is missing, or is not in a Pulumi project.",
     ["It is not valid YAML, or has no settings.", { cause: "content" }],
     ["`pulumi config` failed.", { cause: "pulumi" }],
-    ["`backup` cannot know whether the program encrypts backups.", { cause: "encryption" }],
     ["`clusterStack` cannot be read.", { cause: "cluster-stack" }],
     [
       "`versions --write` cannot set a version in this file.",

@@ -33,7 +33,7 @@ config:
   #       bucket: talos-backups
   #       region: eu-central-1
   #   storesRequired: 1     # default: all of them
-  #   encryption:
+  #   encryption:           # default: the cluster's key, and one in ~/.config
   #     recipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]
   #   maxAgeSeconds: 1h     # default: only the retry of a failed run reuses a backup
   #   retention:            # default: keep all backups

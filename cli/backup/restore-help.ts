@@ -193,7 +193,9 @@ async function readNotes(
   const { describeLimits, describeNewer } = await import("./restore/recovery-notes.js");
   const isOwn = manifest?.cluster.talosAuthority === talosAuthority;
   const uid = request.storedClusterUid ?? (isOwn ? manifest.cluster.uid : undefined);
-  const addresses = nodes.flatMap(({ address, isReachable }) => (isReachable ? (address ?? []) : []));
+  const addresses = nodes.flatMap(({ address, isReachable }) =>
+    isReachable ? (address ?? []) : [],
+  );
   const reading = readRunningVersions({ ...request, addresses, stored: new Map(), waitMs: 0 });
   const [found, running] = await Promise.all([
     findBackups(dependencies, { request, cluster: { uid, talosAuthority }, deadlineMs: readMs }),

@@ -14,8 +14,6 @@ config:
   #   value:
   #     stores:
   #       - { kind: s3, bucket: talos-backups, region: eu-central-1 }
-  #     encryption:
-  #       recipients: [age1…] # printed by age-keygen -o ~/identity.txt; keep that file safe
 
   # Outside a maintenance window, pulumi up succeeds without upgrading.
   onClosedWindow: wait

@@ -67,7 +67,7 @@ function optionsFor({ directory, store, recipients }: BackupTask): BackupOptions
     storage: {
       stores: [store],
       required: 1,
-      encryption: recipients.length === 0 ? undefined : { recipients, passphrasePath: undefined },
+      encryption: { recipients, passphrasePath: undefined },
     },
     tool: "bench",
     restorations: { assertReady: unused, restore: unused },

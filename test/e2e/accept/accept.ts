@@ -128,7 +128,7 @@ function parseVersions(flag: string, text: string): Versions {
   return { talos: match[1] ?? "", kubernetes: match[2] ?? "" };
 }
 
-/** Deletes the copies of secrets, and keeps backups and the report. */
+/** Deletes the copies of secrets, and keeps the backups, their key and the report. */
 function deleteSecrets(directory: string): void {
   for (const name of ["state", "home", "stack", "kubeconfig"]) {
     rmSync(join(directory, name), { recursive: true, force: true, maxRetries: 5 });

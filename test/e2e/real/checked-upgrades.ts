@@ -165,7 +165,8 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
     },
     runCli: async (...args) => {
       const options = {
-        env: environment,
+        // The same key file as the stack's.
+        env: { ...environment, XDG_CONFIG_HOME: engine.environment["XDG_CONFIG_HOME"] ?? "" },
         cwd: engine.directory,
         all: true,
         reject: false,

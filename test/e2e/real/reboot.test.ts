@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
+import { resolve } from "node:path";
+import { execa } from "execa";
 import { setTimeout } from "node:timers/promises";
 import { type Access, runKubectl } from "../accept/commands";
 import { fail, succeed } from "../../integration/engine/support/engine";
@@ -69,11 +70,20 @@ describe("a rolling reboot of real Talos nodes", function () {
       assert.doesNotMatch(output, /talosctl rollback/);
       assert.ok(!output.includes(secret));
     }
-    const [, file = ""] = /--mode=staged --file (\S+)/.exec(retry) ?? [];
-    const previous = await readFile(file, "utf8");
+    const [, file = ""] = /read-backup .*?(\S+\.yaml\.age)/.exec(retry) ?? [];
+    // Not `runCli`, which prints its output.
+    const flags = ["--talosconfig", upgrades.access.talosconfig];
+    const { stdout: previous } = await execa(process.execPath, [
+      program,
+      "read-backup",
+      file,
+      ...flags,
+    ]);
     assert.ok(previous.includes("machine:") && !previous.includes("no-such-flag"));
   });
 });
+
+const program = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 
 const bootIdPath = "/proc/sys/kernel/random/boot_id";
 

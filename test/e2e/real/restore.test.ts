@@ -49,12 +49,12 @@ describe("the recovery script on real Talos nodes", function () {
     await runCli("resume");
   }
 
-  it("restores etcd from a backup in a directory", async () => {
+  it("restores etcd from a backup in a directory, with the default keys", async () => {
     const directory = join(real().upgrades.engine.directory, "backups");
     await drill({ name: "directory", backup: { directory }, store: directory });
   });
 
-  it("restores etcd from an encrypted backup in S3", async () => {
+  it("restores etcd from a backup in S3, with the user's own key", async () => {
     const { engine, environment } = real().upgrades;
     const s3 = await startS3Server();
     try {

@@ -77,7 +77,7 @@ describe("rollbackOnFailure on real Talos nodes", function () {
     await upgrades.talosctl(nodes.controlPlanes.slice(0, 1), "health");
     const kubectl = await upgrades.inNamespace("kube-system");
     assert.doesNotMatch(await kubectl("get nodes --output=wide"), /1\.13\.4|Disabled|NotReady/);
-    const [, file = ""] = /read-backup .*?(\S+\.evidence\.txt)/.exec(output) ?? [];
+    const [, file = ""] = /read-backup .*?(\S+\.evidence\.txt\.age)/.exec(output) ?? [];
     return { output, evidence: await upgrades.runCli("read-backup", file) };
   };
 

@@ -7,6 +7,7 @@ import { removeDirectory } from "../../support/remove-directory";
 import { runProgram } from "../../unit/cli/run-program";
 import { makeProgram, openEngine, succeed } from "./support/engine";
 import { mutationsOf, openFixture, secretsOf, type Fixture } from "./support/fixture";
+import { recipient } from "../../unit/components/support/schedule-arguments";
 
 const source = `
 const { stackSettings } = require("pulumi-talos-upgrade");
@@ -68,9 +69,15 @@ describe("engine: a CI job without a backup location, with credentials from clus
     assert.ok(!existsSync(join(program, "talos-backups")));
   });
 
-  it("reports the upgrade once it has a location", async () => {
+  it("reports the upgrade once it has a location and a key", async () => {
     const since = new Date().toISOString();
-    fixture.configure({ ...upgrade, backup: fixture.settings["backup"] });
+    const backup = fixture.settings["backup"] as object;
+    fixture.configure({ ...upgrade, backup });
+    assert.match(await fixture.fails("preview"), /backup-key-needed/);
+    fixture.configure({
+      ...upgrade,
+      backup: { ...backup, encryption: { recipients: [recipient] } },
+    });
     await fixture.succeeds("up");
     assert.match((await cli("report", "--markdown", "--since", since)).stdout, /^### ✅/);
     const { stdout } = await cli("report", "--prometheus");

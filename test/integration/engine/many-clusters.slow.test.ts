@@ -170,7 +170,7 @@ describe("engine: a project from the template upgrades a canary and three produc
     await up("canary", /Up to date[^]*1\\?\.13\\?\.0/);
     assert.equal(running("canary"), "1.13.0 1.35.0");
     assert.ok(
-      fs.readdirSync(join(directory, "backups")).some((file) => file.endsWith(".snapshot")),
+      fs.readdirSync(join(directory, "backups")).some((file) => file.endsWith(".snapshot.age")),
     );
   });
 

@@ -55,7 +55,7 @@ describe("engine: upgradeType", function () {
     assert.deepEqual(
       readdirSync(dir).filter(
         (name) =>
-          !/^\.gitignore$|^talosctl.*\.log$|\.snapshot$|\.machine-configuration\.yaml$|\.json$/.test(
+          !/^\.gitignore$|^talosctl.*\.log$|\.snapshot\.age$|\.machine-configuration\.yaml\.age$|\.json$/.test(
             name,
           ),
       ),

@@ -124,7 +124,7 @@ describe("the plugin in a Python program that follows the guide", () => {
 
   it("lets the command line read the stack's report and backup", async () => {
     assert.match(await project.shell(`${cli} report`), /demo-control-plane-3/);
-    assert.match(await project.shell(`${cli} status`), /talos-backups/);
+    assert.match(await project.shell(`${cli} status`), /backups\/\S+\.snapshot\.age/);
   });
 
   it("runs the CI job in a new clone, and fails it for an unhealthy cluster", async () => {
@@ -198,7 +198,6 @@ describe("the plugin in a Python program that follows the guide", () => {
         `  backup={"directory": "${backups}", "encryption": {"recipients": ["${recipient}"]}})`,
       ];
       write("__main__.py", source.join("\n"));
-      rmSync(join(project.directory, "talos-backups"), { recursive: true, force: true });
     },
   }));
 });

@@ -142,7 +142,7 @@ function fileTraces(fixture: Fixture): readonly Trace[] {
     .map((name) => join("tmp", name));
   const partial = namesBelow(dir).filter((name) => name.endsWith(".part"));
   const secrets = namesBelow(dir)
-    .filter((name) => !/\.(?:snapshot|unproven|bad|machine-configuration\.yaml)$/.test(name))
+    .filter((name) => !name.endsWith(".unproven"))
     .filter((name) => containsAny(join(dir, name), keys));
   return [
     ...[...scratch, ...partial].map((what) => ({ kind: "scratch" as const, what })),

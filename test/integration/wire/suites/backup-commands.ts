@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execa } from "execa";
-import { statSync } from "node:fs";
+import { rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import {
   talosctlBinary,
@@ -29,7 +29,8 @@ export function backupCommandsSuite(pair: WirePair): void {
         ...["backup", "--talosconfig", cluster().simulator.talosconfigPath],
         ...["--directory", "backups", "--json"],
       ]);
-      assert.deepEqual([exitCode, stderr], [0, ""]);
+      assert.equal(exitCode, 0, stderr);
+      assert.match(stderr, /^Generated the backup key .*$/);
       taken = JSON.parse(stdout) as Taken;
       const [path = ""] = taken.places;
       assert.equal(join(path, ".."), join(cluster().scratch, "backups"));
@@ -64,12 +65,23 @@ export function backupCommandsSuite(pair: WirePair): void {
       );
     });
 
+    it("find the cluster's key without the key file", async () => {
+      const { scratch, simulator, controlPlanes } = cluster();
+      rmSync(join(scratch, "config"), { recursive: true });
+      writeFileSync(join(scratch, "controlplane.yaml"), controlPlanes[0]?.machineConfig ?? "");
+      const verify = async (...flags: readonly string[]) =>
+        (await run(cluster(), pair, ["verify-backup", ...taken.places, ...flags])).exitCode;
+      assert.equal(await verify(), 1);
+      assert.equal(await verify("--talosconfig", simulator.talosconfigPath), 0);
+      assert.equal(await verify("--identity", "controlplane.yaml"), 0);
+    });
+
     it("print the backup's location", async () => {
       const { talosconfigPath } = cluster().simulator;
       const line = ["backup", "--talosconfig", talosconfigPath, "--directory", "others"];
       const { exitCode, stdout } = await run(cluster(), pair, [...line, "--level", "checksum"]);
       assert.equal(exitCode, 0);
-      assert.match(stdout, /etcd backup at .*\/others\/.*\.snapshot: \d+ bytes, revision \d+/);
+      assert.match(stdout, /etcd backup at .*\/others\/.*\.snapshot\.age: \d+ bytes, revision \d+/);
     });
   });
 }
@@ -80,6 +92,12 @@ async function run({ scratch }: WireCluster, pair: WirePair, words: readonly str
   return execa("node", [program, ...words], {
     cwd: scratch,
     reject: false,
-    env: { HOME: scratch, PULUMI_TALOS_UPGRADE_TALOSCTL: binary.path },
+    env: {
+      HOME: scratch,
+      XDG_CONFIG_HOME: join(scratch, "config"),
+      CI: "",
+      PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: "",
+      PULUMI_TALOS_UPGRADE_TALOSCTL: binary.path,
+    },
   });
 }

@@ -51,10 +51,10 @@ export function backupsSuite(pair: WirePair): void {
         assert.equal(backup.keys === undefined, level === "checksum");
         assert.equal(/restored in \d/.test(lines.join("\n")), level === "restore");
         const left = readdirSync(directory).filter((name) => name !== ".gitignore");
-        const base = basename(backup.path, ".snapshot");
+        const base = basename(backup.path, ".snapshot.age");
         assert.deepEqual(
-          left.filter((name) => !name.endsWith(".machine-configuration.yaml")),
-          [`${base}.manifest.json`, `${base}.snapshot`],
+          left.filter((name) => !name.endsWith(".machine-configuration.yaml.age")),
+          [`${base}.manifest.json`, `${base}.snapshot.age`],
         );
         const controlPlanes = options.subject.nodes.filter(({ role }) => role === "controlplane");
         assert.equal(left.length, 2 + controlPlanes.length);

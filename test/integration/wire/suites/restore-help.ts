@@ -35,7 +35,7 @@ export function restoreHelpSuite(pair: WirePair): void {
 
     it("are printed for another cluster's snapshot only with --other-cluster", async () => {
       const snapshot = await takeBackup(cluster(), pair);
-      const manifest = snapshot.replace(/\.snapshot$/, ".manifest.json");
+      const manifest = snapshot.replace(/\.snapshot\.age$/, ".manifest.json");
       const original = readFileSync(manifest, "utf8");
       writeFileSync(manifest, original.replace(/(?<="talosAuthority": ")[^"]+/, "0".repeat(64)));
       const args = ["restore-help", snapshot, "--talosconfig", cluster().simulator.talosconfigPath];
@@ -77,7 +77,8 @@ export function restoreHelpSuite(pair: WirePair): void {
       const { exitCode, stdout, stderr } = await run(cluster(), pair, script);
       assert.equal(exitCode, 0, stderr);
       assert.match(script, /^# The snapshot belongs to this cluster: /m);
-      assert.ok(stdout.includes(`${snapshot}: OK`), stdout);
+      assert.doesNotMatch(script, /AGE-SECRET-KEY|--identity/);
+      assert.match(stdout, /snapshot: OK/);
       assert.ok(sim.kubernetes.get("Deployment", "default", "web"));
       const { members } = sim.etcd;
       assert.equal(members.length, 3);
@@ -97,7 +98,8 @@ async function takeBackup(cluster: WireCluster, pair: WirePair): Promise<string>
   const { path } = await talosctlOf(pair);
   const { stdout } = await execa("node", [program, ...args], {
     cwd: cluster.scratch,
-    env: { PULUMI_TALOS_UPGRADE_TALOSCTL: path },
+    // A job generates no key, so only the nodes can decrypt this backup.
+    env: { PULUMI_TALOS_UPGRADE_TALOSCTL: path, CI: "true", XDG_CONFIG_HOME: cluster.scratch },
   });
   const { places } = JSON.parse(stdout) as { readonly places: readonly string[] };
   assert.ok(places[0] !== undefined);
