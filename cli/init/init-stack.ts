@@ -118,7 +118,13 @@ async function storeAccess(
   { text, context }: { readonly text: string; readonly context: string },
 ): Promise<string[]> {
   const { request, settings, given } = init;
-  const isSecret = given.switches.has("secret");
+  const isReferenced =
+    settings.has("clusterStack") &&
+    !settings.has("talosconfig") &&
+    !settings.has("talosconfigPath");
+  // A copy would take precedence, and miss the other stack's renewals.
+  const isSecret =
+    given.switches.has("secret") && (!isReferenced || given.texts.has("talosconfig"));
   const isNew =
     given.texts.has("talosconfig") || !accessSettings.some((each) => settings.has(each));
   const lines: string[] = [];
@@ -132,6 +138,12 @@ async function storeAccess(
     await configure(init, ["set", "--plaintext", "talosconfigPath"], path);
     lines.push(`Set talosconfigPath to ${path}.`);
   }
+  if (isReferenced)
+    lines.push(
+      isNew
+        ? "warning: this talosconfig takes precedence over the one from clusterStack."
+        : "The talosconfig comes from clusterStack, and is not copied.",
+    );
   await configure(init, ["set", "--plaintext", "context"], context);
   lines.push(`Set context to ${context}.`);
   const others = contextNames(text).filter((name) => name !== context);
