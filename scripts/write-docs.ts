@@ -77,8 +77,13 @@ function upgradePicture(): string {
 /** The recorded preview of two minors, on a simulated cluster with 190 workloads. */
 function previewPicture(): string {
   const screen = readText("test/simulation/screens/large-minors.txt").trimEnd();
-  const lines = screen.split("\n").flatMap((line) => wrapLine(line, 100));
+  const lines = screen.split("\n").flatMap((line) => withSeverityColour(wrapLine(line, 100)));
   return drawTerminal(["$ pulumi preview  # on a simulated cluster", ...lines], 100);
+}
+
+/** Pulumi prints the word `warning:` in yellow. */
+function withSeverityColour(lines: readonly string[]): readonly string[] {
+  return lines.map((line) => line.replace(/^warning:/, "\u001b[38;5;3m$&\u001b[0m"));
 }
 
 /** The recorded screens of a simulated run, up to its first advice, and of the preview that this leads to. */

@@ -67,7 +67,7 @@ export interface VersionHistory {
   lastRun: LastRun | null;
   /** When `pulumi up` found the cluster unhealthy or unreachable, oldest first. Absent if it never did. */
   outages?: Outage[];
-  /** When `pulumi up` failed only because it was stopped, as outside a maintenance window. Only earlier releases wrote it. */
+  /** Deprecated: see `observations`. @remarks When `pulumi up` failed only because it was stopped. Only earlier releases wrote it. */
   stops?: Stops[];
   /** ISO 8601, oldest first: when a `pulumi up` that then failed saw a healthy cluster, as outside a maintenance window. */
   observations?: string[];

@@ -21,7 +21,7 @@ const node = (name: string, role: "controlplane" | "worker"): ClusterCopy["nodes
 
 const cluster: ClusterCopy = {
   version: 1,
-  cluster: "production",
+  cluster: "demo",
   arguments: { talosVersion: "1.13.9", kubernetesVersion: "1.35.5" },
   nodes: [
     ...["cp-1", "cp-2", "cp-3"].map((name) => node(name, "controlplane")),
@@ -45,7 +45,7 @@ const cluster: ClusterCopy = {
 /** Draws docs/report.svg: the picture that `rehearse` and `report` show, of a simulated upgrade. */
 async function drawReport(): Promise<void> {
   const { report } = await runScenario(cluster, { seed: 0, faults: [] });
-  const labels = { title: titleOf(report), noteOf: rowNotes(report) };
+  const labels = { title: `${titleOf(report)} (simulated)`, noteOf: rowNotes(report) };
   const markup = drawChartAsSvg(chartOf(report), labels);
   await writeFile(join(projectRoot(), "docs", "report.svg"), markup);
 }

@@ -11,7 +11,7 @@ import { joinMessages, type Message, msg } from "../message";
 import { render } from "../render";
 import { optional, optionalMessage } from "../error-entry";
 import { bootMenuAdvice } from "./node-errors";
-import { clientCheck } from "../client-check";
+import { documentLossFixedIn } from "../client-check";
 import { describeEntries } from "../allow-entries";
 
 const onlyTalos = configSetCommand("upgradeType", "os");
@@ -219,7 +219,7 @@ export const planErrors = {
       `Talos is reachable on ${node} (${address}), but ${reason}.`,
     next: ({ address = "<address>", cause = "" }) =>
       cause === "never-registers"
-        ? msg`Its machine configuration has skipNodeRegistration: true. Remove that (${clientCheck} && talosctl edit machineconfig -n ${address}), then run ${pulumiPreview}; or upgrade this cluster manually.`
+        ? msg`Its machine configuration has skipNodeRegistration: true. Upgrade this cluster manually, or remove that field. Use talosctl ${documentLossFixedIn} or later, because earlier patches of 1.12 can delete other documents: talosctl edit machineconfig -n ${address}. Then run ${pulumiPreview}.`
         : msg`A node that has just booted registers within minutes. If it does not, check with: talosctl logs kubelet -n ${address}. Then run ${pulumiPreview}.`,
   },
   NODE_LEFT_BEHIND: {
