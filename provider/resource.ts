@@ -450,7 +450,10 @@ export interface TalosClusterVersionArgs {
   clientConfiguration?: pulumi.Input<ClientConfigurationArgs>;
   /** Addresses of the control-plane nodes. Only valid with `clientConfiguration`; a talosconfig has its own. */
   endpoints?: pulumi.Input<pulumi.Input<string>[]>;
-  /** The talosconfig context to use. Default: the current context, or the only one. */
+  /**
+   * The talosconfig context to use. Default: the current context, or the only one. If there are several, a stack's first
+   * update upgrades nothing without it.
+   */
   context?: pulumi.Input<string>;
   /**
    * Content of a kubeconfig. Stored as a secret. It must belong to the same cluster as the talosconfig. Set at most

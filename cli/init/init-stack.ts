@@ -15,7 +15,8 @@ import { type CommandRequest, readRequestFrom } from "../plan/plan-request";
 import { changeStackConfig } from "../plan/run-pulumi";
 import { accessSettings, findProject, type Project, readStackSettings } from "../plan/stack-file";
 import { openStackCluster } from "../plan/stored-cluster";
-import { contextNames, onlyContext } from "./only-context";
+import { onlyContext } from "./only-context";
+import { contextNames } from "../../provider/adapters/talos/talosconfig";
 
 interface Init extends CommandRequest {
   /** The stack's settings before the command. */

@@ -2,11 +2,6 @@ import { stringify } from "yaml";
 import { fieldsOf } from "../../provider/model/fields";
 import { yamlValue } from "../../provider/model/parse-yaml";
 
-/** The names of the contexts of a valid talosconfig. */
-export function contextNames(talosconfig: string): readonly string[] {
-  return Object.keys(contextsIn(talosconfig)).sort();
-}
-
 /** A valid talosconfig without its other contexts, whose keys would give access to other clusters. Secret. */
 export function onlyContext(talosconfig: string, context: string): string {
   const fields = Object.entries(fieldsOf(contextsIn(talosconfig)[context]));

@@ -8,6 +8,7 @@ type Protected =
   | "data"
   | "PodDisruptionBudgets"
   | "the way back"
+  | "the cluster's identity"
   | "a legal upgrade path";
 
 /** Whether `overrule:<name>@<version>` applies. `ownEntry` is the entry of `allow` that accepts the risk instead. */
@@ -116,6 +117,7 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "backup-key-needed": { protects: "the backup" },
   "backup-location-needed": { protects: "the backup" },
   "certificate-expires": "overrulable",
+  "context-needed": { protects: "the cluster's identity" },
   "kubernetes-out-of-talosctls-reach": "overrulable",
   "not-rehearsed": "overrulable",
   "permission-missing": "overrulable",

@@ -8,11 +8,12 @@ import {
   memberAfterBoot,
   memberAfterKubernetesUpgrade,
   type PlannedMember,
+  etcdImageOf,
 } from "../releases/etcd-versions";
 import { talosMinorOf } from "../releases/matrix";
 import { lowestVersion } from "../model/version";
 
-/** Sets `etcd` on the node upgrades that move a member to another minor. */
+/** Sets `etcdImage` on the node upgrades that give a member another image, and `etcd` if that has another minor. */
 export function withEtcdChanges(
   hops: readonly Hop[],
   snapshot: ClusterSnapshot,
@@ -36,9 +37,14 @@ export function withEtcdChanges(
     const after = memberAfterBoot(before, { version: change.to, entry });
     const oldest = lowestVersion([...members.values()].map(({ version }) => version));
     members.set(change.node, after);
+    const etcdImage = etcdImageOf(after, change.to);
+    const keepsImage =
+      etcdImageOf(before, change.from).names[0] === etcdImage.names[0] ||
+      (isRebootOnly(change) && before.image === after.image);
+    const planned = keepsImage ? change : { ...change, etcdImage };
     const etcd = etcdChange(before, after);
-    if (etcd === undefined) return change;
-    return { ...change, etcd: oldest && isRebootOnly(change) ? { ...etcd, oldest } : etcd };
+    if (etcd === undefined) return planned;
+    return { ...planned, etcd: oldest && isRebootOnly(change) ? { ...etcd, oldest } : etcd };
   };
   return hops.map((hop) => ({ ...hop, changes: hop.changes.map(apply) }));
 }

@@ -2,7 +2,7 @@ import semver from "semver";
 import { parseImageReference } from "../model/images";
 import { memoize } from "../model/memoize";
 import type { Node } from "../model/node";
-import type { EtcdChange } from "../model/plan";
+import { type EtcdChange, type EtcdImage } from "../model/plan";
 import type { SupportMatrix, TalosMinor } from "../model/releases";
 import type { ClusterSnapshot } from "../model/snapshot";
 import {
@@ -12,6 +12,7 @@ import {
   minorOf,
   parseVersion,
   type Version,
+  isAtLeastMinor,
 } from "../model/version";
 import { talosMinorOf } from "./matrix";
 
@@ -87,6 +88,19 @@ export function memberAfterBoot(member: PlannedMember, talos: TalosRelease): Pla
   if (image === undefined) return defaultEtcd(talos);
   const pinned = etcdVersionIn(image);
   return { version: pinned ?? member.version, isExact: !!pinned || member.isExact, image };
+}
+
+/**
+ * The image of a member on a Talos release. The registry changed in 1.12, and the tag lost its `v` during the
+ * pre-releases of 1.14, after getting it back once (pkg/machinery/constants/constants.go of each tag).
+ */
+export function etcdImageOf({ version, isExact, image }: PlannedMember, talos: Version): EtcdImage {
+  if (image !== undefined) return { names: [image], isKnown: true };
+  const repository = isAtLeastMinor(talos, 12)
+    ? "registry.k8s.io/etcd"
+    : "gcr.io/etcd-development/etcd";
+  const [plain, prefixed] = [`${repository}:${version}`, `${repository}:v${version}`];
+  return { names: isAtLeastMinor(talos, 14) ? [plain, prefixed] : [prefixed], isKnown: isExact };
 }
 
 /** `upgrade-k8s` applies the active machine configuration again, which discards a staged one. */

@@ -65,16 +65,25 @@ export function validatesKubernetesImages(talos: string): boolean {
   return semver.minor(talos) >= 11;
 }
 
-/** Default etcd of each minor's first release, and of the patches that prepare the next etcd minor (pkg/machinery/constants/constants.go of each tag). */
+/** Default etcd from each release that has changed it (pkg/machinery/constants/constants.go of each tag). */
 const defaults: readonly (readonly [talos: string, etcd: string])[] = [
+  ["1.14.9", "3.7.5"],
+  ["1.14.7", "3.7.4"],
   ["1.14.0-0", "3.7.1"],
+  ["1.13.4", "3.6.12"],
   ["1.13.1", "3.6.11"],
   ["1.13.0-0", "3.6.9"],
+  ["1.12.12", "3.6.14"],
   ["1.12.8", "3.6.11"],
+  ["1.12.7", "3.6.9"],
+  ["1.12.5", "3.6.8"],
   ["1.12.0-0", "3.6.7"],
+  ["1.11.3", "3.6.5"],
   ["1.11.0-0", "3.6.4"],
   ["1.10.9", "3.5.26"],
-  ["1.10.0-0", "3.5.21"],
+  ["1.9.6", "3.5.21"],
+  ["1.9.5", "3.5.19"],
+  ["1.9.3", "3.5.18"],
   ["0.0.0-0", "3.5.17"],
 ];
 
@@ -93,6 +102,17 @@ export function etcdVersion(
   const server =
     imageVersion(options.etcdImage ?? "") ?? (added === undefined ? bundled : `${added}.0`);
   return { server, storage: server.replace(/\.\d+$/, ".0") };
+}
+
+/** The image that the etcd service pulls unless the machine configuration names one (constants.go, EtcdImage). */
+export function etcdImage(
+  talosVersion: string,
+  options: Pick<ClusterOptions, "etcdImage" | "releases">,
+): string {
+  const minor = semver.minor(talosVersion);
+  const repository = minor >= 12 ? "registry.k8s.io/etcd" : "gcr.io/etcd-development/etcd";
+  const { server } = etcdVersion(talosVersion, options);
+  return options.etcdImage ?? `${repository}:${minor >= 14 ? "" : "v"}${server}`;
 }
 
 /**

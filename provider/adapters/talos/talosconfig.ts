@@ -66,6 +66,11 @@ export function parseTalosconfig(text: string, options: TalosconfigOptions): Par
   return parseContext(chosen, context, options.now);
 }
 
+/** The names of the contexts of a valid talosconfig. */
+export function contextNames(text: string): readonly string[] {
+  return Object.keys(fieldsOf(fieldsOf(yamlValue(text, { schema: "failsafe" })).contexts)).sort();
+}
+
 function parseContext(name: string, context: Fields, now: number | undefined): ParsedTalosconfig {
   if (trimmedText(context.endpoints) !== "") {
     const text = `in context ${JSON.stringify(name)}: endpoints is not a list: put it in brackets`;

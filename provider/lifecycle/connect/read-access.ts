@@ -21,7 +21,7 @@ import { credentialKind, decodeCredential } from "./credential-text";
 import { fieldsOf, parseJson } from "../../model/fields";
 
 /** A valid talosconfig: its text, which is secret, and its parsed content. */
-interface ReadTalosconfig {
+export interface ReadTalosconfig {
   readonly text: string;
   readonly access: TalosAccess;
 }

@@ -91,6 +91,7 @@ import {
 } from "./configuration-findings";
 import { previewBackup } from "./precautions";
 import { isRollback } from "../../state/repair";
+import { unpinnedContext } from "./unpinned-context";
 
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
 export interface Lifecycle {
@@ -124,8 +125,11 @@ export function createLifecycle(shared: Dependencies): Lifecycle {
     const versionHistory = history && withRestarts(history, call.inputs["__restarts"]);
     const stored = state && { ...state, versionHistory };
     cache.clear();
-    const { closedGate, unreachable, blockers, addedMs } = last ?? {};
-    return upgrade({ ...call, stored, closedGate, unreachable, blockers, addedMs }, dependencies);
+    const { closedGate, unreachable, unchecked, blockers, addedMs } = last ?? {};
+    return upgrade(
+      { ...call, stored, closedGate, unreachable, unchecked, blockers, addedMs },
+      dependencies,
+    );
   };
   return {
     check: providerCall((given, olds, { __run: run, __secretSettings: _notStored, ...news }) => {
@@ -185,6 +189,7 @@ interface Checked {
   closedGate?: Gate | undefined;
   /** The error with which the update must fail. A failure of `check` would store nothing for later stacks. */
   unreachable?: UpgradeError;
+  unchecked?: UpgradeError;
   /** The blockers with which the update must fail, once it has released the contained nodes. */
   blockers?: readonly Refusal[];
   addedMs?: number;
@@ -287,7 +292,8 @@ async function checkRequest(
   const progress = countingRows(dependencies.openProgress(request.urn));
   for (const problem of request.misplacedSettings ?? []) progress.warn(describeMisplaced(problem));
   try {
-    const { access } = await readTalosconfig(request, dependencies);
+    const talosconfig = await readTalosconfig(request, dependencies);
+    const { access } = talosconfig;
     // Without the role, no other check could read the cluster.
     const refused = failuresOfBlockers(weakRole({ access: accessFacts(access.certificate) }));
     if (refused.length > 0) return { failures: refused };
@@ -300,9 +306,13 @@ async function checkRequest(
     );
     const isPreview = checked?.isPreview === true;
     await compareWithPreview(preview, { request, isPreview }, dependencies);
-    const findings = preview.findings.map((finding) => warnIfPostponed(finding, preview));
-    if (checked !== undefined && findings.some((each, index) => each !== preview.findings[index]))
+    const due = preview.findings.map((finding) => warnIfPostponed(finding, preview));
+    if (checked !== undefined && due.some((each, index) => each !== preview.findings[index]))
       checked.closedGate = preview.gate;
+    // Also behind a closed gate, because that update would store the UID.
+    const { plan } = preview.planned;
+    const unpinned = unpinnedContext({ request, talosconfig, storedUid, plan });
+    const findings = [...unpinned, ...due];
     if (checked !== undefined) checked.addedMs = addedDuration(findings);
     const problems = findProblems({ ...preview, findings });
     const occasion = occasionOf(checked, preview, problems);
@@ -336,7 +346,7 @@ async function checkRequest(
     });
     if (checked?.isUpdate === true) await notifyExpiry(request, findings, dependencies);
     if (problems.length === 0) return computeInputs(preview, request);
-    const release = releaseDespiteBlockers(preview, request);
+    const release = unpinned.length > 0 ? undefined : releaseDespiteBlockers(preview, request);
     if (release === undefined || checked === undefined || !leadsToUpdate(checked, dependencies))
       return { failures: problems };
     checked.blockers = findings.filter(({ severity }) => severity === "blocker").map(asRefusal);
@@ -353,6 +363,7 @@ async function checkRequest(
     const error = await withLastBackup(thrown, { request, clusterUid: storedUid }, dependencies);
     if (isUnreachable(error) && request.onUnreachable === "warn") {
       warnUnreachable(progress, error, checked?.isPreview === true);
+      if (checked !== undefined) checked.unchecked = thrown;
       return { computed: { plan: [], clusterUid: storedUid } };
     }
     return { failures: [failureOfError(error)] };

@@ -60,6 +60,8 @@ export interface UpgradeCall {
   readonly closedGate?: Gate | undefined;
   /** `check` could not reach the cluster, and so ran no preflight checks. */
   readonly unreachable?: UpgradeError | undefined;
+  /** The same with `onUnreachable: warn`. If the cluster is back, the update may record it, but starts no hop. */
+  readonly unchecked?: UpgradeError | undefined;
   /** The blockers that `check` let through, so that contained nodes are released before the update fails with them. */
   readonly blockers?: readonly Refusal[] | undefined;
   /** What the preflight checks of `check` have added to the plan's estimate. */
@@ -193,6 +195,7 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
       return withoutRun({ ...open, gate }, dependencies);
     }
   }
+  if (call.unchecked !== undefined && planned.plan.hops.length > 0) throw call.unchecked;
   return runAndStore({ ...open, gateCheck }, dependencies);
 }
 

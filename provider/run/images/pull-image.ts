@@ -79,7 +79,7 @@ export async function pullImage(
   return "talosctl reported success, but the node does not have the image";
 }
 
-async function imageStatus(
+export async function imageStatus(
   image: string,
   talos: Pick<TalosApi, "systemImages">,
   address: string,

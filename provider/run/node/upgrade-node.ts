@@ -60,6 +60,7 @@ import {
 import { explainFailure, requireNotReverted } from "./reverted";
 import { awaitNodeReady } from "./verify-node";
 import { requireDataConsent } from "../drain/local-data";
+import { requireEtcdImage } from "../images/etcd-image";
 
 /**
  * Upgrades one node, after naming the workloads whose last ready replica runs on it.
@@ -254,6 +255,7 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   // Talos removes an image that it has not used for an hour, and the waits may have taken longer (v1.13.0
   // controllers/cri/image_gc.go).
   await requireImage(run, change, deadlineMs);
+  await requireEtcdImage(run, change, deadlineMs);
 
   while (!(await cordonAndDrain(turn))) await tryWayBack(turn);
   await requireChangedNodesHealthy(run);

@@ -11,6 +11,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { desiredSystem, isImageChosen } from "../../model/desired-system";
 import { imageAt } from "../../model/changes/kubernetes-images";
 import { allows } from "../../model/allow";
+import { requireEtcdImage } from "../images/etcd-image";
 
 /** A registry may admit only the nodes. A missing image must not stop the run after an earlier hop. */
 export const pullUncheckedImages: Step = {
@@ -108,10 +109,21 @@ export const pullInstallerImages: Step = {
   isDue: (run) => pendingImages(run).length > 0,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
-  action: (run, deadlineMs) => pullAll(run, pendingImages(run), deadlineMs),
+  action: async (run, deadlineMs) => {
+    await pullAll(run, pendingImages(run), deadlineMs);
+    await pullEtcdImages(run, deadlineMs);
+  },
   // `pullImage` verifies each pull.
   verify: () => Promise.resolve(),
 };
+
+/** A guess cannot stop the hop, so it waits for its node's turn. */
+async function pullEtcdImages(run: RunState, deadlineMs: number): Promise<void> {
+  const changes = pendingImages(run).filter(({ etcdImage }) => etcdImage?.isKnown);
+  const pulls = changes.map((change) => requireEtcdImage(run, change, deadlineMs));
+  for (const result of await Promise.allSettled(pulls))
+    if (result.status === "rejected") throw result.reason;
+}
 
 function pendingImages(run: Pick<RunState, "planned" | "plannedHop">): readonly UpgradeNode[] {
   return [

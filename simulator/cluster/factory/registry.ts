@@ -75,7 +75,8 @@ export function findImage(sim: SimulatedCluster, reference: string): RegistryIma
   if (build !== undefined) return findCustomBuild(build, { tag, reference }, sim);
   if (host === "ghcr.io") return findInGithub(sim, { path, tag, image: reference });
   if (host === "registry.k8s.io") return findInKubernetes(sim, path, tag);
-  if (host === "quay.io" || host === "docker.io") return { kind: "other" };
+  if (host === "quay.io" || host === "docker.io" || path.endsWith("/etcd"))
+    return { kind: "other" };
   // A private registry can hold the Kubernetes images under any path.
   const component = path.split("/").at(-1) ?? "";
   if (kubernetesComponents.has(component) || component === "kubelet")
@@ -153,6 +154,8 @@ function findInKubernetes(
   path: string,
   tag: string,
 ): RegistryImage | undefined {
+  // Only the spelling that Talos 1.14 uses.
+  if (path === "etcd" && tag.startsWith("v3.7.")) return undefined;
   if (!kubernetesComponents.has(path) && path !== "kubelet") return { kind: "other" };
   const version = versionOf(tag);
   if (version === undefined || !isKubernetesRelease(sim, version)) return undefined;

@@ -1,8 +1,8 @@
-import { etcdAcceptsFlags } from "../compatibility";
+import { etcdAcceptsFlags, etcdImage } from "../compatibility";
 import { startMember } from "../etcd/membership";
 import { findImage } from "../factory/registry";
 import { triggerFaultOn } from "../faults/armed";
-import { bootDelayOf } from "../faults/install-faults";
+import { bootDelayOf, isImageMissing } from "../faults/install-faults";
 import { etcdDataOf, internalsOf, setEtcdData } from "../internals";
 import { acceptsEtcdArguments } from "../machine-configuration/startup";
 import { syncMultipathService } from "../node/extension-services";
@@ -158,11 +158,18 @@ function waitingServices(sim: SimulatedCluster, node: SimulatedNode): string[] {
   return etcdDataOf(sim, node) === "empty" ? ["etcd"] : [];
 }
 
+/** The service pulls its image unless the node has it (v1.13.9 …/system/services/etcd.go, PreFunc). */
+function hasEtcdImage(sim: SimulatedCluster, node: SimulatedNode): boolean {
+  const image = etcdImage(node.running.talosVersion, sim.options);
+  return node.images.system.has(image) || !isImageMissing(sim, image);
+}
+
 function rejoinEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
   if (node.role !== "controlplane") return;
   const data = etcdDataOf(sim, node);
   const isAbleToRun =
     data !== "damaged" &&
+    hasEtcdImage(sim, node) &&
     etcdAcceptsFlags(node.running.talosVersion, sim.options) &&
     acceptsEtcdArguments(sim, node);
   if (!isAbleToRun) setService(sim, node, { id: "etcd", state: "Failed" });

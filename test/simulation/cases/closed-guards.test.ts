@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { parse, stringify } from "yaml";
 import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
@@ -8,6 +9,7 @@ import { pastedSettings } from "../../support/paste";
 import { withSettings } from "../runner/config-commands";
 import { simulatedStack } from "../simulated-stack";
 import { existingStack, versions, worker } from "./existing-stack";
+import { talosconfig } from "../runner/fixture";
 
 const upgrade = { ...versions, talosVersion: "1.13.4" };
 
@@ -95,5 +97,95 @@ describe("a release with a known defect that a later patch fixes", () => {
     assert.equal((await stack.up({ ...bad, allow: [`overrule:${code}@1.13.8`] })).code, "killed");
     await stack.wait(3_600_000);
     assert.deepEqual(await stack.up(bad), { code: "done", text: "" });
+  });
+});
+
+describe("a cluster that responds again between the check and the update", () => {
+  it("is not upgraded without its preflight checks, also with onUnreachable: warn", async () => {
+    let isDown = false;
+    const stack = simulatedStack(
+      { ...versions, workers: 1, workloads: [] },
+      {
+        isSilent: (call) => isDown && /^(?:talos|kubernetes)/.test(call),
+        onLine: ({ kind }) => void (isDown &&= kind !== "warn"),
+      },
+    );
+    await stack.job(versions);
+    injectDefect(stack.sim, { kind: "managed-elsewhere", by: "tuppr" });
+    const request = { ...upgrade, onUnreachable: "warn" };
+    isDown = true;
+    assert.deepEqual([(await stack.job(request)).code, isDown], ["CLUSTER_UNREACHABLE", false]);
+    assert.equal((await stack.job(request)).code, "managed-by-tuppr");
+  });
+});
+
+describe("a talosconfig with two contexts", () => {
+  async function openStack() {
+    const { contexts } = parse(await talosconfig()) as { contexts: { demo: object } };
+    const text = stringify({
+      context: "demo",
+      contexts: { ...contexts, other: { ...contexts.demo } },
+    });
+    const stack = simulatedStack({ ...versions, workers: 0, workloads: [] });
+    return (request: Properties) => stack.job({ talosconfig: text, ...request });
+  }
+
+  it("refuses the first upgrade until the printed context is set", async () => {
+    const job = await openStack();
+    const { code, text } = await job(upgrade);
+    assert.equal(code, "context-needed");
+    assert.equal((await job(withSettings(upgrade, pastedSettings(text)))).code, "done");
+  });
+
+  it("needs no context to record a cluster, or once it is recorded", async () => {
+    const job = await openStack();
+    for (const request of [versions, upgrade]) assert.equal((await job(request)).code, "done");
+  });
+});
+
+describe("a registry that lacks the image of the new etcd", () => {
+  const allow = ["control-plane-downtime"];
+  // prettier-ignore
+  const rows: readonly [from: string, to: string, image: string][] = [
+    ["1.13.0", "1.13.9", "registry.k8s.io/etcd:v3.6.12"],
+    ["1.11.0", "1.11.6", "gcr.io/etcd-development/etcd:v3.6.5"],
+    ["1.14.7", "1.14.9", "registry.k8s.io/etcd:3.7.5"],
+  ];
+  for (const [talosVersion, to, reference] of rows)
+    it(`stops the upgrade to ${to} before a node goes down`, async () => {
+      const running = { talosVersion, kubernetesVersion: "1.34.1" };
+      const stack = await existingStack({ controlPlanes: 1, ...running }, running);
+      const clear = armFault(stack.sim, { kind: "image-missing", reference });
+      const request = { ...running, talosVersion: to, allow };
+      assert.deepEqual(
+        [(await stack.up(request)).code, stack.boots()],
+        ["IMAGE_NOT_PULLED", [0, 0]],
+      );
+      clear();
+      assert.equal((await stack.up(request)).code, "done");
+    });
+
+  it("stops before the next node if that has dropped the image in the meantime", async () => {
+    const stack = await existingStack();
+    stack.at("uncordon", 1, () => {
+      const reference = "registry.k8s.io/etcd:v3.6.12";
+      for (const name of stack.names.slice(0, 3))
+        if (stack.node(name).running.talosVersion !== "1.13.9")
+          stack.node(name).images.system.delete(reference);
+      armFault(stack.sim, { kind: "image-missing", reference });
+    });
+    const { code } = await stack.up({ talosVersion: "1.13.9" });
+    assert.deepEqual([code, stack.logged("down").length], ["IMAGE_NOT_PULLED", 1]);
+  });
+
+  it("does not stop an upgrade whose etcd is only a guess", async () => {
+    const stack = await existingStack();
+    const clear = armFault(stack.sim, {
+      kind: "image-missing",
+      reference: "registry.k8s.io/etcd:v3.6.12",
+    });
+    stack.at("cordon", 1, clear);
+    assert.equal((await stack.up({ talosVersion: "1.13.14" })).code, "done");
+    assert.ok(stack.sim.fired.has("image-missing"));
   });
 });

@@ -32,7 +32,7 @@ function inspect({ sim, files, clock }: CaseCluster, given: Properties) {
 }
 
 describe("a new minor of etcd", () => {
-  it("is the only warning of a default cluster, and starts only when every member has 3.6.11", async () => {
+  it("is the only warning of a default cluster, and starts only when every member has 3.6.11 or later", async () => {
     const schematic = { id: vanillaSchematic, factory: "factory.talos.dev", extensions: [] };
     const cluster = caseCluster({ ...on113, schematic });
     const { sim, up } = cluster;
@@ -49,7 +49,7 @@ describe("a new minor of etcd", () => {
     assert.equal((await up(to114)).kind, "done");
     assert.deepEqual(invariants.finish(), []);
     assertRuns(sim, { talosVersion: "1.14.1", kubernetesVersion: "1.36.1" });
-    assert.deepEqual([...mixtures], ["3.6.11", "3.7.1"]);
+    assert.deepEqual([...mixtures], ["3.6.12", "3.7.1"]);
   });
 
   it("does not come with a pinned image, so one member needs no hazard and can go back", async () => {

@@ -6,6 +6,7 @@ import { type Random, seededRandom } from "../../../simulator/cluster/seeded-ran
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { choose, happens, logarithmic, oneOf } from "./choose";
 import type { ExternalAction, PlannedAction, PlannedFault, Scenario, Trigger } from "./scenario";
+import { etcdImage } from "../../../simulator/cluster/compatibility";
 
 /** Enough faults for two or three to fire: each waits for its trigger and for its node. */
 export function drawFaults(
@@ -40,6 +41,13 @@ export function drawFurtherFaults(
   return drawFaults(seededRandom(Math.imul(seed + streamOffset, 0x9e3779b1)), sim, requested);
 }
 
+/** Every other cluster lacks the image of the new etcd instead of the installer. It takes no draw. */
+function neededImage(sim: SimulatedCluster, requested: string): string {
+  // The release data knows the etcd of these releases.
+  const isOfEtcd = sim.nodes.size % 2 === 0 && /^1\.1[0-3]\.\d$/.test(requested);
+  return isOfEtcd ? etcdImage(requested, sim.options) : installerOf(sim, requested);
+}
+
 function drawFault(
   random: Random,
   sim: SimulatedCluster,
@@ -48,7 +56,7 @@ function drawFault(
   const entry = oneOf(random, faultCatalogue);
   const fault: Fault | undefined =
     entry.kind === "image-missing"
-      ? { kind: "image-missing", reference: installerOf(sim, requested) }
+      ? { kind: "image-missing", reference: neededImage(sim, requested) }
       : entry.draw(random, sim);
   if (fault === undefined) return [];
   const lastsMs = happens(random, 50) ? 60_000 * logarithmic(random, 120) : undefined;
