@@ -161,6 +161,12 @@ export function extensionName(text: string): string {
   return renamed.get(plain) ?? plain;
 }
 
+/** The setting of a schematic that has its `listed` extensions and the `running` ones, under their names at the factory. */
+export function mergedExtensions(listed: readonly string[], running: readonly string[]): string {
+  const added = running.map((name) => `siderolabs/${renamed.get(name) ?? name}`);
+  return `officialExtensions: [${[...listed, ...added].join(", ")}]`;
+}
+
 /** `iscsi-tools` for `siderolabs/iscsi-tools`. */
 export function withoutPublisher(extension: string): string {
   return extension.split("/").at(-1) ?? extension;

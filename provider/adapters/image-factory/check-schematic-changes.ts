@@ -2,7 +2,12 @@ import { msg } from "../../errors/message";
 import { fieldsOf } from "../../model/fields";
 import type { Finding } from "../../model/plan";
 import { extensionEntry, offerToAllow, protectedExtensions } from "../../model/allow";
-import { extensionsWithout, isStockInstaller, vanillaSchematic } from "../../model/images";
+import {
+  extensionsWithout,
+  mergedExtensions,
+  isStockInstaller,
+  vanillaSchematic,
+} from "../../model/images";
 import type { Schematic } from "../../model/node";
 import { fromYaml, maxFileLength, yamlValue } from "../../model/parse-yaml";
 import type { Request, SchematicCustomization } from "../../model/request";
@@ -228,17 +233,21 @@ function describeChange(
 }
 
 function extensionsLost(
-  { nodes, runs, to }: SchematicChange & { readonly to: string },
+  { nodes, runs, from, to }: SchematicChange & { readonly to: string },
   { included, lost }: Readonly<Record<"included" | "lost", readonly string[]>>,
   request: Request,
 ): Finding {
   const includedText = included.length === 0 ? "none" : included.join(", ");
+  const keep =
+    from === undefined
+      ? "Use a schematic that includes them. "
+      : `To keep them, use a schematic with this list under customization.systemExtensions:\n  ${mergedExtensions(included, lost)}\n`;
   return {
     code: "extensions-lost",
     severity: "blocker",
     node: onlyName(nodes),
     message: `${listed(nodes)} would lose ${lost.join(", ")}. Running: ${runs.join(", ")}. Schematic ${shortId(to)} has ${includedText}.`,
-    remedy: msg`Use a schematic that includes them. ${offerToAllow(request, lost.map(extensionEntry))}`,
+    remedy: msg`${keep}${offerToAllow(request, lost.map(extensionEntry))}`,
   };
 }
 

@@ -13,10 +13,13 @@ export const imageErrors = {
       `${node} runs: ${runs}. ${image} contains: ${holds}.`,
     next: ({
       lost = "them",
+      merged = optional("officialExtensions: [<the new and the running extensions>]"),
       permits = describeEntries([example]),
       line = msg`allow: ["${example}"]`,
     }) =>
-      msg`Set schematicId or schematic to one that has ${lost}, or installerImage to an image that has them. To ${permits}, set: ${line}`,
+      merged === ""
+        ? msg`Set schematicId or schematic to one that has ${lost}, or installerImage to an image that has them. To ${permits}, set: ${line}`
+        : msg`A schematic replaces the running one. To keep ${lost}, give it this list under customization.systemExtensions:\n  ${merged}\nTo ${permits}, set: ${line}`,
   },
   INSTALLER_IMAGE_WRONG: {
     title: "The installer image cannot be used.",

@@ -1,5 +1,6 @@
 import {
   extensionsWithout,
+  mergedExtensions,
   parseImageReference,
   parseInstallerPath,
   vanillaSchematic,
@@ -73,6 +74,9 @@ export function extensionsLost(loss: {
       image,
       holds: held.length === 0 ? "none" : held.join(", "),
       lost: lost.join(", "),
+      // Without a schematic, a node's extensions need not be official ones.
+      ...(node.schematic &&
+        readImage(image).schematic !== undefined && { merged: mergedExtensions(held, lost) }),
       permits: describeEntries(forThisUpgrade(request, entries)),
       line: allowLine(request, entries),
     },

@@ -29,6 +29,19 @@ async function stackWithExtensions(): Promise<Stack> {
   return stack;
 }
 
+describe("a schematic that lacks a running extension", () => {
+  it("is refused with a list that adds the new one and keeps the others", async () => {
+    const stack = await stackWithExtensions();
+    const { text } = await stack.up(withExtensions("zfs"));
+    const list = /officialExtensions: \[(.+?)\]/.exec(text)?.[1] ?? assert.fail(text);
+    const officialExtensions = list.split(", ");
+    const schematic = { customization: { systemExtensions: { officialExtensions } } };
+    assert.equal((await stack.up({ ...withExtensions(), schematic })).code, "done");
+    for (const name of ["intel-ucode", "iscsi-tools", "zfs"])
+      assert.ok(extensionsOf(stack).includes(name), name);
+  });
+});
+
 describe("a printed entry of allow that stays in the stack", () => {
   it("lets nodes lose the extension that it names, and later no other", async () => {
     const stack = await stackWithExtensions();

@@ -209,7 +209,7 @@ describe("extensions", () => {
       refusalOf(runs, { ...customization("siderolabs/gvisor"), allow: allowing("downgrade") }),
       "… demo-worker-1 runs: gvisor, v4l-uvc. " +
         `factory.talos.dev/metal-installer/${other}:v1.13.0 contains: siderolabs/gvisor. ` +
-        "… schematicId … v4l-uvc … installerImage … " +
+        "…\n  officialExtensions: [siderolabs/gvisor, siderolabs/v4l-uvc-drivers]\nTo … " +
         `allow: ["downgrade", "generic-image:v4l-uvc"] … pulumi config set allow '["downgrade","generic-image:v4l-uvc"]'`,
     );
   });
