@@ -16,7 +16,7 @@ import type { RebootMode } from "./model/request";
 import type { Version } from "./model/version";
 import type { DryRuns } from "./ports/admission";
 import type { ObjectCount } from "./ports/object-counts";
-import type { PodProxy } from "./ports/pod-proxy";
+import type { PodProxy, ProbePods } from "./ports/pod-proxy";
 import type { SchedulingFacts } from "./ports/scheduling";
 import type { External } from "./ports/external";
 import type { BackupStores, Restorations, StoredFile } from "./backup/ports";
@@ -130,6 +130,8 @@ export interface TalosApi extends Installer, InventoryReader, NodeLogs {
   diagnostics(node: string): Promise<readonly string[]>;
   /** Names of the images in containerd's system namespace, where Talos looks for installers. */
   systemImages(node: string): Promise<readonly string[]>;
+  /** Names of the images in the namespace of Kubernetes' pods. */
+  podImages(node: string): Promise<readonly string[]>;
   /** The containers of the node's pods, including those that exited. Does not need the Kubernetes API. */
   containers(node: string): Promise<readonly ContainerFacts[]>;
   /** The last lines of a container's log. They may contain secrets. */
@@ -375,7 +377,7 @@ export interface KubernetesWatch {
 /** Annotations or labels to set; null removes one. */
 export type MetadataPatch = Readonly<Record<string, string | null>>;
 
-export interface KubernetesApi extends PodProxy, DryRuns {
+export interface KubernetesApi extends PodProxy, ProbePods, DryRuns {
   /** From now on, follows the Nodes, pods and PodDisruptionBudgets that are read from the source `watch`. */
   watch?(): KubernetesWatch;
   /** UID of `kube-system`. */
@@ -511,5 +513,5 @@ export interface BackupPorts extends Pick<
   Ports,
   "talosctl" | "files" | "clock" | "reporter" | "backupStores"
 > {
-  readonly talos: Pick<Ports["talos"], "machineConfiguration">;
+  readonly talos: Pick<Ports["talos"], "machineConfiguration" | "persistentConfiguration">;
 }

@@ -311,8 +311,8 @@ export interface DrainArgs {
   pauseSeconds?: pulumi.Input<number | string>;
   /**
    * When a node is drained before its kubelet changes: `never`, for a new `minor` of Kubernetes, or `always`. Kubernetes
-   * requires a drain for a new minor, and only a drain shows whether the new kubelet can start pods. Pods that no other
-   * node can run stay where they are, with the pods that serve them. Default `minor`.
+   * requires a drain for a new minor. Pods that no other node can run stay where they are, with the pods that serve
+   * them. With `minor`, a patch replaces a few pods that pause nothing, to test the new kubelet. Default `minor`.
    */
   kubelets?: pulumi.Input<"never" | "minor" | "always">;
 }
@@ -530,8 +530,8 @@ export interface TalosClusterVersionArgs {
    */
   rebootRequest?: pulumi.Input<string>;
   /**
-   * Reboot each selected node that has a staged machine configuration (`talosctl apply-config --mode=staged`), before any
-   * Kubernetes upgrade discards it. Needs Talos 1.10. A run first waits 60 seconds, after which `--mode=try` has ended
+   * Reboot each selected node that has a staged machine configuration (`talosctl apply-config --mode=staged`), before
+   * a Kubernetes upgrade. Without it, that upgrade keeps them staged. Needs Talos 1.10. A run first waits 60 seconds, after which `--mode=try` has ended
    * unless it was given a longer timeout. Default: false.
    */
   rebootIfStaged?: pulumi.Input<boolean>;

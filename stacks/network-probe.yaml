@@ -29,7 +29,7 @@ spec:
                 fi
                 sleep 2
               done
-          # An HTTP probe also lets an upgrade test the pod network of every node.
+          # An upgrade also sends this probe from other nodes, and then starts no pod of its own.
           readinessProbe:
             httpGet: { path: /ready, port: 8080 }
             periodSeconds: 5

@@ -52,8 +52,12 @@ export const manifestSuffix = ".manifest.json";
 /** The extension that the age tool uses. */
 export const encryptedSuffix = ".age";
 
-export function configurationName(base: string, node: string): string {
-  return `${base}.${safeName(node)}.machine-configuration.yaml`;
+export function configurationName(
+  base: string,
+  node: string,
+  kind: ConfigurationKind = "active",
+): string {
+  return `${base}.${safeName(node)}${kind === "staged" ? ".staged" : ""}.machine-configuration.yaml`;
 }
 
 /** The logs of one boot of a failed node. */
@@ -178,3 +182,5 @@ function afterPrefix(name: string, prefix: string): string {
 
 /** Working files older than this were left by a killed process. */
 export const leftoverAgeMs = 86_400_000;
+
+export type ConfigurationKind = "active" | "staged";

@@ -93,7 +93,7 @@ const schema = z.object({
   sealedTo: hash.optional(),
   /** `plain` describes it before it was encrypted. */
   snapshot: file.extend({ plain: z.object({ size: count, sha256: hash }) }),
-  /** Of the control-plane nodes, and of workers with a staged one. Some may be missing. */
+  /** Of the control-plane nodes, and of workers with a staged one. A node's staged one follows its active one. Some may be missing. */
   machineConfigurations: z
     .array(file.extend({ node: text }))
     .max(1_000)

@@ -111,6 +111,10 @@ function guardKubernetes(
       guarded(`a change of ${pod.namespace}/${pod.name}`, freshMs, () =>
         kubernetes.setPodDetached(pod, isDetached),
       ),
+    createProbePod: (node, image) =>
+      guarded(`the creation of a pod on ${node}`, freshMs, () =>
+        kubernetes.createProbePod(node, image),
+      ),
     deletePod: (pod) =>
       guarded(`the deletion of ${pod.namespace}/${pod.name}`, freshMs, () =>
         kubernetes.deletePod(pod),

@@ -104,7 +104,7 @@ export interface PendingInstallation {
   readonly isForeign?: true;
 }
 
-/** What the log of one boot says about an installation. `isComplete` is false if it has a start, but no end. */
+/** What the log of one boot says about an installation. `isComplete` is false if it has failed or has not ended. */
 export interface LoggedInstallation extends Omit<PendingInstallation, "isForeign"> {
   readonly bootId: string;
 }

@@ -369,6 +369,7 @@ export interface Unresolved {
   readonly hasCorrectedManifest?: true | undefined;
   readonly backupPoint?: BackupPoint | undefined;
   readonly workWaits?: readonly WorkWait[] | undefined;
+  readonly restaging?: readonly Restaging[] | undefined;
   /** Its afterRun hooks have not run. */
   readonly areHooksPending: boolean;
   readonly pause?: Pause | undefined;
@@ -380,3 +381,12 @@ export const nothingUnresolved: Unresolved = {
   begun: {},
   areHooksPending: false,
 };
+
+/** A staged machine configuration that a patch may have discarded, and that has not been staged again. */
+export interface Restaging {
+  readonly node: string;
+  /** Its short digest. */
+  readonly digest: string;
+  /** The location of the backup that has it. */
+  readonly backup: string;
+}

@@ -20,7 +20,7 @@ import type {
 } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Hazard, NodeIdentity, Request } from "../model/request";
-import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
+import { type ClusterSnapshot } from "../model/snapshot";
 import type { StepDurations } from "../model/state";
 import { byName, mergeByNode } from "../model/text";
 import type { ChangedNode, WayBack } from "../model/unresolved";
@@ -53,7 +53,6 @@ import { describePlan } from "./lines/describe";
 import { planDuration } from "./lines/estimate";
 import { conflictRefusals, misspeltPinRefusals } from "./overrides";
 import { downgradesOnlyFrom, takesOnlyRequestedBack } from "./path/downgrades";
-import type { PathRequest } from "./path/search-space";
 import { bootableInstallations, installationRefusals } from "./pending-installations";
 import { planHops, planUngated } from "./plan-hops";
 import { rebootEtcdRefusals, revertedRefusals, stagedRefusals } from "./reboot-refusals";
@@ -61,7 +60,7 @@ import { allowLine, hazardRefusals, missingHazards, refuse, sortHazards } from "
 import { withBrokenNodesFirst } from "./repair-order";
 import { pathRequest } from "./requested";
 import { findKeptKubernetes, findPathOrWayBack, takesOnlyWayBack } from "./way-back";
-import { allows, allowedSubjects, allowedHazards } from "../model/allow";
+import { allowedSubjects, allowedHazards } from "../model/allow";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
@@ -87,8 +86,8 @@ export interface PlanContext {
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   /** An interrupted run did not run its afterRun hooks. */
   readonly areHooksPending?: boolean;
-  /** The last hop of an unfinished run is one of Kubernetes that has broken something, or that repairs it. */
-  readonly isKubernetesBroken?: boolean;
+  /** The version of the Kubernetes hop in which a run has last changed the cluster. */
+  readonly begunKubernetes?: Version | undefined;
 }
 
 /**
@@ -110,20 +109,6 @@ export function makePlan(
   return { ...planned, plan: { ...planned.plan, keptKubernetes } };
 }
 
-/** No node can be drained until a broken Kubernetes is repaired, so staged configurations do not put Talos first then. */
-function withRepairBeforeStaged(
-  path: PathRequest,
-  { snapshot, request }: { readonly snapshot: ClusterSnapshot; readonly request: Request },
-  { isKubernetesBroken = false }: PlanContext,
-): PathRequest {
-  const isDeclared = kubernetesVersionsOf(snapshot).some((each) =>
-    allows(request, "repair-from", each),
-  );
-  return (isKubernetesBroken || isDeclared) && !request.rebootIfStaged
-    ? { ...path, staged: [] }
-    : path;
-}
-
 function planRequest(observed: ClusterSnapshot, request: Request, context: PlanContext): Planned {
   const { fallbacks = fallbacksOnNodes(observed), matrix = builtInMatrix } = context;
   const { installations = pendingInstallations(observed) } = context;
@@ -131,7 +116,7 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
   const held = heldChanges(fallbacks, context.rejected ?? []);
   const planInput = { snapshot, request };
   const pathFacts = { snapshot, matrix, wayBack: context.wayBack };
-  const requested = withRepairBeforeStaged(pathRequest(snapshot, request), planInput, context);
+  const requested = { ...pathRequest(snapshot, request), begunKubernetes: context.begunKubernetes };
   const shortest = findPathOrWayBack(requested, pathFacts);
   const path = withTalosRepairFirst(shortest, requested, {
     repairFrom: allowedSubjects(request, "repair-from"),

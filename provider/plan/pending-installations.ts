@@ -1,6 +1,6 @@
 import { explain } from "../errors/catalogue";
 import { maskImage } from "../errors/redact";
-import type { LoggedInstallation, PendingInstallation, Rejection } from "../model/fallback";
+import type { PendingInstallation, Rejection } from "../model/fallback";
 import { installerContents, storedName } from "../model/images";
 import {
   type Finding,
@@ -92,24 +92,6 @@ function installationFinding(
     plan,
   });
   return { code: "installation-pending", severity: "warning", message: render(why), remedy: next };
-}
-
-/** Names the installations whose log has a start but no end, and that no run knows of. Their result is unknown. */
-export function unfinishedInstallationFindings(
-  logged: readonly LoggedInstallation[],
-  { installations = [] }: Pick<Plan, "installations">,
-): readonly Finding[] {
-  return logged
-    .filter(
-      ({ node, isComplete }) => !isComplete && !installations.some((each) => each.node === node),
-    )
-    .map(({ node, address, image }) => ({
-      code: "installation-unfinished",
-      severity: "warning",
-      node,
-      message: `An installation of ${image} was started on this node, and its log shows no end. If it has completed, the next installation deletes the running system, so the node cannot be rolled back.`,
-      remedy: `Check how far the installer got: talosctl logs machined -n ${address}`,
-    }));
 }
 
 /** The values of the error INSTALLATION_PENDING. */

@@ -26,25 +26,21 @@ import {
 } from "../model/configuration-rollout";
 import { configurationEntry, commandToAllow, allows } from "../model/allow";
 
-/** What first happens to a configuration that is staged on the node. `upgrade-k8s` applies the active one again. */
-export function fateOfStaged(
-  name: string,
-  changes: readonly PendingChange[],
-): "activated" | "discarded" | undefined {
-  const first = changes.find(
-    (change) => change.kind === "upgrade-kubernetes" || ("image" in change && change.node === name),
-  );
-  return first && (first.kind === "upgrade-kubernetes" ? "discarded" : "activated");
+/** Whether these changes activate a configuration that is staged on the node. A Kubernetes hop stages it again. */
+export function activatesStaged(name: string, changes: readonly PendingChange[]): boolean {
+  return changes.some((change) => "image" in change && change.node === name);
 }
 
-/** A boot would change Kubernetes node by node, past the upgrade path and the gate. */
+/** A boot would change Kubernetes node by node, past the upgrade path and the gate. A Kubernetes hop replaces the staged images. */
 export function stagedRefusals(
   { nodes }: ClusterSnapshot,
   changes: readonly PendingChange[],
 ): readonly Refusal[] {
+  const firstHop = changes.findIndex(({ kind }) => kind === "upgrade-kubernetes");
+  const earlier = firstHop === -1 ? changes : changes.slice(0, firstHop);
   return nodes.flatMap((node) => {
     const moves = stagedMoves(node).join(", ");
-    if (moves === "" || fateOfStaged(node.name, changes) !== "activated") return [];
+    if (moves === "" || !activatesStaged(node.name, earlier)) return [];
     return refuse({ code: "STAGED_KUBERNETES_VERSION", values: { node: node.name, moves } });
   });
 }
@@ -69,7 +65,7 @@ export function revertedRefusals(
     const abandoned = findAbandoned(rollout, snapshot);
     if (abandoned === undefined || allows(request, "retry-configuration", rollout.id)) continue;
     const others = snapshot.nodes
-      .filter((node) => isPartOf(rollout, node) && fateOfStaged(node.name, changes) === "activated")
+      .filter((node) => isPartOf(rollout, node) && activatesStaged(node.name, changes))
       .map(({ name }) => name);
     if (others.length === 0) continue;
     const { node, fields } = abandoned;

@@ -14,6 +14,7 @@ import { listed } from "../model/text";
 import { isAtLeastMinor, lowestVersion } from "../model/version";
 import { hasControlPlaneDowntime } from "./etcd-refusals";
 import { requestedNodes } from "./requested";
+import { kubernetesVersionsOf } from "../model/snapshot";
 
 interface Cluster {
   readonly snapshot: ClusterSnapshot;
@@ -24,8 +25,8 @@ interface Cluster {
 
 /**
  * Adds the due reboots to the hops of an upgrade. A node's first upgrade serves as its reboot. The other nodes reboot
- * last, so that they delay no repair, unless their reboot is one, or a Kubernetes hop would discard their staged
- * configuration.
+ * last, so that they delay no repair, unless their reboot is one. A staged configuration is activated before a
+ * Kubernetes hop that has not begun, which may depend on it.
  */
 export function withReboots(hops: readonly Hop[], cluster: Cluster): readonly Hop[] {
   const due = dueReboots(cluster);
@@ -46,9 +47,10 @@ export function withReboots(hops: readonly Hop[], cluster: Cluster): readonly Ho
   const repairs = take(
     (change) => change.repairsConfiguration === true && !upgradedFirst.includes(change.node),
   );
+  const running = kubernetesVersionsOf(cluster.snapshot);
   const upgrades = hops.flatMap((hop) =>
     hop.kind === "kubernetes"
-      ? [...take(({ causes = [] }) => causes.includes("staged")), hop]
+      ? [...take(({ causes = [] }) => causes.includes("staged") && !running.includes(hop.to)), hop]
       : { ...hop, changes: hop.changes.map(withCauses) },
   );
   return [...repairs, ...upgrades, ...take(() => true)];

@@ -4,7 +4,7 @@ import { joinMessages, type Message, msg } from "../errors/message";
 import type { ErrorValues } from "../errors/error-entry";
 import { UpgradeError } from "../errors/upgrade-error";
 import { type Hazard, hazards } from "../model/request";
-import type { Hop, Refusal, VersionPair } from "../model/plan";
+import type { Finding, Hop, Refusal, VersionPair } from "../model/plan";
 import { describeMove } from "../model/plan";
 import {
   allowEntries,
@@ -99,4 +99,8 @@ export function hazardRefusals(
       hazard,
     });
   });
+}
+
+export function asRefusal({ code, message, remedy }: Finding): Refusal {
+  return { code, message: msg`${message} ${remedy}`, hazard: undefined };
 }

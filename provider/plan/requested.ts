@@ -43,7 +43,7 @@ export function pathRequest(snapshot: ClusterSnapshot, request: Request): PathRe
   const downgradeFrom = allowedSubjects(request, "downgrade-from");
   if (downgradeFrom.length > 0 && downgradesOnlyFrom(downgradeFrom, path))
     path = { ...path, allow: [...path.allow, "downgrade"] };
-  const staged = snapshot.nodes
+  const staged = (request.rebootIfStaged ? snapshot.nodes : [])
     .filter((node) => node.staged !== undefined && isRequestedNode(node, request))
     .map(({ role, talosVersion }) => ({ role, talos: talosVersion }));
   return staged.length === 0 ? path : { ...path, staged };

@@ -29,3 +29,10 @@ export interface PodProxy {
   /** Sends one GET request to the pod. Undefined if the pod is silent, as behind a firewall. Throws as `probePod`. */
   queryPod(pod: PodFacts, port: number, path: string): Promise<PodResponse | undefined>;
 }
+
+/** The temporary pods with which a run checks the pod network. The other lists of pods leave them out. */
+export interface ProbePods {
+  /** Returns the pod's name, or undefined if it may not be created or could not be deleted again. */
+  createProbePod(node: string, image: string): Promise<string | undefined>;
+  listProbePods(): Promise<readonly PodFacts[]>;
+}

@@ -3,7 +3,7 @@ import { groupBy } from "../model/text";
 import { requestLimiter } from "../ports/requests";
 import type { Node } from "../model/node";
 import { PortError, type Talosctl, type ValidationMode } from "../ports";
-import { fateOfStaged } from "../plan/reboot-refusals";
+import { activatesStaged } from "../plan/reboot-refusals";
 import { isRebootOnly } from "../model/plan";
 import type { Attempts } from "./attempts";
 
@@ -23,9 +23,7 @@ export async function readRejected(
   if (validate === undefined) return [];
   const sorted = snapshot.nodes.toSorted((left, right) => (left.name < right.name ? -1 : 1));
   const changes = [...(plan.ungated?.changes ?? []), ...plan.changes];
-  const activated = sorted.filter(
-    ({ name, staged }) => staged && fateOfStaged(name, changes) === "activated",
-  );
+  const activated = sorted.filter(({ name, staged }) => staged && activatesStaged(name, changes));
   const installsFirst = ({ name }: Node): boolean => {
     const first = plan.changes.find((change) => "image" in change && change.node === name);
     return first !== undefined && !isRebootOnly(first);

@@ -6,7 +6,7 @@ import type { ClusterSnapshot } from "../model/snapshot";
 import { listed } from "../model/text";
 import { isAtLeastMinor, isInRange, type Version } from "../model/version";
 import { cachedDocuments, documentReaderOf } from "../observe/configuration-reader";
-import { fateOfStaged } from "../plan/reboot-refusals";
+import { activatesStaged } from "../plan/reboot-refusals";
 import type { TalosApi } from "../ports";
 import { matchAdvisories, withAllowedHazards } from "../releases/advisories";
 import { conditionEvaluator, evidenceOf } from "../releases/conditions";
@@ -34,7 +34,7 @@ export async function stagedFindings(input: Input): Promise<readonly Finding[]> 
   const { snapshot, plan } = input;
   const changes = [...(plan.ungated?.changes ?? []), ...plan.changes];
   const nodes = snapshot.nodes.filter(
-    ({ name, staged }) => staged && fateOfStaged(name, changes) === "activated",
+    ({ name, staged }) => staged && activatesStaged(name, changes),
   );
   const ofAdvisories = await Promise.all(nodes.map((node) => advisoryFindings(node, input)));
   return [...ofAdvisories.flat(), ...nodes.flatMap((node) => removedSettings(node, input))];

@@ -65,6 +65,8 @@ import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
 import { hopSteps, steps } from "./steps";
 import { requireEarlierDataPath } from "./steps/finish";
 import { verifyBeforeStop } from "./steps/verify-before-stop";
+import { removeProbePods } from "./observation/probe-pods";
+import { recoverStaged } from "./kubernetes/recover-staged";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -120,12 +122,14 @@ async function upgradeOrRollBack(
       if (step.isDue(run)) throwIfStopped(run, where);
       await runStep(run, step);
     }
+    await recoverStaged(run);
     await runHops(run);
     await removeTaints(run, observedTaints(run));
     await releaseRemainingWorkers(run);
     for (const step of steps.last) await runStep(run, step);
     requireNoOtherWriter(run);
     await removeCopies(run);
+    await removeProbePods(run);
     await finishHooks(run);
     await finishNotifications(run);
     return { allowed: await describeEffects(run) };
@@ -193,13 +197,12 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   if (completed === 0 && hop.kind !== "kubernetes") await requireEarlierDataPath(run);
   run.plannedHop = hop;
   run.progress.patched.clear();
+  run.progress.triedWorkloads.clear();
   reportHop(run, hop, completed);
   const { verifiesEarlierRunsFirst } = hopPolicy(run);
   for (const step of hopSteps(hop)) await runStep(run, step);
   rememberRollouts(run);
   for (const step of verifiesEarlierRunsFirst ? [] : steps.afterRepair) await runStep(run, step);
-  // A configuration that is staged between two kubelets can put a reboot first.
-  if (hop.kind === "kubernetes" && pendingHop(run.planned.plan)?.kind === "reboot") return;
   requireProgress("hop", plan, run.planned.plan);
 }
 
@@ -274,6 +277,7 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
 async function failed(run: RunState, error: UpgradeError, started: number): Promise<RunResult> {
   const isRolledBack = hasRolledBack(error);
   await abandonTaints(run, { isRolledBack });
+  await removeProbePods(run);
   await abandonProtection(run, { error, isRolledBack });
   await cleanUp(run, "The afterRun hooks did not finish", finishHooks(run, error));
   const isObserved = await observeAfterFailure(run);

@@ -92,8 +92,8 @@ export function pendingInstallations(
         image: attempt.image,
         isComplete: attempt.installation === "complete",
       });
-    else if (inLog?.isComplete)
-      pending.push({ ...where, image: inLog.image, isComplete: true, isForeign: true });
+    else if (inLog !== undefined)
+      pending.push({ ...where, image: inLog.image, isComplete: inLog.isComplete, isForeign: true });
   }
   return pending;
 }

@@ -9,7 +9,7 @@ import type { NodesOf } from "../model/snapshot";
 import { unlessPortError } from "../ports";
 import type { NodeLogs } from "../ports/node-logs";
 
-type Logs = Pick<NodeLogs, "serviceLog">;
+type Logs = Pick<NodeLogs, "serviceLog" | "kernelLog">;
 
 /** More than fit into the 1 MiB that Talos keeps (v1.13.9 internal/app/machined/pkg/runtime/logging/circular.go). */
 const allLines = 100_000;
@@ -39,7 +39,10 @@ function mayChange(node: Node, request: Request): boolean {
   return talosVersion !== node.talosVersion || schematic !== node.schematic?.id;
 }
 
-/** Undefined also if the log cannot be read. */
+/**
+ * With the console's dashboard, machined's log wraps within 20 minutes. Talos 1.13 and the releases after 1.14.0-rc.1
+ * also write the start and the end to the kernel log, which lasts much longer. Undefined also if no log can be read.
+ */
 export async function readLoggedInstallation(
   talos: Logs,
   {
@@ -50,38 +53,68 @@ export async function readLoggedInstallation(
   }: Pick<Node, "name" | "address" | "bootId" | "talosVersion">,
 ): Promise<LoggedInstallation | undefined> {
   if (!hasLifecycleApi(talosVersion)) return undefined;
-  const log = await unlessPortError(talos.serviceLog(address, "machined", allLines));
-  const found = parseInstallationLog(log ?? "");
+  const [machined = "", kernel = ""] = await Promise.all([
+    unlessPortError(talos.serviceLog(address, "machined", allLines)),
+    unlessPortError(talos.kernelLog(address)),
+  ]);
+  const found = parseInstallationLogs({ machined, kernel });
   return found && { node: name, address, bootId, ...found };
 }
 
-// Talos 1.13 logs key=value pairs, and 1.14 JSON fields (v1.13.9 and v1.14.0-rc.1 internal/app/lifecycle/lifecycle.go).
-const started = /starting upgrade(?:: | \{.*")installer_image(?:=|": ?")([\w.:/@+-]{1,500})[,"]/;
-const ended =
-  /upgrade (?:completed|failed)(?: successfully)?(?:: | \{.*")exit_code(?:=|": ?)(-?\d+)/;
+type Installation = Pick<LoggedInstallation, "image" | "isComplete">;
+
+/** The installation that has, or may have, changed what the node boots next. */
+export function parseInstallationLogs(logs: {
+  readonly machined: string;
+  readonly kernel: string;
+}): Installation | undefined {
+  const [recent, all] = [parseLog(logs.machined), parseLog(logs.kernel)];
+  // Only machined's log has the installer's output, which can show that a failure has changed nothing.
+  const attempts = [...all.slice(0, Math.max(0, all.length - recent.length)), ...recent];
+  const last =
+    attempts.findLast(({ result }) => result === "complete") ??
+    attempts.findLast(({ result }) => result === "unconfirmed");
+  return last && { image: storableImage(last.image), isComplete: last.result === "complete" };
+}
+
+// Talos 1.13 logs key=value pairs, and later releases JSON fields (internal/app/lifecycle/lifecycle.go of v1.13.9,
+// v1.14.0-rc.1 and 4fb48dfa).
+const started =
+  /(?:starting upgrade|upgrade via LifecycleService started)(?:: | \{.*")installer_image(?:=|": ?")([\w.:/@+-]{1,500})[,"]/;
+const succeeded =
+  /upgrade (?:completed(?: successfully)?|via LifecycleService succeeded)(?::| \{|$)/;
 
 /** The installer's output, which may quote anything. */
 const progress = "upgrade progress";
 
-/**
- * The last installation that has completed, or else one that has started and not ended. In a log that has wrapped, an
- * end without its start names no image, and is ignored.
- */
-export function parseInstallationLog(
-  log: string,
-): Pick<LoggedInstallation, "image" | "isComplete"> | undefined {
-  let running: string | undefined;
-  let installed: string | undefined;
+interface Attempt {
+  readonly image: string;
+  /** An installer that fails, or has not ended, may have switched the boot entry already. */
+  result: "complete" | "unconfirmed" | "untouched";
+}
+
+/** In a log that has wrapped, an end without its start names no image, and is ignored. */
+function parseLog(log: string): readonly Attempt[] {
+  const attempts: Attempt[] = [];
   for (const line of log.split("\n")) {
-    if (line.includes(progress)) continue;
-    running = started.exec(line)?.[1] ?? running;
-    const exitCode = ended.exec(line)?.[1];
-    if (exitCode === undefined) continue;
-    if (exitCode === "0") installed = running ?? installed;
-    running = undefined;
+    const last = attempts.at(-1);
+    if (line.includes(progress)) {
+      if (last !== undefined && isEarlyInstallerFailure(line)) last.result = "untouched";
+      continue;
+    }
+    const image = started.exec(line)?.[1];
+    if (image !== undefined) attempts.push({ image, result: "unconfirmed" });
+    else if (last !== undefined && succeeded.test(line)) last.result = "complete";
   }
-  const image = installed ?? running;
-  return image === undefined
-    ? undefined
-    : { image: storableImage(image), isComplete: installed !== undefined };
+  return attempts;
+}
+
+/**
+ * The installer validates the configuration and the host, and copies the new system, before it changes the boot entry
+ * (v1.13.0 cmd/installer, pkg/imager/utils/copy.go).
+ */
+export function isEarlyInstallerFailure(output: string): boolean {
+  return /error loading machine configuration|machine configuration is invalid|pre-flight checks failed|error copying .*->/.test(
+    output,
+  );
 }

@@ -28,8 +28,16 @@ export type RunEvent =
   | { readonly kind: "rejected"; readonly rejection: Rejection }
   | { readonly kind: "rejection-withdrawn"; readonly node: string; readonly image: string }
   | RolloutEvent
+  | RestagingEvent
   | Failed
   | Succeeded;
+
+/** `digest` is the short one of the staged configuration before the patch, and then of the one that replaces it. */
+interface RestagingEvent {
+  readonly kind: "restaging" | "restaged";
+  readonly node: string;
+  readonly digest: string;
+}
 
 interface Succeeded {
   readonly kind: "succeeded";
@@ -68,7 +76,7 @@ export function startRecording(
   snapshot: ClusterSnapshot,
   start: Pick<LeaseRecord, "run" | "startedAt" | "patches">,
 ): Recording {
-  const { areHooksPending, begun, hopAtStart: hop, workWaits } = state.unresolved;
+  const { areHooksPending, begun, hopAtStart: hop, workWaits, restaging } = state.unresolved;
   const own: LeaseRecord = {
     ...start,
     clusterUid: snapshot.clusterUid,
@@ -77,6 +85,7 @@ export function startRecording(
     target: begun,
     hop,
     workWaits,
+    restaging,
     step: undefined,
     backup: undefined,
     neededBackups: knownBackups(state),
@@ -152,9 +161,26 @@ function nextRecord(
     case "activating":
     case "activation-verified":
       return { ...record, rollouts: nextRollouts(record.rollouts ?? [], event, record.run.runId) };
+    case "restaging":
+    case "restaged":
+      return withRestaging(record, event);
     case "succeeded":
       return withSuccess(record, event);
   }
+}
+
+/** A configuration that is held back stays so with other Kubernetes images. */
+function withRestaging(record: LeaseRecord, { kind, node, digest }: RestagingEvent): LeaseRecord {
+  const { restaging: all = [], backup = "" } = record;
+  const others = all.filter((each) => each.node !== node);
+  if (kind === "restaging") return { ...record, restaging: [...others, { node, digest, backup }] };
+  const previous = all.find((each) => each.node === node)?.digest ?? "";
+  const rollouts = record.rollouts?.map((rollout) =>
+    rollout.staged.includes(previous)
+      ? { ...rollout, staged: [...new Set([...rollout.staged, digest])] }
+      : rollout,
+  );
+  return { ...record, rollouts, restaging: others.length === 0 ? undefined : others };
 }
 
 function withAnnotations(

@@ -85,7 +85,7 @@ export interface RecordSources {
 interface StateSources extends RecordSources {
   readonly request: Request;
   readonly cluster: RecordSources["cluster"] & {
-    readonly talos?: Pick<TalosApi, "nodeId" | "serviceLog">;
+    readonly talos?: Pick<TalosApi, "nodeId" | "serviceLog" | "kernelLog">;
   };
 }
 

@@ -7,7 +7,6 @@ import type { Hop } from "../model/plan";
 import { targetOf } from "../model/target-versions";
 import {
   type BegunHop,
-  changedNodes,
   type CheckRef,
   type DeclaredRepair,
   ifSameHop,
@@ -218,15 +217,4 @@ export function suspectNodes(hop: BegunHop | undefined): readonly string[] {
   const { nodes } = hop;
   const failed = nodes.filter(({ hasFailed }) => hasFailed);
   return (failed.length > 0 ? failed : nodes.slice(-1)).map(({ node }) => node);
-}
-
-/** Whether the hop is one of Kubernetes that has broken something, or repairs that. It may also fail without any damage. */
-export function hasBrokenKubernetes(hop: BegunHop | undefined): boolean {
-  if (hop?.kind !== "kubernetes") return false;
-  const { isRepair, failure, regressions = [], kubernetes } = hop;
-  const hasDamage =
-    regressions.length > 0 ||
-    changedNodes(hop).some(({ hasFailed }) => hasFailed) ||
-    kubernetes?.rollouts.some(({ isSuspect }) => isSuspect) === true;
-  return isRepair || (failure !== undefined && hasDamage);
 }

@@ -7,7 +7,7 @@ import { parseJson } from "../model/fields";
 import type { TargetVersions } from "../model/gate";
 import type { Holder } from "../model/holder";
 import { boundedLine } from "../model/text";
-import type { BackupPoint, BegunHop, WorkWait } from "../model/unresolved";
+import type { BackupPoint, BegunHop, Restaging, WorkWait } from "../model/unresolved";
 import type { Version } from "../model/version";
 import type { AnnotatedNode } from "./fallbacks";
 import { fitHop } from "./fit-hop";
@@ -82,6 +82,8 @@ export interface LeaseRecord {
   readonly backupPoint?: BackupPoint | undefined;
   /** The first 64 are stored. */
   readonly workWaits?: readonly WorkWait[] | undefined;
+  /** The first 64 are stored. */
+  readonly restaging?: readonly Restaging[] | undefined;
 }
 
 /** Serializes a record to at most `maxRecordLength` characters. Nodes that do not fit are dropped, fallbacks last. */
@@ -153,6 +155,10 @@ const recordSchema = z.object({
   failedChecks: upTo(maxChecks, name).optional(),
   backupPoint: orAbsent(z.object({ at: time, versions: name })),
   workWaits: upTo(maxWorkWaits, z.object({ id: name, spentMs: z.number().min(0) })).optional(),
+  restaging: upTo(
+    maxNodes,
+    z.object({ node: name, digest: name, backup: z.string().max(maxPathLength) }),
+  ).optional(),
 });
 
 /** Parses the output of `recordText`, skipping malformed parts. Undefined if it is unusable. Never throws. */
@@ -206,6 +212,7 @@ function render(record: LeaseRecord): string {
     workWaits: record.workWaits
       ?.filter(({ id }) => id.length <= maxIdLength)
       .slice(0, maxWorkWaits),
+    restaging: withoutSecretValues(record.restaging)?.slice(0, maxNodes),
   };
   return JSON.stringify(fields);
 }

@@ -34,6 +34,7 @@ export function readUnresolved(
     hopAtStart: hop,
     backupPoint: last?.backupPoint,
     workWaits: last?.workWaits,
+    restaging: last?.restaging,
     areHooksPending: records.some(({ areHooksOpen }) => areHooksOpen),
     pause,
   };

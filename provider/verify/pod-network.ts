@@ -2,6 +2,10 @@ import type { Reachability } from "../ports/pod-proxy";
 import type { PodFacts } from "../workloads/pod";
 import { templateKey } from "../workloads/workload";
 import { PortError } from "../ports";
+import { isProbePod, probeLabel, probeNamespace } from "../workloads/probe-pod";
+import { type AllowFields, allows, commandToAllow, overrulePrefix } from "../model/allow";
+import { msg } from "../errors/message";
+import { type Finding } from "../model/plan";
 
 /** The way from an API server to a pod on another node. */
 export interface NetworkPath {
@@ -55,9 +59,18 @@ export function evaluateNetwork(evidence: NetworkEvidence): NetworkVerdict {
   const alike = controls.filter(({ pod }) => templates.has(templateKey(pod)));
   if (policies.every((state) => state === "changed") && summarizeProbes(alike) !== "works")
     return { kind: "innocent" };
-  // Any control-plane node may have served these requests.
-  if (direction === "outbound" && failed.some(({ server }) => server === ""))
-    return { kind: "unknown" };
+  const peers = new Set(failed.map(({ pod }) => pod.node));
+  if (direction === "outbound" && failed.some(({ server }) => server === "")) {
+    // Any control-plane node may have served these requests. It was this one if they reach only its own pod.
+    const isOwnServer = controls.some(
+      ({ server, result }) => server === "" && result === "reached",
+    );
+    const isGuilty = isOwnServer && peers.size > 1 && unchanged === undefined;
+    return isGuilty ? { kind: "guilty", witness: undefined } : { kind: "unknown" };
+  }
+  // One pod that the endpoint reaches may be on its own node, whose network is then the broken one.
+  const viaEndpoint = controls.filter(({ server, pod }) => server === "" && isProbePod(pod));
+  if (viaEndpoint.some(({ result }) => result === "unreachable")) return { kind: "unknown" };
   // A node that works with the change is no evidence that a later failure comes from the change.
   const isWitness = ({ server, pod, result }: Probe): boolean =>
     result === "reached" &&
@@ -68,7 +81,41 @@ export function evaluateNetwork(evidence: NetworkEvidence): NetworkVerdict {
   if (controls.some(isWitness)) return { kind: "guilty", witness: controls.find(isWitness) };
   if (unchanged !== undefined) return { kind: "unknown" };
   // The only control-plane node has no control. It is what the failing paths to different nodes have in common.
-  const peers = new Set(failed.map(({ pod }) => pod.node));
   if (direction === "outbound" && peers.size > 1) return { kind: "guilty", witness: undefined };
   return { kind: "unknown" };
+}
+
+/** Why a run cannot check the pod network. `obstacle` is what keeps its own pod from starting or responding. */
+export type CoverageGap =
+  | { readonly kind: "proxy-forbidden" }
+  | { readonly kind: "some-nodes" | "all-nodes"; readonly obstacle: string };
+
+/** A run that can check no node would succeed with the network cut. */
+export function uncheckedNetworkFinding(
+  gap: CoverageGap,
+  { request, isWayOut }: { readonly request: AllowFields; readonly isWayOut: boolean },
+): readonly Finding[] {
+  if (allows(request, "overrule", "pod-network")) return [];
+  const code = "pod-network-unchecked";
+  const permit = `Let the kubeconfig's user create and delete pods with the label ${probeLabel} in ${probeNamespace}, and let the API servers reach them.`;
+  if (gap.kind === "some-nodes") {
+    const message = `The run cannot check the pod network of a node that has no pod with an HTTP readiness probe. It would start a pod there, but ${gap.obstacle}.`;
+    return [{ code, severity: "warning", message, remedy: permit }];
+  }
+  const [cause, remedy] =
+    gap.kind === "proxy-forbidden"
+      ? ["the kubeconfig's user may not get pods/proxy", "Grant that permission."]
+      : [
+          `no pod responds to its HTTP readiness probe. It would start a pod, but ${gap.obstacle}`,
+          permit,
+        ];
+  const accept = commandToAllow(request, [`${overrulePrefix}pod-network`]);
+  return [
+    {
+      code,
+      severity: isWayOut ? "warning" : "blocker",
+      message: `The run cannot check the pod network of any node, because ${cause}.`,
+      remedy: isWayOut ? remedy : msg`${remedy} To upgrade without this check: ${accept}`,
+    },
+  ];
 }

@@ -4,9 +4,9 @@ import { talosReleases } from "../../simulator/cluster/factory/releases";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
 import type { Scenario } from "./scenario";
 
-/** The settings under which the demo requests its bad release. The timeout only keeps it short. */
-export function rollbackSettings(recoverySeconds: number): Readonly<Record<string, unknown>> {
-  return { rollbackOnFailure: true, timeouts: { recoverySeconds } };
+/** The timeout only keeps the demo of a bad release short. */
+export function badReleaseSettings(recoverySeconds: number): Readonly<Record<string, unknown>> {
+  return { timeouts: { recoverySeconds } };
 }
 
 /** A newer patch of the scenario's target. Undefined without one, and for a control plane that a reboot takes down. */
@@ -28,9 +28,7 @@ export async function showBadRelease(
   talosVersion: string,
   { sim, print, upgrade }: BadRun,
 ): Promise<boolean> {
-  print(
-    `\nNow a bad release, with rollbackOnFailure. A DaemonSet cannot start on Talos ${talosVersion}:`,
-  );
+  print(`\nNow a bad release. A DaemonSet cannot start on Talos ${talosVersion}:`);
   injectDefect(sim, { kind: "plugin-crashes", talosVersion });
   const start = sim.log.length;
   const code = await upgrade();

@@ -7,7 +7,7 @@ import { watchInvariants } from "../../simulator/invariants";
 import { createCluster } from "../../simulator/cluster/create-cluster";
 import { virtualClock } from "../../simulator/cluster/clocks";
 import { describeVersions, hazardsOf, type Scenario, workloadsOf } from "./scenario";
-import { badReleaseOf, rollbackSettings, showBadRelease } from "./bad-release";
+import { badReleaseOf, badReleaseSettings, showBadRelease } from "./bad-release";
 import { highlighter } from "./highlights";
 import { printVerdict } from "./outcome";
 import { inMemoryRun } from "../../cli/rehearse/in-memory-run";
@@ -51,7 +51,7 @@ export async function runInMemory(
   const requestBadRelease = async (): Promise<string | undefined> => {
     // The DaemonSet's pods must be ready before the upgrade.
     await settle(ports.clock.sleep(60_000));
-    const bad = requestOf(scenario, { ...rollbackSettings(recoverySeconds), talosVersion });
+    const bad = requestOf(scenario, { ...badReleaseSettings(recoverySeconds), talosVersion });
     const outcome = await settle(runUpgrade(inMemoryRun(ports, bad)));
     if (outcome.kind !== "failed") return undefined;
     highlight(`${outcome.error.message}\n`);

@@ -6,7 +6,7 @@ import { manifestSuffix } from "../../provider/backup/file-names";
 import { parseManifest } from "../../provider/backup/manifest";
 import { type Simulator, startSimulator } from "../../simulator/start-simulator";
 import { projectRoot } from "../project-root";
-import { badReleaseOf, rollbackSettings, showBadRelease } from "./bad-release";
+import { badReleaseOf, badReleaseSettings, showBadRelease } from "./bad-release";
 import { highlighter } from "./highlights";
 import { pulumiStack, type PulumiStack, type PulumiStackOptions } from "./pulumi-stack";
 import { describeVersions, factor, hazardsOf, type Scenario, workloadsOf } from "./scenario";
@@ -133,7 +133,7 @@ async function tryBadRelease(
   const talosVersion = badReleaseOf(scenario);
   if (talosVersion === undefined) return true;
   const request = async (): Promise<string | undefined> => {
-    const settings = Object.entries(rollbackSettings(recoverySeconds)).map(
+    const settings = Object.entries(badReleaseSettings(recoverySeconds)).map(
       ([name, value]) => [name, JSON.stringify(value)] as const,
     );
     await stack.set({ ...Object.fromEntries(settings), talosVersion });

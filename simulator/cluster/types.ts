@@ -301,6 +301,8 @@ export interface SimulatedNode {
   isInstalling: boolean;
   /** What machined has logged about installations, with the boot that each line belongs to. */
   installerLog?: { readonly bootId: string; readonly line: string }[];
+  /** The console's dashboard has pushed the installations out of machined's log. */
+  hasWrappedLog?: boolean;
   /** Image references by containerd namespace. */
   readonly images: {
     readonly system: Set<string>;

@@ -36,6 +36,7 @@ import { hasCommittedOtherEntry, kernelLogOf, serviceLogOf } from "../cluster/no
 import { listedServicesOf } from "../cluster/node/inventory";
 import { inventoryOf } from "./inventory";
 import { digestSecret } from "../../provider/model/managed-fields";
+import { pauseImage } from "../cluster/add-ons/install-objects";
 
 /** One round trip on a local network, in milliseconds. */
 const latencyMs = 2;
@@ -184,6 +185,7 @@ function machineReads(
         const facts = { secureBoot, bootedWithUki: bootedWithUki ?? bootedSigned, bootedSigned };
         return found.isSelinuxEnforcing ? { ...facts, isSelinuxEnforcing: true } : facts;
       }),
+    podImages: (node) => query(node, ({ images }) => [...images.cri, pauseImage]),
     systemImages: (node) =>
       query(node, ({ images }) => [...images.system].flatMap((name) => [name, pinned(name)])),
     containers: (node) =>

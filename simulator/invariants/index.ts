@@ -88,6 +88,7 @@ const defaults: Required<InvariantOptions> = {
   workersDown: 1,
   talosMinorsPerUpgrade: 1,
   talosMayGoBack: false,
+  mayUndo: false,
   talosMayLeave: [],
   controlPlaneMayStop: false,
   budgetsMayBreak: false,

@@ -11,6 +11,8 @@ export interface InvariantOptions {
   readonly talosMayGoBack?: boolean;
   /** Talos may be downgraded on nodes that run one of these versions. Default none. */
   readonly talosMayLeave?: readonly string[];
+  /** A node may return to what it ran before the client's own last change of it. Default false. */
+  readonly mayUndo?: boolean;
   /** An etcd of two voters may lose its quorum to a reboot. Default false. */
   readonly controlPlaneMayStop?: boolean;
   /** Pods may be deleted in violation of their PDBs. Default false. */

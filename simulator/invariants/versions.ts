@@ -12,7 +12,7 @@ import { entryOf, type Invariant, ourEntryOf, upgradeActions } from "./invariant
 /** The client never downgrades Talos or a Kubernetes component, unless the options permit it. */
 export const noUnrequestedDowngrade: Invariant = {
   name: "no-unasked-downgrade",
-  watch: (sim, report, { talosMayGoBack, talosMayLeave }) => ({
+  watch: (sim, report, { talosMayGoBack, talosMayLeave, mayUndo }) => ({
     onChange(change) {
       const entry = ourEntryOf(change);
       const node = sim.nodes.get(entry?.node ?? "");
@@ -27,10 +27,26 @@ export const noUnrequestedDowngrade: Invariant = {
         report(`${node.name} runs Talos ${talosVersion} and is given ${entry.detail}`);
       if (entry.action !== "apply-configuration" || talosMayGoBack) return;
       for (const image of olderImages(node, entry))
-        report(`${node.name} is configured with the older ${image}`);
+        if (!mayUndo || !undoesOwnImage(sim, entry, image))
+          report(`${node.name} is configured with the older ${image}`);
     },
   }),
 };
+
+/** Whether the client has set the image that this one replaces, and this one is what the node had before that. */
+function undoesOwnImage({ log }: SimulatedCluster, entry: LogEntry, image: string): boolean {
+  const settings = log
+    .filter((each) => each !== entry && each.node === entry.node)
+    .filter(({ action }) => action === "apply-configuration")
+    .flatMap(({ by, detail }) => detail.split(", ").map((set) => ({ by, set })))
+    .filter(({ set }) => repositoryOf(set) === repositoryOf(image));
+  const replaced = settings.at(-1)?.set;
+  const earlier = settings.findLastIndex(({ set }) => set !== replaced);
+  const first = settings[earlier + 1];
+  return (
+    first !== undefined && first.by === undefined && (settings[earlier]?.set ?? image) === image
+  );
+}
 
 function isOlder(version: string | undefined, than: string | undefined): boolean {
   return (
@@ -95,17 +111,21 @@ function pairsOf(sim: SimulatedCluster, name: string): string[] {
 /** The client never skips or goes back a minor of Kubernetes or Talos, except as the Talos options allow. */
 export const oneMinorAtATime: Invariant = {
   name: "one-minor-at-a-time",
-  watch(sim, report, { talosMinorsPerUpgrade, talosMayGoBack, talosMayLeave }) {
+  watch(sim, report, { talosMinorsPerUpgrade, talosMayGoBack, talosMayLeave, mayUndo }) {
     const known = new Map([...sim.nodes.keys()].flatMap((name) => versionsOf(sim, name)));
     const givenByOthers = new Set<string>();
     const configuredByOthers = new Set<string>();
+    const rolledBack = new Set<string>();
     return {
       onChange(change) {
         const entry = entryOf(change);
         if (entry?.node !== undefined && upgradeActions.has(entry.action)) {
           if (entry.by === undefined) givenByOthers.delete(entry.node);
           else givenByOthers.add(entry.node);
+          rolledBack.delete(entry.node);
         }
+        if (entry?.action === "rollback" && entry.by === undefined)
+          rolledBack.add(entry.node ?? "");
         if (entry?.action === "apply-configuration") noteConfigured(configuredByOthers, entry);
         if (change.kind !== "node") return;
         for (const [what, version] of versionsOf(sim, change.node)) {
@@ -117,7 +137,10 @@ export const oneMinorAtATime: Invariant = {
             continue;
           const isTalos = what.endsWith(" Talos");
           const most = isTalos ? talosMinorsPerUpgrade : 1;
-          const least = isTalos && (talosMayGoBack || talosMayLeave.includes(former)) ? -1 : 0;
+          // `no-unasked-downgrade` checks which images a component returns to.
+          const isUndone = mayUndo && (!isTalos || rolledBack.has(change.node));
+          const isRequested = isTalos && (talosMayGoBack || talosMayLeave.includes(former));
+          const least = isUndone || isRequested ? -1 : 0;
           const distance = minorNumber(version) - minorNumber(former);
           if (distance < least || distance > most)
             report(`${what} went from ${former} to ${version}`);

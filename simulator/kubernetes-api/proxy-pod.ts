@@ -15,10 +15,12 @@ export function proxyPod(
   const parts = request.name.split(":");
   const name = (parts.length === 3 ? parts[1] : parts[0]) ?? "";
   const pod = readObject(sim.kubernetes, { ...request, name, subresource: undefined });
-  if (server !== undefined && isReachable(sim, pod, server)) return "ok";
+  const isReached = server !== undefined && isReachable(sim, pod, server);
+  // No simulated pod listens on the discard port.
+  if (isReached && parts.at(-1) !== "9") return "ok";
   throw new ApiError(
     { code: 503, reason: "ServiceUnavailable" },
-    "error trying to reach service: dial tcp: i/o timeout",
+    `error trying to reach service: dial tcp: ${isReached ? "connect: connection refused" : "i/o timeout"}`,
   );
 }
 

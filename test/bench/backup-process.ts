@@ -48,7 +48,10 @@ function portsFor({ snapshotPath }: BackupTask): BackupPorts {
   const quiet = (): void => undefined;
   return {
     talosctl: { etcdSnapshot } as BackupPorts["talosctl"],
-    talos: { machineConfiguration: () => Promise.resolve("version: v1alpha1\n") },
+    talos: {
+      persistentConfiguration: () => Promise.resolve(undefined),
+      machineConfiguration: () => Promise.resolve("version: v1alpha1\n"),
+    },
     backupStores: backupStores({ files: systemFiles, clock: systemClock }),
     files: systemFiles,
     clock: systemClock,

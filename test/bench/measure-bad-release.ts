@@ -7,7 +7,7 @@ import { installServices, resetPlacement } from "./requests/install-services";
 import { runShellLoop } from "./requests/shell-loop";
 import { startClient } from "./requests/start-client";
 import type { Table } from "./table";
-import { kubernetesReleases, templateSettings } from "../e2e/real/defaults";
+import { kubernetesReleases } from "../e2e/real/defaults";
 
 /** Upgrades to the bad release. Rejects if it reports a failure. */
 type Procedure = (cluster: ApplicationCluster) => Promise<void>;
@@ -27,7 +27,7 @@ interface Measured {
 const aftermathMs = 15_000;
 
 const pulumiUp: Procedure = async ({ upgrades }) => {
-  upgrades.request({ talos: badVersion, kubernetes: kubernetesReleases.running }, templateSettings);
+  upgrades.request({ talos: badVersion, kubernetes: kubernetesReleases.running });
   succeed(await upgrades.up().ended);
 };
 

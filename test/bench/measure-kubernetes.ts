@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { runTalosctl } from "../e2e/accept/commands";
 import { countApiServersDown } from "../e2e/real/api-servers";
 import { requireSuccess } from "../e2e/real/checked-upgrades";
-import { kubernetesReleases, templateSettings } from "../e2e/real/defaults";
+import { kubernetesReleases } from "../e2e/real/defaults";
 import type { ApplicationCluster } from "../e2e/real/install-database";
 import { assertVersions } from "../e2e/real/live-state";
 import { underTraffic } from "../e2e/real/under-traffic";
@@ -24,7 +24,7 @@ const talos = "1.13.0";
 const maxRatio = { minor: 1, patch: 0.8 };
 
 const pulumiUp: Procedure = async ({ upgrades }, kubernetes) => {
-  upgrades.request({ talos, kubernetes }, { ...templateSettings, drain: { kubelets: "never" } });
+  upgrades.request({ talos, kubernetes }, { drain: { kubelets: "never" } });
   succeed(await upgrades.up().ended);
 };
 

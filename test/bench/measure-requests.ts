@@ -8,7 +8,7 @@ import { nodeNames } from "./requests/services";
 import { runShellLoop } from "./requests/shell-loop";
 import { startClient } from "./requests/start-client";
 import { ratio, type Table } from "./table";
-import { kubernetesReleases, templateSettings } from "../e2e/real/defaults";
+import { kubernetesReleases } from "../e2e/real/defaults";
 import { readKubelets } from "../e2e/real/bad-kubelets";
 
 /** Upgrades all nodes to this version of Talos. */
@@ -28,7 +28,7 @@ interface Options {
 
 const pulumiUp: Procedure = async ({ upgrades }, talos) => {
   const [kubernetes = ""] = (await readKubelets(await upgrades.inNamespace("default"))).values();
-  upgrades.request({ talos, kubernetes }, templateSettings);
+  upgrades.request({ talos, kubernetes });
   succeed(await upgrades.up().ended);
 };
 

@@ -37,7 +37,6 @@ const usage = `Simulates cluster upgrades, generated from seeds.
   npm run simulate -- --runs N [--from N]      run N scenarios on all cores, or in --jobs N processes, and group the failures
   npm run simulate -- --minutes M [--from N]   the same, for M minutes
   npm run simulate -- --reference N [--from N] upgrade N reference clusters without faults and count the outcomes
-  npm run simulate -- --reference N --surge    the same, with drain.surge
   npm run simulate -- --untidy N [--from N]    upgrade N untidy clusters to healthy releases, and count wrong outcomes
   npm run simulate -- --untidy-seed N          replay one of those and print its log
   npm run simulate -- --fleet N [--from N]     run N scenarios of a canary and a production stack, and count violations
@@ -67,7 +66,6 @@ const options = {
   scenario: { type: "string" },
   story: { type: "string" },
   reference: { type: "string" },
-  surge: { type: "boolean" },
   cut: { type: "boolean" },
   untidy: { type: "string" },
   "untidy-seed": { type: "string" },
@@ -111,7 +109,7 @@ async function main(): Promise<number> {
   }
   if (values.interrupt !== undefined) return interrupt(values.interrupt, values.by, values.event);
   if (values.reference !== undefined)
-    return reference(Number(values.from), Number(values.reference), values.surge);
+    return reference(Number(values.from), Number(values.reference));
   if (values.cut === true) return compareCuts(Number(values.from), values);
   const optional = parseOptionalDimensions(values.with ?? []);
   const hasCondition = optional.includes("condition");
@@ -234,8 +232,8 @@ async function search({ first, runs, minutes, jobs }: Search): Promise<number> {
   return all.length > 0 && groups.length === 0 ? 0 : 1;
 }
 
-async function reference(first: number, count: number, surge = false): Promise<number> {
-  const tally = await tallySeeds(first, count, surge ? { drain: { surge } } : {});
+async function reference(first: number, count: number): Promise<number> {
+  const tally = await tallySeeds(first, count);
   print(JSON.stringify(tally, undefined, 2));
   return tally.stoppedHalfWay.length + tally.otherFailures.length === 0 ? 0 : 1;
 }

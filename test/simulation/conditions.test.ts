@@ -201,6 +201,8 @@ describe("a worker that is deleted after its drain", () => {
     assert.deepEqual([...new Set(writes)].toSorted(), [
       "create Event",
       "create Lease",
+      "create Pod",
+      "delete Pod",
       "update Lease",
       "update Node",
     ]);
@@ -208,6 +210,24 @@ describe("a worker that is deleted after its drain", () => {
 });
 
 describe("members of a StatefulSet that share a node", () => {
+  for (const [replicas, minAvailable] of [
+    [2, undefined],
+    [3, undefined],
+    [2, 0],
+  ] as const)
+    it(`leave in turn after earlier drains have gathered all ${replicas}, with minAvailable ${minAvailable}`, async () => {
+      const db = { kind: "StatefulSet", namespace: "default", name: "db", replicas } as const;
+      const workloads = [{ ...db, minAvailable, readinessDelaySeconds: 30 }];
+      const stack = openStack({ workers: 2, workloads });
+      await stack.wait(10 * minute);
+      let fewest: number = replicas;
+      stack.sim.listeners.add(() => {
+        const pods = internalsOf(stack.sim).store.peekAll("Pod", "default");
+        fewest = Math.min(fewest, pods.filter((pod) => isRunning(stack.sim, pod)).length);
+      });
+      assert.deepEqual([await stack.up(), fewest], ["done", replicas - 1]);
+    });
+
   it("do not wait for each other if they cannot move", async () => {
     const stack = openStack();
     const db = { namespace: "default", name: "db", image: pauseImage, replicas: 3 };

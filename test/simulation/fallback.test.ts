@@ -109,7 +109,7 @@ describe("a node that fell back", () => {
   });
 
   it("to a different schematic is not retried", async function () {
-    const simulation = simulate({ request: { schematicId: requested } });
+    const simulation = simulate({ request: { schematicId: requested, rollbackOnFailure: false } });
     const machine = simulation.sim.nodes.get(node);
     assert.ok(machine);
     const { schematicId, extensions } = machine.running;
@@ -123,7 +123,7 @@ describe("a node that fell back", () => {
   });
 
   it("without its extensions is not retried until allowed, and the retry restores them", async function () {
-    const simulation = simulate();
+    const simulation = simulate({ request: { rollbackOnFailure: false } });
     const clear = armFault(simulation.sim, { kind: "extensions-lost", node });
     const had = simulation.sim.nodes.get(node)?.running.extensions;
     await assertFails(simulation, "NODE_CAME_BACK_DIFFERENT");
@@ -135,7 +135,7 @@ describe("a node that fell back", () => {
   });
 
   it("without its extensions is detected even if the run was killed before it saw that", async function () {
-    const simulation = simulate();
+    const simulation = simulate({ request: { rollbackOnFailure: false } });
     const { sim } = simulation;
     const clear = armFault(sim, { kind: "extensions-lost", node });
     const had = sim.nodes.get(node)?.running.extensions;

@@ -68,7 +68,10 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     "the cordon of a killed run made the preflight checks refuse every later run, although only a run could remove it",
     "2513 1+2 1.12.0/1.34.1 1.13.0/1.35.1",
     {
-      request: { allow: ["control-plane-downtime", "etcd-minor-crossing"] },
+      request: {
+        allow: ["control-plane-downtime", "etcd-minor-crossing"],
+        drain: { kubelets: "never" },
+      },
       faults: [plan({ kind: "operator-cordons", node: "demo-control-plane-1" })],
       kills: [{ run: 1, after: { action: "cordon", times: 2 }, event: 5, pauseMs: 1000 }],
       shows: /demo-worker-1 cordon (?:(?!uncordon)[^])*killed/,

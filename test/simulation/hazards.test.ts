@@ -6,7 +6,7 @@ import type { TalosctlCommand } from "../../simulator/cluster/fault";
 import { sample } from "../support/sample";
 import { assertDone, assertNoViolation, assertRuns, assertSettled } from "./assertions";
 import { simulate } from "./simulate";
-import { allowing } from "../support/request-builder";
+import { allowing, withoutSurge } from "../support/request-builder";
 
 describe("upgrades that need a hazard", () => {
   const schematicId = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
@@ -79,7 +79,7 @@ describe("upgrades that need a hazard", () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 2 };
     const options = {
       sim: { kubernetesVersion: "1.35.1", workloads: [web] },
-      request: { allow: allowing("force-drain") },
+      request: { ...withoutSurge, allow: allowing("force-drain") },
     };
     const { result, engine } = await run(options, { budgetsMayBreak: true });
     const noted = result.changed.filter((line) => /^pods deleted from .* default\/web-/.test(line));

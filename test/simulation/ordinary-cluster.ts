@@ -28,8 +28,6 @@ const versions = { talosVersion: "1.13.4", kubernetesVersion: "1.34.1" };
 /** The template's settings. */
 const settings = {
   ...versions,
-  rollbackOnFailure: true,
-  drain: { surge: true, kubelets: "minor" },
   allow: ["control-plane-downtime"],
 };
 

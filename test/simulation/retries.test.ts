@@ -33,6 +33,8 @@ const base = {
   kubernetesVersion: "1.34.1",
   allow: ["control-plane-downtime"],
   timeouts: { recoverySeconds: 60, verifySeconds: 120 },
+  // Otherwise a retry would find no failure.
+  rollbackOnFailure: false,
 };
 
 /** One control-plane node and three workers, adopted by a stack whose job runs every hour. */

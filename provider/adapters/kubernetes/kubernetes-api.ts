@@ -50,7 +50,7 @@ import {
   placedPodFacts,
 } from "./facts";
 import { dryRuns } from "./dry-runs";
-import { podFacts } from "./pod-facts";
+import { podFacts, withoutProbePods } from "./pod-facts";
 import { objectLister, objectWriters, checkPermission } from "./kubernetes-inspection";
 import { serviceProxy } from "./service-proxy";
 import { createWatches, type Watches } from "./watches";
@@ -58,6 +58,7 @@ import { groupBy, nameOf } from "../../model/text";
 import { detachmentPatch } from "./detached-pods";
 import type { PodFacts } from "../../workloads/pod";
 import { podProxy } from "./pod-proxy";
+import { probePods } from "./probe-pods";
 
 export type { KubernetesApiOptions };
 
@@ -97,6 +98,7 @@ export function kubernetesApi(
       ),
     ...serviceProxy(client, read),
     ...podProxy(client, options),
+    ...probePods({ client, read }),
     workload: (kind, namespace, name) => {
       const path = `/apis/apps/v1/namespaces/${segment(namespace)}/${kind.toLowerCase()}s/${segment(name)}`;
       const call = `read ${kind} ${namespace}/${name}`;
@@ -218,9 +220,11 @@ function podCalls(access: Access) {
     return podFacts(pod);
   };
   const podsIn = async (namespace: string, source?: ReadSource): Promise<PodFacts[]> =>
-    (source === "watch" ? await access.watches?.pods.list([namespace]) : undefined) ??
-    read(`list pods of ${namespace}`, (open) =>
-      listAll(open, `/api/v1/namespaces/${segment(namespace)}/pods`, { convert }),
+    withoutProbePods(
+      (source === "watch" ? await access.watches?.pods.list([namespace]) : undefined) ??
+        (await read(`list pods of ${namespace}`, (open) =>
+          listAll(open, `/api/v1/namespaces/${segment(namespace)}/pods`, { convert }),
+        )),
     );
   return {
     systemPods: (source) => podsIn("kube-system", source),
@@ -228,16 +232,19 @@ function podCalls(access: Access) {
     listPods: async ({ namespace, node }, source) => {
       const namespaces = namespace === undefined ? undefined : [namespace];
       const copy = source === "watch" ? await access.watches?.pods.list(namespaces) : undefined;
-      if (copy !== undefined) return copy.filter((pod) => (node ?? pod.node) === pod.node);
+      if (copy !== undefined)
+        return withoutProbePods(copy.filter((pod) => (node ?? pod.node) === pod.node));
       const scope = namespace === undefined ? "" : `/namespaces/${segment(namespace)}`;
       const fieldSelector = node === undefined ? undefined : `spec.nodeName=${node}`;
       const options = { fieldSelector, limit: podsPerPage, convert: podFacts };
-      return read("list pods", (open) => listAll(open, `/api/v1${scope}/pods`, options));
+      return read("list pods", (open) => listAll(open, `/api/v1${scope}/pods`, options)).then(
+        withoutProbePods,
+      );
     },
     podsOnNode: (node) =>
       read(`list pods of node ${node}`, (open) =>
         listAll(open, "/api/v1/pods", { fieldSelector: `spec.nodeName=${node}`, convert }),
-      ),
+      ).then(withoutProbePods),
     pdbs: async (scope, given) => {
       if (scope?.length === 0) return [];
       const source =
@@ -262,7 +269,7 @@ function podCalls(access: Access) {
         ]);
         return {
           capacities: nodes.map(nodeCapacityFacts),
-          pods: pods.map(placedPodFacts),
+          pods: withoutProbePods(pods.map(placedPodFacts)),
           persistentVolumes: volumes.map(persistentVolumeFacts),
         };
       }),

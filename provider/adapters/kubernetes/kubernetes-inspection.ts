@@ -18,6 +18,7 @@ import {
 } from "./lazy-client";
 import { nodeCapacityFacts, pdbFacts, persistentVolumeFacts, placedPodFacts } from "./facts";
 import { metadataOf } from "../../model/kubernetes-objects";
+import { withoutProbePods } from "./pod-facts";
 
 /** Where kubelets renew their leases (Kubernetes: api/core/v1, NamespaceNodeLease). */
 const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
@@ -45,7 +46,8 @@ export function kubernetesInspection(
   ) => read(`list ${what}`, (client) => listAll(client, path, { ...options, convert }));
   return {
     // A small page is freed by V8's minor garbage collection. Pages of 500 pods double the peak memory.
-    pods: () => list("all pods", "/api/v1/pods", placedPodFacts, { limit: 100 }),
+    pods: () =>
+      list("all pods", "/api/v1/pods", placedPodFacts, { limit: 100 }).then(withoutProbePods),
     pdbsOver: (pods) =>
       list("PodDisruptionBudgets", "/apis/policy/v1/poddisruptionbudgets", (pdb: object) =>
         pdbFacts(pdb, pods),

@@ -19,6 +19,7 @@ import {
   isWithin,
 } from "../../workloads/pod";
 import { volumeHost } from "../../model/volume-hosts";
+import { isProbePod, probePodFacts } from "../../workloads/probe-pod";
 
 const mirrorAnnotation = "kubernetes.io/config.mirror";
 
@@ -26,6 +27,16 @@ const mirrorAnnotation = "kubernetes.io/config.mirror";
 export function podFacts(pod: V1Pod): PodFacts {
   const attached = beforeDetachment(pod);
   if (attached !== undefined) return { ...podFacts(attached), isDetached: true };
+  const facts = decodePod(pod);
+  return isProbePod(facts) ? { ...facts, ...probePodFacts } : facts;
+}
+
+/** The run's own pods are no workload: no drain, baseline or check may count them. */
+export function withoutProbePods<Pod extends PodFacts>(pods: readonly Pod[]): Pod[] {
+  return pods.filter((pod) => !isProbePod(pod));
+}
+
+function decodePod(pod: V1Pod): PodFacts {
   const { metadata, spec, status } = pod;
   const name = metadata?.name ?? "";
   const volumes = spec?.volumes ?? [];

@@ -9,6 +9,7 @@ import type { KubernetesApiOptions, LazyClient } from "./lazy-client";
 import { podFacts } from "./pod-facts";
 import { type Clock, PortError } from "../../ports";
 import { nameOf } from "../../model/text";
+import { isProbePod } from "../../workloads/probe-pod";
 
 /** Added to the probe's own timeout, for the way to the API server. */
 const marginMs = 2_000;
@@ -39,7 +40,9 @@ export function podProxy(
 async function probe(client: KubernetesClient, pod: PodFacts, clock: Clock): Promise<Reachability> {
   if (pod.httpProbe === undefined) return "unknown";
   const timeoutMs = Math.min(maxTimeoutMs, pod.httpProbe.timeoutSeconds * 1_000 + marginMs);
-  const result = classify(await request(client, pod, { ...pod.httpProbe, timeoutMs }, clock));
+  const response = await request(client, pod, { ...pod.httpProbe, timeoutMs }, clock);
+  if (isProbePod(pod) && response?.body.includes("connection refused")) return "reached";
+  const result = classify(response);
   if (result !== "unreachable") return result;
   // The caller's copy of the pod may be stale.
   const live = await readPod(client, pod);

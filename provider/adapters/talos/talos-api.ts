@@ -93,6 +93,8 @@ function machineReads(client: Client) {
     services: async (node) =>
       (await (await client()).services({ node })).services.map(serviceFacts),
     systemImages: async (node) => (await (await client()).images({ node })).map(({ name }) => name),
+    podImages: async (node) =>
+      (await (await client()).images({ node }, "cri")).map(({ name }) => name),
     containers: async (node) =>
       (await (await client()).containers({ node })).containers.map(({ id, image, status }) => ({
         id,

@@ -230,10 +230,9 @@ function machineCalls(invoke: Invoke) {
     /** Containers and sandboxes of Kubernetes pods. */
     containers: (target: Target) =>
       invokeOnNode(target, "Containers", messages.containers, [podNamespace, criDriver]),
-    /** Images in containerd's system namespace. */
-    images: (target: Target) => {
-      // common.ContainerdNamespace, NS_SYSTEM
-      const request = [1];
+    images: (target: Target, namespace: "system" | "cri" = "system") => {
+      // common.ContainerdNamespace: NS_SYSTEM, NS_CRI
+      const request = [namespace === "system" ? 1 : 2];
       const rpc = { name: "ImageList", path: path("ImageList"), request };
       return invoke(target, { ...rpc, response: messages.image });
     },

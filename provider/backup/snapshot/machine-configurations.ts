@@ -4,21 +4,23 @@ import type { Node } from "../../model/node";
 import type { BackupPorts } from "../../ports";
 import { once } from "../content";
 import { type Encrypt, encryptFile } from "../encryption/encrypt";
-import { configurationName } from "../file-names";
+import { configurationName, type ConfigurationKind } from "../file-names";
 import type { BackupFiles, LocalFile } from "../manifest";
 import type { BackupSubject } from "../subject";
 
 export interface MachineConfiguration {
   readonly node: string;
   readonly role: Node["role"];
+  /** Default: active. */
+  readonly kind?: ConfigurationKind;
   /** Secret. */
   readonly text: string;
 }
 
 /**
  * Reads the machine configuration of every control-plane node, because new machines cannot use a snapshot without its
- * secrets (Talos documentation, "Disaster Recovery"), and each one that a staged one will replace. Warns about missing
- * ones.
+ * secrets (Talos documentation, "Disaster Recovery"), and both configurations of a node with a staged one. Warns about
+ * missing ones.
  */
 export async function readMachineConfigurations(
   { talos, reporter }: Pick<BackupPorts, "talos" | "reporter">,
@@ -34,7 +36,13 @@ export async function readMachineConfigurations(
     const text = await talos
       .machineConfiguration(address)
       .catch((error: unknown) => warn(node, reasonOf(error)));
-    if (text !== undefined) configurations.push({ node, role, text });
+    if (text === undefined) continue;
+    configurations.push({ node, role, text });
+    if (staged === undefined) continue;
+    const next = await talos
+      .persistentConfiguration(address)
+      .catch((error: unknown) => warn(node, reasonOf(error)));
+    if (next !== undefined) configurations.push({ node, role, kind: "staged", text: next });
   }
   return configurations;
 }
@@ -55,8 +63,8 @@ export async function saveMachineConfigurations(
 ): Promise<BackupFiles["machineConfigurations"]> {
   const saved: (LocalFile & { readonly node: string })[] = [];
   // Sequential, because each passphrase encryption needs 256 MiB of memory.
-  for (const { node, text } of configurations) {
-    const name = configurationName(base, node);
+  for (const { node, kind, text } of configurations) {
+    const name = configurationName(base, node, kind);
     const bytes = Buffer.from(text, "utf8");
     const clear = { size: bytes.length, chunks: once(bytes) };
     const file = await encryptFile(ports, { name, path: join(directory, name), clear }, encrypt);

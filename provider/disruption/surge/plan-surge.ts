@@ -39,8 +39,10 @@ export function isServingReplica(pod: PodFacts): boolean {
 export function leaveInTurn(pods: readonly PodFacts[], request: Settings): boolean {
   // The pods that a PDB blocks are then deleted together.
   if (allows(request, "force-drain")) return false;
+  const takesTurns = (pod: PodFacts): boolean =>
+    isServingReplica(pod) || (isServing(pod) && isKind(workloadOf(pod), "StatefulSet"));
   const moves = (pod: PodFacts): boolean =>
-    isServingReplica(pod) && !pod.toleratesCordon && !isSelected(request.unevictedPods, pod.labels);
+    takesTurns(pod) && !pod.toleratesCordon && !isSelected(request.unevictedPods, pod.labels);
   return pods.length > 1 && pods.every(moves);
 }
 

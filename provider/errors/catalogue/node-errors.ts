@@ -51,12 +51,18 @@ export const rebootErrors = {
     accept: acceptAdvice,
   },
   STAGED_CONFIGURATION_CHANGED: {
-    title: "A node's staged machine configuration changed just before its turn.",
-    why: ({ node = "", fate = optional() }) =>
-      fate === "discarded"
-        ? `The upgrade of Kubernetes on ${node} would discard a configuration that was staged during this run.`
-        : `The reboot of ${node} would activate a configuration that this run has not checked.`,
-    next: () => msg`Check it with ${pulumiPreview}, then ${again}`,
+    title: "A node's staged machine configuration has changed.",
+    why: ({ node = "", change = optional() }) => {
+      if (change === "discarded")
+        return `An interrupted run has discarded the configuration that was staged on ${node}. This run cannot stage it again, because it cannot read that backup, or the active configuration has changed since.`;
+      return change === "kubernetes"
+        ? `The upgrade of Kubernetes on ${node} must stage a configuration again that this run's backup does not have.`
+        : `The reboot of ${node} would activate a configuration that this run has not checked.`;
+    },
+    next: ({ change = optional(), read = optionalMessage() }) =>
+      change === "discarded"
+        ? msg`If you still want it, stage it again with the running Kubernetes versions. To print it: ${read}. The next ${pulumiUp} continues the upgrade.`
+        : msg`Check it with ${pulumiPreview}, then ${again}`,
   },
   INSTALLATION_PENDING: {
     title: "A node has not booted the image of an earlier installation.",

@@ -82,7 +82,7 @@ import { repeatsEtcdRefusal } from "../../preflight/rules/etcd";
 import { allowFindings } from "../../plan/unused-allow";
 import { notifyExpiry } from "./notify-expiry";
 import { forgetRefusals, notifyProblems } from "./notify-refusal";
-import { asRefusal, releaseDespiteBlockers } from "./release-first";
+import { releaseDespiteBlockers } from "./release-first";
 import { countingRows, logFindings, type Occasion, previewRows } from "./log-findings";
 import {
   type ClusterStack,
@@ -92,6 +92,7 @@ import {
 import { previewBackup } from "./precautions";
 import { isRollback } from "../../state/repair";
 import { unpinnedContext } from "./unpinned-context";
+import { asRefusal } from "../../plan/refusal";
 
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
 export interface Lifecycle {

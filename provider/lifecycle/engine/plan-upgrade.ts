@@ -10,7 +10,7 @@ import { withRecoveryFirst } from "../../plan/recovery";
 import { withCurrentDowngrades } from "../../plan/unused-allow";
 import type { Files } from "../../ports";
 import type { UpgradeState } from "../../state/read-state";
-import { findCorrectedNodes, hasBrokenKubernetes, suspectNodes } from "../../state/repair";
+import { findCorrectedNodes, suspectNodes } from "../../state/repair";
 import { findWayBack } from "../../state/way-back";
 import { readDurations } from "../connect/durations-file";
 import { readProfileVersions } from "../connect/profile-file";
@@ -49,7 +49,7 @@ export async function planUpgrade(
     changed: hop?.nodes,
     wayBack: findWayBack(state.lastHop, request),
     areHooksPending: state.unresolved.areHooksPending,
-    isKubernetesBroken: hasBrokenKubernetes(hop),
+    begunKubernetes: hop?.kind === "kubernetes" ? hop.to : undefined,
   });
   const isSettled = !state.unresolved.isUnverified && !state.fallbacks.some(isLostInUpgrade);
   const isRefusedForNothing = isSettled && isOnlyOutage(planned, snapshot, request);

@@ -120,7 +120,7 @@ export async function preflightUpgrade(
     unlessPortError(
       startupFindings({ ...input, kubernetes: ofStartup, pods: ofStartup.pods, now }),
     ),
-    unlessPortError(networkCoverage({ ...input, kubernetes: cluster.kubernetes, pods })),
+    unlessPortError(networkCoverage({ ...input, kubernetes: cluster.kubernetes, pods, isWayOut })),
   ]);
   const findings = [
     ...onCluster,

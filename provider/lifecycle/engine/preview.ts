@@ -30,10 +30,7 @@ import { overrideFindings } from "../../plan/overrides";
 import { planUpgrade } from "./plan-upgrade";
 import { findRepair } from "../../state/repair";
 import { stagingFindings } from "../../plan/reboots";
-import {
-  installationFindings,
-  unfinishedInstallationFindings,
-} from "../../plan/pending-installations";
+import { installationFindings } from "../../plan/pending-installations";
 import { irreversibleFindings } from "../../plan/irreversible";
 import { keptKubernetesFindings } from "../../plan/way-back";
 import { withCorrectedManifests } from "../../observe/corrected-manifests";
@@ -132,7 +129,6 @@ async function previewOn(
     ...holdFindings(snapshot, request),
     ...stagingFindings(snapshot, request),
     ...installationFindings(plan),
-    ...unfinishedInstallationFindings(state.logged ?? [], plan),
     ...irreversibleFindings(plan, scoped, repair),
     ...keptKubernetesFindings(plan),
     ...outageFindings(planned, snapshot),

@@ -1,5 +1,4 @@
-import { msg } from "../../errors/message";
-import type { Finding, Planned, Refusal } from "../../model/plan";
+import type { Planned, Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { onlyReleases } from "../../plan/recovery";
@@ -49,8 +48,4 @@ export function releaseDespiteBlockers(
   request: Request,
 ): Planned | undefined {
   return planned.kind === "plan" ? onlyReleases(planned.plan, { snapshot, request }) : undefined;
-}
-
-export function asRefusal({ code, message, remedy }: Finding): Refusal {
-  return { code, message: msg`${message} ${remedy}`, hazard: undefined };
 }

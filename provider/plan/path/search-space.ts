@@ -205,7 +205,9 @@ export interface PathRequest {
   readonly overrideCount?: number;
   /** Absent unless a component is so far ahead of the control plane that one hop cannot reach its version. */
   readonly realignment?: Realignment;
-  /** The nodes with a staged configuration, which a reboot activates and a Kubernetes hop discards. */
+  /** The version of a Kubernetes hop that a run has begun. It is finished before Talos changes. */
+  readonly begunKubernetes?: Version | undefined;
+  /** The nodes that `rebootIfStaged` would otherwise reboot before a Kubernetes hop. */
   readonly staged?: readonly Pick<PathNode, "role" | "talos">[];
 }
 

@@ -77,9 +77,13 @@ function bestMove(state: ClusterState, space: SearchSpace, remaining: Remaining)
     repairs.find(({ kind }) => kind === space.request.failedUpdate?.kind) ?? repairs[0];
   if (repair !== undefined) return repair;
   const talos = cheapest.find((move) => move.kind === "talos");
-  const isTalosFirst =
-    talos !== undefined && (hasBegun(talos, state) || activatesStaged(talos, space));
-  return isTalosFirst ? talos : cheapest[0];
+  const kubernetes = cheapest.find((move) => move.kind === "kubernetes");
+  if (talos === undefined || kubernetes === undefined || isRollback(talos)) return cheapest[0];
+  // The run record has the way back of one hop, so another must not overtake it.
+  if (kubernetes.to.version === space.request.begunKubernetes) return kubernetes;
+  if (hasBegun(talos, state)) return talos;
+  const isHalfDone = state.kubernetes.includes(kubernetes.to);
+  return activatesStaged(talos, space) && !isHalfDone ? talos : cheapest[0];
 }
 
 /** Whether the move leaves a version that the failed update has installed. */
@@ -103,7 +107,7 @@ function hasBegun({ to, moving }: TalosMove, { groups }: ClusterState): boolean 
   return hasArrived || (entersMinor && groups.some(({ talos }) => talos.minor >= to.minor));
 }
 
-/** Whether the hop activates staged configurations, which would otherwise be discarded or need reboots of their own. */
+/** Whether the hop activates staged configurations, which would otherwise need reboots of their own. */
 function activatesStaged({ moving }: TalosMove, { request }: SearchSpace): boolean {
   return (request.staged ?? []).some(({ role, talos }) =>
     moving.some((group) => group.role === role && group.talos.version === talos),

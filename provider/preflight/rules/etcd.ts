@@ -1,7 +1,7 @@
 import { pulumiUp } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { type EtcdFact, findEtcdProblems, findOtherEtcdProblems } from "../../model/etcd-health";
-import type { Finding, Plan, Refusal } from "../../model/plan";
+import type { Finding, Refusal } from "../../model/plan";
 import type { Node } from "../../model/node";
 import type { SupportMatrix } from "../../model/releases";
 import { isAtLeastMinor, minorOf, type Version } from "../../model/version";
@@ -9,7 +9,6 @@ import { etcdVersionIn } from "../../releases/etcd-versions";
 import { talosMinorOf } from "../../releases/matrix";
 import { type Facts, nodeMoves } from "../facts";
 import { listed } from "../../model/text";
-import { fateOfStaged } from "../../plan/reboot-refusals";
 import { permanentProblems } from "../../plan/etcd-refusals";
 import { withRepairAdvice } from "../../plan/declared-repair";
 import { hasFailedMember } from "../../plan/repair-order";
@@ -55,7 +54,7 @@ export function etcdHealth(facts: Facts): readonly Finding[] {
 export function pinnedEtcd({ snapshot, plan, matrix }: Facts): readonly Finding[] {
   const moves = nodeMoves(plan);
   const pinned = snapshot.nodes.flatMap((node) => {
-    const image = node.role === "controlplane" ? nextImage(node, plan) : undefined;
+    const image = node.role === "controlplane" ? nextImage(node) : undefined;
     const reached = moves.filter((move) => move.node === node.name).map(({ to }) => to);
     return image === undefined || reached.length === 0 ? [] : [{ node, image, reached }];
   });
@@ -79,13 +78,9 @@ export function pinnedEtcd({ snapshot, plan, matrix }: Facts): readonly Finding[
   ];
 }
 
-/** The image that the node boots with. A Kubernetes upgrade before the reboot discards a staged configuration. */
-function nextImage(
-  { name, configuration, stagedEtcd }: Node,
-  { changes }: Plan,
-): string | undefined {
-  const isStaged = stagedEtcd !== undefined && fateOfStaged(name, changes) !== "discarded";
-  return isStaged ? stagedEtcd.image : configuration?.etcdImage;
+/** The image that the node boots with. */
+function nextImage({ configuration, stagedEtcd }: Node): string | undefined {
+  return stagedEtcd === undefined ? configuration?.etcdImage : stagedEtcd.image;
 }
 
 function refusesFlags(etcd: Version | undefined, talos: Version, matrix: SupportMatrix): boolean {

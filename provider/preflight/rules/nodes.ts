@@ -7,7 +7,7 @@ import { isOlder } from "../../model/version";
 import { bootRemedy, describeStage, isExtensionService } from "../../ports/pending-services";
 import type { Facts, LeaseFacts } from "../facts";
 import { desiredSystem, selects } from "../../model/desired-system";
-import { fateOfStaged } from "../../plan/reboot-refusals";
+import { activatesStaged } from "../../plan/reboot-refusals";
 import { describeFields, talosctlCordonAnnotation } from "../../model/node";
 import { coversDowngrade, allows, allowedSubjects } from "../../model/allow";
 import { withRepairAdvice } from "../../plan/declared-repair";
@@ -224,22 +224,17 @@ export function closedWindows({
   ];
 }
 
-/** Names what each staged configuration changes, and warns unless `rebootIfStaged` asks for its activation. */
+/** Names each staged configuration that a reboot activates, and warns unless `rebootIfStaged` asks for its activation. */
 export function stagedConfigurations({ snapshot, plan, request }: Facts): readonly Finding[] {
   return snapshot.nodes.flatMap(({ name: node, staged }): readonly Finding[] => {
-    const fate = staged && fateOfStaged(node, plan.changes);
-    if (staged === undefined || fate === undefined) return [];
-    const isDiscarded = fate === "discarded";
-    const effect = isDiscarded ? "the Kubernetes upgrade discards it" : "the reboot activates it";
-    const remedy = isDiscarded
-      ? msg`To reboot every selected node that has a staged configuration first, now and in later runs: ${configSetCommand("rebootIfStaged", "true")}`
-      : msg`Check it with: talosctl get machineconfig persistent ${nodeFlag(node)} -o yaml. If you do not want it, apply the active one again.`;
+    if (staged === undefined || !activatesStaged(node, plan.changes)) return [];
+    const remedy = msg`Check it with: talosctl get machineconfig persistent ${nodeFlag(node)} -o yaml. If you do not want it, apply the active one again.`;
     return [
       {
         code: "configuration-staged",
-        severity: request.rebootIfStaged && !isDiscarded ? "note" : "warning",
+        severity: request.rebootIfStaged ? "note" : "warning",
         node,
-        message: `A machine configuration is staged on this node, and ${effect}. It changes ${describeFields(staged)}.`,
+        message: `A machine configuration is staged on this node, and the reboot activates it. It changes ${describeFields(staged)}.`,
         remedy,
       },
     ];

@@ -6,7 +6,7 @@ import { groupBy, listed } from "../../model/text";
 import type { KubernetesApi, Ports } from "../../ports";
 import { watched } from "../../ports/requests";
 import { withRetry } from "../../verify/wait-for";
-import type { PodFacts } from "../../workloads/pod";
+import { isServing, type PodFacts } from "../../workloads/pod";
 import { describeWorkload, workloadName, type WorkloadRef } from "../../workloads/workload";
 import { isReverting, type RunState } from "../job/run-state";
 import { warnOfError } from "../job/warn-of-error";
@@ -132,7 +132,7 @@ export function countingDetachedPods(run: RunState): Ports {
 }
 
 /**
- * Leaves out the Deployments that the drain tries to keep available. It names those itself if it cannot.
+ * Leaves out the workloads that the drain tries to keep available. It names those itself if it cannot.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED.
  */
@@ -141,17 +141,22 @@ export async function certainOutages(
   node: string,
   workloads: readonly WorkloadRef[],
 ): Promise<readonly WorkloadRef[]> {
-  const hasDeployment = workloads.some(({ kind }) => kind === "Deployment");
-  if (!hasDeployment || snapshot.nodes.length < 2) return workloads;
+  const mayStay = workloads.some(({ kind }) => kind === "Deployment" || kind === "StatefulSet");
+  if (!mayStay || snapshot.nodes.length < 2) return workloads;
   const pods = await withRetry(ports, {
     node,
     what: "its pods to be listed",
     request: () => evictablePods(ports.kubernetes, node),
   });
-  const replicas = groupBy(pods.filter(isServingReplica), workloadName);
+  const replicas = groupBy(pods.filter(isServing), workloadName);
   return workloads.filter((workload) => {
     const here: readonly PodFacts[] = replicas.get(describeWorkload(workload)) ?? [];
-    const surges = here.some(({ labels }) => isSelected(request.drain.surge, labels));
+    // Whether a member with a volume can move shows only after its eviction.
+    if (workload.kind === "StatefulSet")
+      return here.some(({ mountedClaims }) => mountedClaims) || !leaveInTurn(here, request);
+    const surges = here.some(
+      (pod) => isServingReplica(pod) && isSelected(request.drain.surge, pod.labels),
+    );
     return !surges && !leaveInTurn(here, request);
   });
 }

@@ -1,10 +1,11 @@
+import { hasCode } from "../../errors/upgrade-error";
 import { isSelected } from "../../model/kubernetes-objects";
 import { nameOf } from "../../model/text";
 import { waitFor, withRetry } from "../../verify/wait-for";
 import { namespacesOf } from "./assess";
 import { pdbsOf } from "./obstacles";
 import { evictablePods } from "./pods";
-import type { RunState } from "../job/run-state";
+import { isReverting, type RunState } from "../job/run-state";
 import { requireRecovery } from "../workloads/workload-baseline";
 import { isServing, type PodFacts } from "../../workloads/pod";
 import { isKind, parseWorkloadKey, workloadKey, workloadOf } from "../../workloads/workload";
@@ -12,8 +13,8 @@ import { isKind, parseWorkloadKey, workloadKey, workloadOf } from "../../workloa
 const scheduleMs = 60_000;
 
 /**
- * Without a PDB, a drain would take down all members of a StatefulSet on the node at once, which may be its majority.
- * This evicts all but one of them in turn. A set that has no member elsewhere is reported as an outage instead.
+ * Unless a PDB prevents it, a drain would take down all members of a StatefulSet on the node at once. That may be its
+ * majority, or after earlier drains all of it. This evicts all but one of them in turn.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED, and the errors of `evict` and `requireRecovery`.
  */
@@ -28,25 +29,36 @@ export async function evictSurplusMembers(
     if (pinned.has(setKey(pod))) continue;
     await evict(pod);
     if (await isUnschedulable(run, pod)) pinned.add(setKey(pod));
-    else await requireRecovery(run, [node], "NODE_HAS_LESS", { only: setKey(pod) });
+    else if (!(await awaitMember(run, node, pod))) return;
+  }
+}
+
+/** False if a rollback must go on without it: the member may have moved to another node that has yet to be rolled back. */
+async function awaitMember(run: RunState, node: string, evicted: PodFacts): Promise<boolean> {
+  try {
+    await requireRecovery(run, [node], "NODE_HAS_LESS", { only: setKey(evicted) });
+    return true;
+  } catch (error) {
+    if (isReverting(run) && hasCode(error, "NODE_HAS_LESS", "LAST_REPLICA_NOT_BACK")) return false;
+    throw error;
   }
 }
 
 async function findSurplusMembers(run: RunState, node: string): Promise<readonly PodFacts[]> {
   const { kubernetes } = run.ports;
   const sets = Object.entries(run.progress.workloadBaselines.get(node)?.ready ?? {}).filter(
-    ([key, ready]) => isKind(parseWorkloadKey(key), "StatefulSet") && ready > 2,
+    ([key, ready]) => isKind(parseWorkloadKey(key), "StatefulSet") && ready > 1,
   );
   if (sets.length === 0) return [];
   const pods = (await evictablePods(kubernetes, node)).filter(
     (pod) => isServing(pod) && !isSelected(run.request.brokenPods, pod.labels),
   );
-  const surplus = sets.flatMap(([key, ready]) => {
-    const members = pods.filter((pod) => setKey(pod) === key);
-    return members.length < ready ? members.slice(1) : [];
-  });
+  const surplus = sets.flatMap(([key]) => pods.filter((pod) => setKey(pod) === key).slice(1));
   const pdbs = surplus.length === 0 ? [] : await kubernetes.pdbs(namespacesOf(surplus));
-  return surplus.filter((pod) => pdbsOf(pod, pdbs).length === 0);
+  // A PDB that requires no ready pod keeps none.
+  return surplus.filter((pod) =>
+    pdbsOf(pod, pdbs).every((pdb) => pdb.disruptionsAllowed >= Math.max(1, pdb.currentHealthy)),
+  );
 }
 
 /** A member with a local volume cannot return before its node does. */

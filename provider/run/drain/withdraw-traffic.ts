@@ -99,7 +99,8 @@ const cached = jobCache((): { services: readonly LoadBalancer[]; usesLeft: numbe
   usesLeft: 0,
 }));
 
-async function currentLoadBalancers(run: RunState): Promise<readonly LoadBalancer[]> {
+/** Throws PortError. */
+export async function currentLoadBalancers(run: RunState): Promise<readonly LoadBalancer[]> {
   const cache = cached(run);
   if (cache.usesLeft <= 0) {
     const read = readLoadBalancers(run.ports.kubernetes);

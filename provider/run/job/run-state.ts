@@ -153,6 +153,10 @@ interface Progress {
   readonly upgraded: Map<string, UpgradedNode>;
   /** The nodes whose Kubernetes images this run has set in the current hop, and in which direction. */
   readonly patched: Map<string, Direction["kind"]>;
+  /** The workloads that have started a pod under the kubelet of the current hop. */
+  readonly triedWorkloads: Set<string>;
+  /** The digests of the configurations that this run has staged again, by node. */
+  readonly restaged: Map<string, string>;
   /** The Kubernetes versions to which a rollback has returned a component. */
   readonly restoredVersions: Set<Version>;
   /** Nodes that fell back in this run, by name. */
@@ -256,6 +260,8 @@ export function newProgress(): Progress {
     begun: [],
     upgraded: new Map(),
     patched: new Map(),
+    triedWorkloads: new Set(),
+    restaged: new Map(),
     restoredVersions: new Set(),
     workloadBaselines: new Map(),
     nodeBaselines: new Map(),

@@ -110,7 +110,7 @@ async function findOtherChanges(
   return encoded === undefined ? changes : changesSince(encoded);
 }
 
-function withImage(
+export function withImage(
   documents: readonly Fields[],
   [component, image]: readonly [ConfiguredComponent, string],
 ): readonly Fields[] {

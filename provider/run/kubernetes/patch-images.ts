@@ -17,6 +17,7 @@ import { throwIfStopped } from "../job/stopping";
 import { describeRedactedOutcome } from "../connection/talosctl-command";
 import { guardedPatch } from "./guarded-patch";
 import { countServingApiServers } from "../control-plane/serving-api-servers";
+import { keepingStaged } from "./keep-staged";
 
 interface PatchFailure {
   readonly outcome: string;
@@ -104,17 +105,18 @@ async function requireUnlocked({ ports }: RunState, node: string): Promise<void>
   throw new UpgradeError("NODE_LOCKED", { values: { node, lock, mark: lockAnnotation } });
 }
 
-/** A patch discards a staged configuration. The preview has warned only of those that were staged before the run. */
-function requireNothingNewlyStaged({ before }: RunState, { name, staged }: Node): void {
-  const announced = before.nodes.find((node) => node.name === name)?.staged;
-  if (staged === undefined || staged.digest === announced?.digest) return;
+/** Until it is staged again after the patch, a configuration exists only in the backup, which lacks those staged since. */
+function requireNothingNewlyStaged({ before, progress }: RunState, { name, staged }: Node): void {
+  const saved = before.nodes.find((node) => node.name === name)?.staged?.digest;
+  if (staged === undefined || [saved, progress.restaged.get(name)].includes(staged.digest)) return;
   throw new UpgradeError("STAGED_CONFIGURATION_CHANGED", {
-    values: { node: name, fate: "discarded" },
+    values: { node: name, change: "kubernetes" },
   });
 }
 
 /**
- * Returns why the machine configuration lacks the images; undefined if it has them, whatever talosctl's exit code.
+ * Returns why the machine configuration lacks the images; undefined if it has them, whatever talosctl's exit code. A
+ * staged configuration gets them too.
  *
  * @throws UpgradeError CONFIGURATION_DAMAGED, CLUSTER_CALL_FAILED.
  */
@@ -124,9 +126,18 @@ export async function setImages(
   images: KubernetesImages,
   options: Pick<CommandOptions, "withoutLease"> = {},
 ): Promise<PatchFailure | undefined> {
-  const { clock } = run.ports;
   // Without the Lease, the Kubernetes API is down.
   if (options.withoutLease !== true) await countServingApiServers(run, known);
+  return keepingStaged(run, [known], () => patchUntilSet(run, known, images, options), options);
+}
+
+async function patchUntilSet(
+  run: RunState,
+  known: Node,
+  images: KubernetesImages,
+  options: Pick<CommandOptions, "withoutLease">,
+): Promise<PatchFailure | undefined> {
+  const { clock } = run.ports;
   let node = known;
   for (let attempt = 1; ; attempt += 1) {
     const result = await guardedPatch(run, node, images, { ...options, deadlineMs: patchMs });

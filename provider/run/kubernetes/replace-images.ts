@@ -1,4 +1,4 @@
-import { describeFields, type KubernetesImages, lockAnnotation, type Node } from "../../model/node";
+import { type KubernetesImages, lockAnnotation, type Node } from "../../model/node";
 import { type CommandOptions, unlessPortError } from "../../ports";
 import { callFailedError } from "../../verify/wait-for";
 import { setImages } from "./patch-images";
@@ -19,26 +19,16 @@ export async function replaceImages(
   node: Node,
   images: KubernetesImages,
 ): Promise<void> {
-  const { talos, talosctl, kubernetes, reporter } = run.ports;
+  const { kubernetes } = run.ports;
   const listed = await unlessPortError(kubernetes.nodes(node.name));
   if (listed?.some(({ annotations }) => lockAnnotation in annotations))
     throw callFailedError(`${node.name} is locked`);
   // Without the Kubernetes API, no other run can acquire the Lease either.
   const options = { deadlineMs: commandMs, withoutLease: listed === undefined };
   if (images.kubelet !== undefined) await requireKubeletImage(run, node, images.kubelet, options);
-  const stagedText = node.staged && (await talos.persistentConfiguration(node.address));
   const failure = await setImages(run, node, images, options);
   if (failure !== undefined)
     throw callFailedError(`${node.name} did not accept its images: ${failure.outcome}`);
-  if (node.staged === undefined || stagedText === undefined) return;
-  // The patch has discarded what someone staged in the meantime.
-  const { exitCode } = await talosctl.stageConfiguration(node.address, stagedText, options);
-  const change = `its staged change of ${describeFields(node.staged)}`;
-  reporter.warn(
-    exitCode === 0
-      ? `${node.name}: ${change} is kept. Check its Kubernetes images before the node reboots.`
-      : `${node.name}: the rollback has discarded ${change}. Stage it again.`,
-  );
 }
 
 /** Talos deletes an unused image after an hour, and stops the running kubelet before it pulls another. */

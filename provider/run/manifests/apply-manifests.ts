@@ -5,7 +5,6 @@ import {
   kubeProxyWorkload,
 } from "../../model/changes/kubernetes-change";
 import { configuredVersion, imageAt } from "../../model/changes/kubernetes-images";
-import { customRepositories, imageFlags } from "../../model/images";
 import type { UpgradeKubernetes } from "../../model/plan";
 import { controlPlaneOf } from "../../model/snapshot";
 import type { WorkloadRollout } from "../../model/unresolved";
@@ -46,6 +45,7 @@ import {
   type RolloutFailure,
 } from "./verify-rollouts";
 import { allows } from "../../model/allow";
+import { keepingStaged } from "../kubernetes/keep-staged";
 
 const maxAttempts = 3;
 const retryDelayMs = 5_000;
@@ -139,7 +139,11 @@ async function applyAll(
   await saveAddOnSettings(run);
   await keepingEdits(run, change, async (prune) => {
     await tryNewProxy(run, change, { isHeld: false });
-    await runUntilApplied(run, { ...change, prune }, deadlineMs);
+    // talosctl applies the active configuration of each control-plane node again.
+    const nodes = await Promise.all(
+      controlPlaneOf(run.snapshot).map((node) => readConfigured(run, node)),
+    );
+    await keepingStaged(run, nodes, () => runUntilApplied(run, { ...change, prune }, deadlineMs));
   });
 }
 
@@ -270,22 +274,4 @@ async function hasKubeProxyImage(run: RunState, version: Version): Promise<boole
     request: () => readObject(run, kubeProxyWorkload),
   });
   return live === undefined || hasImageVersion(revisionOf(templateOf(live)), version);
-}
-
-export function warnOfManifests(run: RunState, to: Version, advice: string): void {
-  const { address } = requireControlPlaneNode(run);
-  // Without --from, talosctl starts from the oldest kube-proxy pod (v1.13.0 pkg/cluster/kubernetes/detect.go).
-  const from = run.snapshot.unmanagedKubeProxy === undefined ? [] : ["--from", to];
-  const again = [
-    ...from,
-    "--to",
-    to,
-    ...imageFlags(customRepositories(run.snapshot.nodes)),
-    "--upgrade-kubelet=false",
-    "-n",
-    address,
-  ];
-  run.ports.reporter.warn(
-    `Kubernetes runs ${to}, but some of its manifests, such as CoreDNS, may be old or missing: ${advice} (before talosctl 1.13 without the last flag): talosctl upgrade-k8s ${again.join(" ")} --manifests-no-prune`,
-  );
 }

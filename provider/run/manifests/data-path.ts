@@ -5,7 +5,7 @@ import type { DataPathBaseline } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import { type Probe, requireAnswer, summarizeProbes } from "../../verify/pod-network";
 import { waitFor, withRetry } from "../../verify/wait-for";
-import type { PodFacts } from "../../workloads/pod";
+import { isServing, type PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
 import { overruleCommand } from "../allow/overruling";
 import { checksFailedError } from "../checks/checks";
@@ -14,25 +14,26 @@ import { hasChangedKubernetes } from "../hop/begun-hop";
 import { nodesAwaitingRepair } from "../hop/damage";
 import { hopPolicy } from "../hop/hop-policy";
 import type { KnownFacts, RunState } from "../job/run-state";
-import { probeAcrossNodes } from "../observation/network-paths";
-import { describeProbe, isLossAllowed } from "../observation/node-losses";
+import { probeAcrossNodes, probeNewPods, sampleNodes } from "../observation/network-paths";
+import { describeProbe, isLossAllowed, requireCheckableNetwork } from "../observation/node-losses";
 import { hasLostHealthPort, measureHealthPort } from "./proxy-health-port";
 import { readUnsyncedFamilies } from "./proxy-sync";
 import { newestPods } from "./rollout-status";
+import { probeWorkload } from "../../workloads/probe-pod";
 
 /**
  * Measures how kube-proxy and the pod network work before a Kubernetes hop.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED.
  */
-export function measureDataPath(run: RunState): Promise<DataPathBaseline> {
+export async function measureDataPath(run: RunState): Promise<DataPathBaseline> {
   const request = async (): Promise<DataPathBaseline> => {
     const pods = await run.ports.kubernetes.listPods({}, "watch");
     const proxies = pods.filter((pod) => isKubeProxy(workloadOf(pod)));
     const [unsynced, hasHealthPort, probes] = await Promise.all([
       readUnsyncedFamilies(run, proxies),
       measureHealthPort(run, proxies),
-      probeAcrossNodes(run, () => true),
+      probeAnyPods(run),
     ]);
     const reached = probes.filter(({ result }) => result === "reached");
     const workloads = [...new Set(reached.map(({ pod }) => workloadName(pod)))];
@@ -41,7 +42,40 @@ export function measureDataPath(run: RunState): Promise<DataPathBaseline> {
     const reachedNodes = [...new Set(reached.map(({ pod }) => pod.node))];
     return { unsynced, hasHealthPort, workloads, isolatedNodes, reachedNodes };
   };
-  return withRetry(run.ports, { what: "the pod network to be measured", request });
+  const baseline = await withRetry(run.ports, { what: "the pod network to be measured", request });
+  if (baseline.workloads?.length === 0) await requireCheckableNetwork(run);
+  return baseline;
+}
+
+/** Throws PortError. */
+async function probeAnyPods(run: RunState): Promise<readonly Probe[]> {
+  const probes = await probeAcrossNodes(run, () => true);
+  if (probes.some(({ result }) => result === "reached" || result === "forbidden")) return probes;
+  return probeNewPods(run, sampleNodes(run));
+}
+
+/**
+ * Call before a node's kubelet changes. If the node has no pod to probe, or with `needsNewPod`, tries a temporary one. If
+ * that responds, another must do so afterwards.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED.
+ */
+export async function measureKubeletPath(
+  run: RunState,
+  node: string,
+  { needsNewPod }: { readonly needsNewPod: boolean },
+): Promise<void> {
+  run.comparisons.probedKubelets.delete(node);
+  if (run.snapshot.nodes.length === 1 || isLossAllowed(run, "pod-network")) return;
+  const { workloads } = expectedPaths(run);
+  const request = async (): Promise<void> => {
+    const pods = await run.ports.kubernetes.listPods({ node }, "watch");
+    const hasTarget = pods.some((pod) => isServing(pod) && workloads.includes(workloadName(pod)));
+    if (workloads.length === 0 || (hasTarget && !needsNewPod)) return;
+    if (summarizeProbes(await probeNewPods(run, [node])) === "works")
+      run.comparisons.probedKubelets.add(node);
+  };
+  await withRetry(run.ports, { node, what: "its pod network to be measured", request });
 }
 
 /** One probe for each node on which no pod responds. */
@@ -74,17 +108,19 @@ export async function findNetworkFailure(
 }
 
 /** What must work now. In a repair, that is what worked when it began, and only its end requires the rest. */
-function expectedPaths(run: KnownFacts): Pick<DataPathBaseline, "workloads" | "isolatedNodes"> {
+function expectedPaths(
+  run: KnownFacts,
+): Pick<DataPathBaseline, "workloads" | "isolatedNodes" | "reachedNodes"> {
   const { excused } = hopPolicy(run);
   const baseline = (excused ?? run.hopRecord.current?.kubernetes)?.dataPath;
   const { workloads = [], isolatedNodes = [], reachedNodes = [] } = baseline ?? {};
   // The broken version may have cut off a node that had no pod to probe.
   const untested = [...nodesAwaitingRepair(run)].filter((node) => !reachedNodes.includes(node));
-  return { workloads, isolatedNodes: [...isolatedNodes, ...untested] };
+  return { workloads, reachedNodes, isolatedNodes: [...isolatedNodes, ...untested] };
 }
 
 async function findFailedProbes(run: RunState, node?: string): Promise<readonly Probe[]> {
-  const { workloads, isolatedNodes } = expectedPaths(run);
+  const { workloads, isolatedNodes, reachedNodes = [] } = expectedPaths(run);
   if (workloads.length === 0 || isLossAllowed(run, "pod-network")) return [];
   // A rollout replaces the pods and their template, so they are recognized by their workload.
   const probes = await probeAcrossNodes(
@@ -94,8 +130,13 @@ async function findFailedProbes(run: RunState, node?: string): Promise<readonly 
       !isolatedNodes.includes(pod.node) &&
       pod.node === (node ?? pod.node),
   );
-  requireAnswer(probes);
-  const failed = failuresByNode(probes);
+  const sample = workloads.includes(probeWorkload) ? reachedNodes : [];
+  const hosts =
+    node === undefined ? sample : [node].filter((each) => run.comparisons.probedKubelets.has(each));
+  const ofNewPods = await probeNewPods(run, hosts);
+  for (const each of [probes, ofNewPods]) requireAnswer(each);
+  // The pods that have kept running do not show that a new one works.
+  const failed = [...failuresByNode(probes), ...failuresByNode(ofNewPods)];
   const areUp = await Promise.all(failed.map(({ pod }) => isNodeUp(run, pod.node)));
   return failed.filter((_, index) => areUp[index]);
 }

@@ -1,6 +1,6 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { finishes, installationValues } from "../../plan/pending-installations";
-import { readLoggedInstallation } from "../../state/logged-installations";
+import { isEarlyInstallerFailure, readLoggedInstallation } from "../../state/logged-installations";
 import { lastErrorLines } from "../../ports/file-error";
 import type { InstallResult } from "../../ports/installer";
 import { redactValues } from "../../preflight/read-rejected";
@@ -49,12 +49,12 @@ async function adoptLoggedInstallation(turn: NodeTurn): Promise<void> {
     ...node,
     address: change.address,
   });
-  if (!logged?.isComplete) return;
+  if (logged === undefined) return;
   if (!finishes(change, logged))
     throw new UpgradeError("INSTALLATION_PENDING", {
       values: installationValues({ ...logged, isForeign: true }),
     });
-  turn.installation = "complete";
+  turn.installation = logged.isComplete ? "complete" : "unconfirmed";
 }
 
 async function runInstaller(turn: NodeTurn): Promise<void> {
@@ -101,20 +101,13 @@ async function recheckQuorum(turn: NodeTurn): Promise<void> {
   await recordAttempt(turn, "unconfirmed");
 }
 
-/**
- * The installer validates the configuration and the host, and copies the new system, before it changes the boot entry
- * (v1.13.0 cmd/installer, pkg/imager/utils/copy.go).
- */
-const earlyFailure =
-  /error loading machine configuration|machine configuration is invalid|pre-flight checks failed|error copying .*->/;
-
 /** What the result says about the node's boot entry. Undefined only if that is known to be untouched. */
 export function installationAfter(result: InstallResult): NodeTurn["installation"] {
   if (result.kind === "refused") return undefined;
   // Another client's installer also uses up this boot.
   if (result.kind !== "exited") return "unconfirmed";
   if (result.exitCode === 0) return "complete";
-  return earlyFailure.test(result.output) ? undefined : "unconfirmed";
+  return isEarlyInstallerFailure(result.output) ? undefined : "unconfirmed";
 }
 
 const maxErrorLines = 4;
@@ -134,7 +127,7 @@ async function handleExit(
     return;
   }
   // Otherwise every retry would reboot the node, and fail in the same way.
-  if (turn.isSecondInstallation && turn.installation !== undefined)
+  if (turn.isSecondInstallation)
     await recordFallback(turn, { node, image, kind: "old-slot", bootId: turn.bootId });
   const reason = lastErrorLines(text, maxErrorLines).join(" | ").slice(-maxErrorLength);
   throw notUpgraded(turn, `the installer exited with code ${exitCode}: ${reason}`);

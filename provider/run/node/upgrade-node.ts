@@ -29,7 +29,7 @@ import {
   startObservation,
 } from "../observation/detect-regressions";
 import { awaitMovedPods, requireEvictedWorkloads, testMovedPods } from "../observation/moved-pods";
-import { completeNodeBaseline, recordNodeBaseline } from "../observation/node-losses";
+import { recordNodeBaseline } from "../observation/node-losses";
 import { awaitTestablePods, watchPodsDuringTurn } from "../observation/watch-pods";
 import type { RunState } from "../job/run-state";
 import { beforeDown, isStop, throwIfStopped } from "../job/stopping";
@@ -61,6 +61,9 @@ import { explainFailure, requireNotReverted } from "./reverted";
 import { awaitNodeReady } from "./verify-node";
 import { requireDataConsent } from "../drain/local-data";
 import { requireEtcdImage } from "../images/etcd-image";
+import { isOlder } from "../../model/version";
+import { measureKubeletPath } from "../manifests/data-path";
+import { isDueForNewPods, tryNewPods } from "./try-new-pods";
 
 /**
  * Upgrades one node, after naming the workloads whose last ready replica runs on it.
@@ -214,10 +217,13 @@ async function changeKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
   const { run } = turn;
   const { node, to, isDrained } = change;
   if (isDrained) await takeOutOfService(turn);
+  const isTried = !isDrained && isOlder(change.from, to) && (await isDueForNewPods(run, node));
+  await measureKubeletPath(run, node, { needsNewPod: isTried });
   const startedAt = await restartKubelet(turn, change);
   if (isDrained) await returnToService(turn, await verify(turn));
   // A drained node gets some of its pods only now.
   await verifyRemainingPods(turn, isDrained ? 0 : run.ports.clock.now() - startedAt);
+  if (isTried && run.request.kubeletDrains !== "never") await tryNewPods(run, node);
   if (isDrained) await requireEvictedWorkloads(turn);
   else run.ports.reporter.emit({ kind: "node-upgraded", node, version: to, component: "kubelet" });
   await closeHooks(turn, successOutcome(to, "kubelet"));
@@ -259,7 +265,6 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
 
   while (!(await cordonAndDrain(turn))) await tryWayBack(turn);
   await requireChangedNodesHealthy(run);
-  await completeNodeBaseline(run, node);
 
   await renewBackup(run);
   const observedAt = timeOfDay(run.ports.clock);

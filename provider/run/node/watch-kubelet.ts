@@ -11,6 +11,8 @@ import type { RunState } from "../job/run-state";
 import { throwIfStopped } from "../job/stopping";
 import { updatePatch, whyPatchStays } from "../kubernetes/patch-images";
 import { requireChangedNodesHealthy } from "../observation/detect-regressions";
+import { listPodsWithRetry } from "../connection/retried-reads";
+import { reattachPods } from "../drain/surge";
 
 const intervalMs = 2_000;
 /** Every kubelet is observed alone for as long as a probe with Kubernetes' defaults needs to fail. */
@@ -39,6 +41,9 @@ export async function finishKubeletWatches(run: RunState): Promise<void> {
 export async function resumeKubeletWatches(run: RunState): Promise<void> {
   const hop = run.hopRecord.current;
   if (hop?.kind !== "kubernetes" || !hop.isUpgrade) return;
+  // A run that was killed while it tried new pods has left the old ones detached.
+  const detached = (await listPodsWithRetry(run, {}, "watch")).filter((pod) => pod.isDetached);
+  for (const node of new Set(detached.map((pod) => pod.node))) await reattachPods(run.ports, node);
   for (const changed of hop.nodes.filter(({ patched }) => !patched?.isWatched)) {
     const isRunning = findMachine(changed, run.snapshot.nodes)?.kubeletVersion === hop.to;
     if (isRunning) await openWatch(run, changed.node);

@@ -60,7 +60,7 @@ export async function readPlacement(
 }
 
 /** Why a drain would not evict the pod right away, as a clause. Throws PortError. */
-async function whyProtected(run: RunState, pod: PodFacts): Promise<string | undefined> {
+export async function whyProtected(run: RunState, pod: PodFacts): Promise<string | undefined> {
   const { request } = run;
   const addOns = knownAddOns(request);
   if (hasProtectedData(pod, request)) return "drain.localData protects the pod's data";

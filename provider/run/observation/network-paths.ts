@@ -10,10 +10,13 @@ import { locateNode } from "../connection/follow-node";
 import { unchangedNodes } from "../hop/changed-nodes";
 import { jobCache, type KnownFacts, type RunState } from "../job/run-state";
 import { exemptionOf } from "../owners/excuse";
+import { withProbePods } from "./probe-pods";
+import { isProbePod, probeWorkload } from "../../workloads/probe-pod";
 
 // These bound the requests for one node, in a cluster of any size.
 const maxPods = 4;
 const maxServers = 2;
+const maxPeers = 2;
 
 const memory = jobCache(() => ({
   /** Templates that did not respond before a change, usually because of a network policy. They are tried last. */
@@ -26,25 +29,26 @@ export function isProxyForbidden(run: Pick<RunState, "progress">): boolean {
   return memory(run).isForbidden;
 }
 
-/** Finds the paths to and from a node that work before its change. Throws PortError. */
-export async function measureNetwork(
-  run: RunState,
-  { name, role }: Node,
-): Promise<NetworkBaseline> {
+/** Finds the paths to and from a node that work before its change, and that it will still have after its drain. Throws PortError. */
+export async function measureNetwork(run: RunState, node: Node): Promise<NetworkBaseline> {
+  const { name, role } = node;
   const own = choosePods(run, await listTargets(run, name), templateKey);
   const elsewhere = role === "controlplane" ? await listTargets(run) : [];
-  const others = elsewhere.filter(({ node }) => node !== name);
-  const probes = await sendProbes(run, [
-    ...pathsBetween(otherServers(run, [name]), own),
-    ...pathsBetween([name], onePerNode(run, others)),
-  ]);
-  // This machine may have no route to the control-plane nodes. For a worker's pod, any of them is another node.
-  const needsEndpoint = probes.every(showsNothing);
-  if (needsEndpoint) {
-    const onWorkers = others.filter((pod) => isRemote(run, { server: "", pod }));
-    const pods = role === "worker" ? own : onePerNode(run, onWorkers);
-    probes.push(...(await sendProbes(run, pathsBetween([""], pods))));
-  }
+  const others = onePerNode(
+    run,
+    elsewhere.filter((pod) => pod.node !== name),
+  );
+  const probes = await probePaths(run, node, { own, others });
+  const hosts = nodesNeedingProbePods(run, node, probes);
+  if (hosts.length > 0)
+    probes.push(
+      ...(await withProbePods(run, hosts, (pods) =>
+        probePaths(run, node, {
+          own: pods.filter((pod) => pod.node === name),
+          others: pods.filter((pod) => pod.node !== name),
+        }),
+      )),
+    );
   run.comparisons.latestProbes = probes;
   memory(run).isForbidden ||= probes.some(({ result }) => result === "forbidden");
   for (const { pod, result } of probes)
@@ -56,8 +60,63 @@ export async function measureNetwork(
     servers: distinct(reached.filter(({ pod }) => pod.node === name).map(({ server }) => server)),
     peers: distinct(reached.map(({ pod }) => pod.node)),
     templates: distinct(reached.map(({ pod }) => templateKey(pod))),
-    ...(needsEndpoint && role === "controlplane" && { usesEndpoint: true }),
+    ...(role === "controlplane" && probes.some(usesEndpoint) && { usesEndpoint: true }),
   };
+}
+
+async function probePaths(
+  run: RunState,
+  { name, role }: Node,
+  { own, others }: Readonly<Record<"own" | "others", readonly PodFacts[]>>,
+): Promise<Probe[]> {
+  const probes = await sendProbes(run, [
+    ...pathsBetween(otherServers(run, [name]), own),
+    ...pathsBetween([name], others),
+  ]);
+  // The endpoint leads to the only control-plane node, whose own pods it reaches without the network.
+  const isOnlyServer = role === "controlplane" && controlPlaneOf(run.snapshot).length === 1;
+  if (isOnlyServer || !probes.every(showsNothing)) return probes;
+  // This machine may have no route to the control-plane nodes. Whichever of them is behind the endpoint, a request to
+  // the node's pod or one to the pod of another node crosses the node's network.
+  return [...probes, ...(await sendProbes(run, pathsBetween([""], [...own, ...others])))];
+}
+
+function usesEndpoint({ server }: NetworkPath): boolean {
+  return server === "";
+}
+
+/** The nodes on which the run must start a pod to have a path that the node's drain does not end. */
+function nodesNeedingProbePods(
+  run: KnownFacts,
+  { name, role }: Node,
+  probes: readonly Probe[],
+): readonly string[] {
+  if (run.snapshot.nodes.length === 1 || probes.some(({ result }) => result === "forbidden"))
+    return [];
+  const reached = probes.filter(({ result }) => result === "reached");
+  const hasOwn = reached.some(({ pod }) => pod.node === name && !needsEviction(pod));
+  if (role === "worker") return hasOwn ? [] : [name];
+  if (reached.some(({ server }) => server === name)) return [];
+  const hasPeers = reached.filter(({ pod }) => pod.node !== name).length >= maxPeers;
+  return [...(hasOwn ? [] : [name]), ...(hasPeers ? [] : otherNodes(run, name))];
+}
+
+/** Nodes that can show whether a path works without this one, unchanged ones first. */
+function otherNodes(run: KnownFacts, node: string): readonly string[] {
+  const unchanged = unchangedNodes(run);
+  const names = run.snapshot.nodes
+    .filter(({ name, kubernetesReady }) => name !== node && kubernetesReady && isUsable(run, name))
+    .map(({ name }) => name);
+  const controlPlane = controlPlaneOf(run.snapshot).map(({ name }) => name);
+  return byPreference(names, [
+    (name) => unchanged.includes(name),
+    (name) => !controlPlane.includes(name),
+  ]).slice(0, maxPeers);
+}
+
+/** The nodes whose probe pods stand in for those of a cluster that has none to probe. */
+export function sampleNodes(run: KnownFacts): readonly string[] {
+  return run.snapshot.nodes.length === 1 ? [] : otherNodes(run, "");
 }
 
 /** Probes a sample of the selected pods from other nodes, for a change that affects all nodes. Throws PortError. */
@@ -71,11 +130,23 @@ export async function probeAcrossNodes(
   const pods = [
     ...new Set([...onePerNode(run, targets), ...choosePods(run, targets, templateKey)]),
   ];
+  return probeFromOtherNodes(run, pods);
+}
+
+/** The same with a temporary pod on each of the nodes. Throws PortError. */
+export function probeNewPods(run: RunState, nodes: readonly string[]): Promise<readonly Probe[]> {
+  return withProbePods(run, nodes, (pods) => probeFromOtherNodes(run, pods));
+}
+
+async function probeFromOtherNodes(
+  run: RunState,
+  pods: readonly PodFacts[],
+): Promise<readonly Probe[]> {
+  // A probe pod also shows that its kubelet starts pods, and without workers some of them must be remote.
+  const counts = (path: NetworkPath): boolean =>
+    isRemote(run, path) || (usesEndpoint(path) && isProbePod(path.pod));
   const send = (servers: readonly string[]): Promise<Probe[]> =>
-    sendProbes(
-      run,
-      pathsBetween(servers, pods).filter((path) => isRemote(run, path)),
-    );
+    sendProbes(run, pathsBetween(servers, pods).filter(counts));
   const probes = await send(otherServers(run, []));
   // This machine may have no route to the control-plane nodes.
   return probes.every(showsNothing)
@@ -87,21 +158,31 @@ export async function probeAcrossNodes(
 export async function probeNetwork(
   run: RunState,
   node: string,
-  { servers, peers, usesEndpoint }: NetworkBaseline,
+  baseline: NetworkBaseline,
 ): Promise<Readonly<Record<Direction, readonly Probe[]>>> {
-  const own = await listKnownTargets(run, servers.length > 0 ? [node] : []);
-  const others = await listKnownTargets(
-    run,
-    peers.filter((peer) => isUsable(run, peer)),
-  );
-  const usable = servers.filter((server) => isUsable(run, server));
-  const [inbound, outbound] = await Promise.all([
-    own.length > 0
-      ? sendProbes(run, pathsBetween(usable, choosePods(run, own, templateKey)))
-      : probeOtherPods(run, node, usable),
-    sendProbes(run, pathsBetween([usesEndpoint ? "" : node], onePerNode(run, others))),
-  ]);
-  return { inbound, outbound };
+  const servers = baseline.servers.filter((server) => isUsable(run, server));
+  const peers = baseline.peers.filter((peer) => isUsable(run, peer));
+  const known = await listKnownTargets(run, baseline.servers.length > 0 ? [node] : []);
+  const own = choosePods(run, known, templateKey);
+  const others = onePerNode(run, await listKnownTargets(run, peers));
+  // A new pod's silence counts only if such a pod responded before the change.
+  const hosts = !baseline.templates.includes(probeWorkload)
+    ? []
+    : [
+        ...(own.length === 0 && servers.length > 0 ? [node] : []),
+        ...peers.filter((peer) => others.every((pod) => pod.node !== peer)),
+      ].slice(0, 1 + maxPeers);
+  return withProbePods(run, hosts, async (started) => {
+    const here = [...own, ...started.filter((pod) => pod.node === node)];
+    const elsewhere = [...others, ...started.filter((pod) => pod.node !== node && pod.ready)];
+    const [inbound, outbound] = await Promise.all([
+      here.length > 0
+        ? sendProbes(run, pathsBetween(servers, here))
+        : probeOtherPods(run, node, servers),
+      sendProbes(run, pathsBetween([baseline.usesEndpoint ? "" : node], elsewhere)),
+    ]);
+    return { inbound, outbound };
+  });
 }
 
 /** Any pod can show that a node has recovered from a loss. One that was never measured proves nothing by failing. */
@@ -135,7 +216,13 @@ export async function probeControls(
     const paths = failed.flatMap(({ pod }) =>
       pathsBetween(otherServers(run, [node, pod.node]), [pod]),
     );
-    return sendProbes(run, paths);
+    const probes = await sendProbes(run, paths);
+    if (!failed.some(usesEndpoint)) return probes;
+    // If the endpoint reaches only this node's pod, this node's API server is behind it.
+    const own = await withProbePods(run, [node], (pods) =>
+      sendProbes(run, pathsBetween([""], pods)),
+    );
+    return [...probes, ...own];
   }
   const servers = [...new Set(failed.map(({ server }) => server))];
   const failing = new Set(failed.map(({ pod }) => templateKey(pod)));
@@ -148,11 +235,18 @@ export async function probeControls(
     (pod) => unchanged.has(pod.node),
     (pod) => failing.has(templateKey(pod)),
   ]);
-  const paths = servers.flatMap((server) => {
-    const remote = ranked.filter((pod) => isRemote(run, { server, pod }));
-    return pathsBetween([server], remote.slice(0, maxPods));
+  const hosts = failing.has(probeWorkload) || servers.includes("") ? otherNodes(run, node) : [];
+  return withProbePods(run, hosts, (started) => {
+    const pods = started.filter(({ ready }) => ready);
+    // Of two nodes, at most one is behind the endpoint.
+    const counts = (server: string, pod: PodFacts): boolean =>
+      isRemote(run, { server, pod }) || (server === "" && pods.length > 1 && pods.includes(pod));
+    const paths = servers.flatMap((server) => {
+      const remote = [...pods, ...ranked].filter((pod) => counts(server, pod));
+      return pathsBetween([server], remote.slice(0, maxPods));
+    });
+    return sendProbes(run, paths);
   });
-  return sendProbes(run, paths);
 }
 
 /** How these API servers reached the pods of the latest node just before its drain, which may have moved them all. */
@@ -173,6 +267,8 @@ export function earlierControls(
 function sendProbes(run: RunState, paths: readonly NetworkPath[]): Promise<Probe[]> {
   const servers = controlPlaneOf(run.snapshot);
   const probes = paths.map(async (path): Promise<Probe> => {
+    // Only a probe pod that does not start is passed unready.
+    if (!path.pod.ready) return { ...path, result: "unreachable" };
     // The endpoint leads to the only control-plane node, even through a tunnel.
     const server =
       servers.length > 1 ? servers.find(({ name }) => name === path.server) : undefined;

@@ -10,13 +10,24 @@ import {
   type Probe,
   requireAnswer,
   summarizeProbes,
+  type CoverageGap,
+  uncheckedNetworkFinding,
 } from "../../verify/pod-network";
 import { withRetry } from "../../verify/wait-for";
 import { clusterNow } from "../job/cluster-time";
 import { isOverruled } from "../allow/overruling";
 import { jobCache, type RunState } from "../job/run-state";
-import { isProxyForbidden, measureNetwork, probeNetwork } from "./network-paths";
+import {
+  isProxyForbidden,
+  measureNetwork,
+  probeNetwork,
+  probeAcrossNodes,
+  probeNewPods,
+  sampleNodes,
+} from "./network-paths";
 import { readInventory } from "./read-inventory";
+import { asRefusal, refusalError } from "../../plan/refusal";
+import { pendingRepair } from "../hop/hop-policy";
 
 /** Something that a node had before its change, and lacks now. */
 export interface NodeLoss {
@@ -71,6 +82,31 @@ export async function recordNodeBaseline(run: RunState, node: Node): Promise<voi
     }),
   };
   progress.nodeBaselines.set(node.name, { ...before, bootId: node.bootId });
+  if (before.network?.templates.length === 0) await requireCheckableNetwork(run);
+}
+
+/**
+ * Call if nothing has responded before a change. The preview cannot know every policy that blocks a probe pod.
+ *
+ * @throws UpgradeError PLAN_REFUSED, if this is the upgrade's first change and no node can be checked.
+ */
+export async function requireCheckableNetwork(run: RunState): Promise<void> {
+  const isWayOut = run.hopRecord.current !== undefined || pendingRepair(run) !== undefined;
+  if (isWayOut || run.snapshot.nodes.length === 1 || isLossAllowed(run, "pod-network")) return;
+  const request = async (): Promise<readonly Probe[]> => {
+    const existing = await probeAcrossNodes(run, () => true);
+    if (summarizeProbes(existing) === "works") return existing;
+    const probes = [...existing, ...(await probeNewPods(run, sampleNodes(run)))];
+    requireAnswer(probes);
+    return probes;
+  };
+  const probes = await withRetry(run.ports, { what: "the pod network to be measured", request });
+  if (summarizeProbes(probes) === "works") return;
+  const gap: CoverageGap = probes.some(({ result }) => result === "forbidden")
+    ? { kind: "proxy-forbidden" }
+    : { kind: "all-nodes", obstacle: "that does not start or respond either" };
+  const findings = uncheckedNetworkFinding(gap, { request: run.request, isWayOut });
+  throw refusalError(findings.map(asRefusal));
 }
 
 function measureWithRetry(run: RunState, node: Node): Promise<NodeBaseline["network"]> {
@@ -79,16 +115,6 @@ function measureWithRetry(run: RunState, node: Node): Promise<NodeBaseline["netw
     what: "its pod network to be measured",
     request: () => unlessPortError(measureNetwork(run, node), "not-permitted"),
   });
-}
-
-/** Call after the drain. A control-plane node may have had the only pods to probe, which now run on other nodes. */
-export async function completeNodeBaseline(run: RunState, node: Node): Promise<void> {
-  const { nodeBaselines } = run.progress;
-  const before = nodeBaselines.get(node.name);
-  if (node.role !== "controlplane" || before?.network?.peers.length !== 0) return;
-  const network = await measureWithRetry(run, node);
-  if (network !== undefined && network.peers.length > 0)
-    nodeBaselines.set(node.name, { ...before, network });
 }
 
 /** Whether `allow` accepts this kind of loss in this upgrade, or with the version of the current hop. */
@@ -124,7 +150,9 @@ export async function compareNode(
     reportOnce(run, "warn", `${name}: since its change, ${describeLoss(loss)}`);
   const isNetworkIntact = network === "intact";
   const isInventoryIntact = losses.length === 0 && unchecked.length === 0;
-  if (isNetworkIntact && !before.network?.usesEndpoint)
+  // Through the endpoint, a control-plane node's network shows only in both directions together.
+  const { usesEndpoint, servers = [] } = before.network ?? {};
+  if (isNetworkIntact && (!usesEndpoint || servers.length > 0))
     run.comparisons.noteIntact("network", before);
   if (isInventoryIntact) run.comparisons.noteIntact("inventory", before);
   const loss = typeof network === "string" ? losses[0] : network;
@@ -165,6 +193,7 @@ async function compareNetwork(
 
 /** Such as `cp-1 cannot reach the ready pod apps/web-1 on worker-1`. */
 export function describeProbe({ server, pod, result }: Probe): string {
+  if (!pod.ready) return `a new pod does not start on ${pod.node}`;
   const verb = result === "reached" ? "reached" : "cannot reach";
   return `${server || "the API server"} ${verb} the ready pod ${nameOf(pod)} on ${pod.node}`;
 }
@@ -188,19 +217,13 @@ export function reportUnchecked(run: RunState, changed: readonly ChangedNode[]):
   const [network, inventory] = [missingIn("network"), missingIn("inventory")];
   const parts: string[] = [];
   if (needsNetwork && network.length > 0)
-    parts.push(`the pod network of ${listed(network)} (${whyNetworkIsUnchecked(run, changed)})`);
+    parts.push(`the pod network of ${listed(network)} (${whyNetworkIsUnchecked(run)})`);
   if (inventory.length > 0) parts.push(`some links, routes or services of ${listed(inventory)}`);
   if (parts.length > 0) reportOnce(run, "info", `Not checked: ${parts.join("; ")}.`);
 }
 
-function whyNetworkIsUnchecked(
-  run: Pick<RunState, "progress">,
-  changed: readonly ChangedNode[],
-): string {
-  if (isProxyForbidden(run)) return "no permission to get pods/proxy";
-  return changed.some(({ before }) => before?.network?.usesEndpoint)
-    ? "no access to port 6443 of the control-plane nodes, or no reachable HTTP readiness probe"
-    : "no reachable HTTP readiness probe";
+function whyNetworkIsUnchecked(run: Pick<RunState, "progress">): string {
+  return isProxyForbidden(run) ? "no permission to get pods/proxy" : "no pod responded";
 }
 
 function reportOnce(run: RunState, level: "info" | "warn", line: string): void {

@@ -13,6 +13,8 @@ type Baseline = Pick<NodeBaseline, "bootId">;
 export class NodeComparisons {
   /** What was measured before the latest drain. */
   latestProbes: readonly Probe[] = [];
+  /** The nodes on which a probe pod responded just before their kubelet changed. */
+  readonly probedKubelets = new Set<string>();
   readonly #comparedAt = new Map<string, number>();
   readonly #firstComparedAt = new Map<string, number>();
   readonly #intact = { network: new Set<string>(), inventory: new Set<string>() };

@@ -39,6 +39,9 @@ const maxLagMs = 30_000;
  * Stored: nothing. No job stops in between, and after a kill the Nodes and pods show it.
  */
 export class WorkInFlight {
+  /** By node: the probe pods that have not started yet. */
+  readonly #startingProbePods = new Map<string, string>();
+  #hasCreatedProbePods = false;
   readonly #awaitedNodes = new Set<string>();
   readonly #reboots = new Set<SilentReboot>();
   /** By control-plane node. */
@@ -176,5 +179,24 @@ export class WorkInFlight {
 
   forgetProtectedWorkers(): void {
     this.#protectedWorkers.clear();
+  }
+
+  noteProbePod(): void {
+    this.#hasCreatedProbePods = true;
+  }
+
+  get hasCreatedProbePods(): boolean {
+    return this.#hasCreatedProbePods;
+  }
+
+  keepProbePod({ node, name }: PodFacts): void {
+    this.#startingProbePods.set(node, name);
+  }
+
+  /** Only one probe at a time may use a pod, because it deletes it. */
+  takeProbePod(node: string): string | undefined {
+    const name = this.#startingProbePods.get(node);
+    this.#startingProbePods.delete(node);
+    return name;
   }
 }

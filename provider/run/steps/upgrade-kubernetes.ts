@@ -19,7 +19,7 @@ import {
 } from "../job/run-state";
 import { throwIfStopped } from "../job/stopping";
 import { patchControlPlane } from "../kubernetes/patch-control-plane";
-import { applyManifests, prepareManifests, warnOfManifests } from "../manifests/apply-manifests";
+import { applyManifests, prepareManifests } from "../manifests/apply-manifests";
 import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
 import { requireNoPodDown } from "../manifests/pods-down";
 import { recordedRollouts } from "../manifests/record-rollouts";
@@ -152,14 +152,6 @@ export const applyLeftManifests: Step = {
   action: async (run, deadlineMs) => {
     const to = versionOfLeftManifests(run);
     if (to === undefined) return;
-    if (run.snapshot.nodes.some(({ role, staged }) => role === "controlplane" && staged)) {
-      warnOfManifests(
-        run,
-        to,
-        "applying them would discard a staged configuration. Once that is active, run",
-      );
-      return;
-    }
     if (run.progress.backup === undefined)
       await backUpEtcd.action(run, run.request.timeouts.backupMs);
     run.record.note({ kind: "step-started", step: applyLeftManifests.name });

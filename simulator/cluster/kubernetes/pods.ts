@@ -89,6 +89,8 @@ export function terminatePod(sim: SimulatedCluster, { metadata }: KubernetesObje
   const pod = store.peek("Pod", metadata.namespace, metadata.name);
   if (pod === undefined || isTerminating(pod)) return;
   const grace = gracePeriodOf(pod);
+  // Without a grace period, the API server does not wait for the kubelet.
+  if (grace === 0 && !pod.metadata.finalizers?.length) return removePod(sim, pod);
   const { terminationSeconds } = behaviorOf(pod);
   const terminationMs =
     terminationSeconds === undefined

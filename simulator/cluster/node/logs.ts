@@ -10,14 +10,24 @@ export function hasCommittedOtherEntry({
   return running !== bootTarget && !upgradeTag;
 }
 
-/** Only the first line of a boot and the trace of the boot menu, in the format of v1.13.0 v1alpha1_server.go, Dmesg. */
+/** Only the first line of a boot, the trace of the boot menu and installations, in the format of v1.13.0 v1alpha1_server.go, Dmesg. */
 export function kernelLogOf(node: SimulatedNode): string {
   const first = `kern:  notice: [2026-01-01T00:00:00Z]: Linux version for Talos ${node.running.talosVersion}\n`;
-  if (!hasCommittedOtherEntry(node)) return first;
-  return `${first}user: warning: [2026-01-01T00:01:00Z]: [talos] removing fallback entry\n`;
+  const lines = [
+    ...(hasCommittedOtherEntry(node) ? ["[talos] removing fallback entry"] : []),
+    // Only Go's standard logger writes to the kernel log.
+    ...installerLines(node).filter((line) => line.startsWith("[talos]")),
+  ];
+  return first + lines.map((line) => `user: warning: [2026-01-01T00:01:00Z]: ${line}\n`).join("");
+}
+
+function installerLines({ bootId, installerLog = [] }: SimulatedNode): readonly string[] {
+  return installerLog.filter((each) => each.bootId === bootId).map(({ line }) => line);
 }
 
 type InstallationEvent = { readonly image: string } | { readonly exitCode: number };
+
+const fields = '"component": "machined", "service": "lifecycle"';
 
 /**
  * Logs the start or the end of a LifecycleService upgrade. Talos 1.13 uses Go's standard logger for them, and 1.14 zap
@@ -25,7 +35,15 @@ type InstallationEvent = { readonly image: string } | { readonly exitCode: numbe
  */
 export function logInstallation(node: SimulatedNode, event: InstallationEvent): void {
   const isStructured = !node.running.talosVersion.startsWith("1.13.");
-  const line = isStructured ? structuredLine(event) : plainLine(event);
+  appendLine(node, isStructured ? structuredLine(event) : plainLine(event));
+}
+
+/** Logs a line of the installer's output, which only machined's log gets. */
+export function logInstallerOutput(node: SimulatedNode, text: string): void {
+  appendLine(node, `INFO upgrade progress {${fields}, "message": ${JSON.stringify(text)}}`);
+}
+
+function appendLine(node: SimulatedNode, line: string): void {
   node.installerLog = [
     ...(node.installerLog ?? []).filter(({ bootId }) => bootId === node.bootId),
     { bootId: node.bootId, line },
@@ -40,7 +58,6 @@ function plainLine(event: InstallationEvent): string {
 }
 
 function structuredLine(event: InstallationEvent): string {
-  const fields = '"component": "machined", "service": "lifecycle"';
   if ("image" in event)
     return `INFO starting upgrade {${fields}, "installer_image": "${event.image}", "disk": "/dev/sda"}`;
   const result = event.exitCode === 0 ? "INFO upgrade completed" : "WARN upgrade failed";
@@ -51,12 +68,9 @@ function structuredLine(event: InstallationEvent): string {
  * Only the service's last event, and for machined the installations of this boot.
  * @throws ClusterError if the node has no such service.
  */
-export function serviceLogOf(
-  { services, bootId, installerLog = [] }: SimulatedNode,
-  id: string,
-): string {
-  const service = [...services.values()].find((each) => each.id === id);
+export function serviceLogOf(node: SimulatedNode, id: string): string {
+  const service = [...node.services.values()].find((each) => each.id === id);
   if (service === undefined) throw new ClusterError("unknown", `log "${id}" was not registered`);
-  const own = installerLog.filter((each) => id === "machined" && each.bootId === bootId);
-  return [`${id}: ${service.lastMessage}`, ...own.map(({ line }) => line), ""].join("\n");
+  const own = id === "machined" && node.hasWrappedLog !== true ? installerLines(node) : [];
+  return [`${id}: ${service.lastMessage}`, ...own, ""].join("\n");
 }

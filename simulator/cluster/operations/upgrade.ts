@@ -6,7 +6,7 @@ import { triggerLeaderMove, countObservedEtcdFaults } from "../faults/etcd-fault
 import { isMutexHeldElsewhere } from "../faults/talos-api-faults";
 import { internalsOf } from "../internals";
 import { storedImage, type PullRequest, runInstaller } from "../node/install";
-import { logInstallation } from "../node/logs";
+import { logInstallation, logInstallerOutput } from "../node/logs";
 import { runRequest, requireUp, type Procedure } from "../procedure";
 import { notifyListeners, recordEvent, recordMutation } from "../record";
 import {
@@ -179,7 +179,10 @@ function* installInNamespace(
   recordMutation(sim, { node: node.name, action: "lifecycle-upgrade", detail: image });
   setInstalling(sim, node, true);
   logInstallation(node, { image: request.image });
-  const exitCode = yield* runInstaller(sim, node, { image, path: "lifecycle" }, onLine);
+  const exitCode = yield* runInstaller(sim, node, { image, path: "lifecycle" }, (line) => {
+    logInstallerOutput(node, line);
+    onLine(line);
+  });
   logInstallation(node, { exitCode });
   setInstalling(sim, node, false);
   return { exitCode };

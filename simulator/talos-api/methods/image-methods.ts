@@ -24,6 +24,7 @@ import {
 } from "../../proto/generated/machine_pb";
 import { pinned } from "../../cluster/factory/registry";
 import { type NodeCall, refuseBefore, StatusError } from "../router/node-call";
+import { pauseImage } from "../../cluster/add-ons/install-objects";
 
 /** `MachineService.ImagePull`: responds when the pull is complete. */
 export async function imagePull(
@@ -54,7 +55,10 @@ interface ListedImage {
 
 /** Each image is listed three times: by tag, by repository and digest, and by digest alone. */
 function imagesOf(call: NodeCall, namespace: ContainerdNamespace | undefined): ListedImage[] {
-  return [...call.node.images[namespaceOf(namespace)]].toSorted().flatMap((tagged) => {
+  const name = namespaceOf(namespace);
+  // Every pod's sandbox runs it.
+  const names = new Set([...call.node.images[name], ...(name === "cri" ? [pauseImage] : [])]);
+  return [...names].toSorted().flatMap((tagged) => {
     const byDigest = pinned(tagged);
     const [, digest = ""] = byDigest.split("@");
     const createdAt = timestampFromDate(call.calendar(0));

@@ -12,7 +12,7 @@ import {
 } from "./bad-releases";
 import { type Kubectl, openUpgrades, useRealNodes } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
-import { kubernetesReleases, templateSettings } from "./defaults";
+import { kubernetesReleases } from "./defaults";
 import { forgetUpgrade } from "./forget-upgrade";
 import { onlyActivePods } from "./live-state";
 
@@ -49,7 +49,7 @@ describe("a bad release on real Talos nodes, with default timeouts and no health
       const kubectl = await upgrades.inNamespace("kube-system");
       const repair = await fault({ nodes, upgrades });
       try {
-        const settings = { ...templateSettings, rollbackOnFailure: rollsBack };
+        const settings = { rollbackOnFailure: rollsBack };
         upgrades.request({ talos: badVersion, kubernetes: kubernetesReleases.running }, settings);
         const stopClient = await startClient(nodes);
         const { ended } = upgrades.up();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { installServices } from "../../bench/requests/install-services";
 import { succeed } from "../../integration/engine/support/engine";
 import { useRealNodes } from "./checked-upgrades";
-import { kubernetesReleases, templateSettings } from "./defaults";
+import { kubernetesReleases } from "./defaults";
 import { assertVersions } from "./live-state";
 import { longestMs } from "./real-cluster";
 import { underTraffic } from "./under-traffic";
@@ -55,7 +55,7 @@ describe("real Talos nodes with Cilium, no kube-proxy, and a default-deny policy
       /Timeout|deadline/,
     );
 
-    upgrades.request(wanted, templateSettings);
+    upgrades.request(wanted);
     const run = await underTraffic(nodes, () => upgrades.up().ended);
     succeed(run.result);
     await assertVersions(kubectl, wanted);

@@ -8,7 +8,7 @@ import { breakNextProxy, crashingCoreDns, shipCoreDns, workingCoreDns } from "./
 import { countApiServersDown } from "./api-servers";
 import { badVersion, losesDns, nodesOnBadVersion, podNetwork } from "./bad-releases";
 import { type CheckedUpgrades, type Kubectl, openUpgrades, useRealNodes } from "./checked-upgrades";
-import { kubernetesReleases, templateSettings } from "./defaults";
+import { kubernetesReleases } from "./defaults";
 import { forgetUpgrade } from "./forget-upgrade";
 import { assertVersions, countKubeletStarts, readPodUids } from "./live-state";
 import { longestMs } from "./real-cluster";
@@ -45,7 +45,7 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the tem
   });
 
   async function up(wanted: Versions, settings = {}) {
-    upgrades.request(wanted, { ...templateSettings, ...settings });
+    upgrades.request(wanted, settings);
     const { result, ...requests } = await underTraffic(real().nodes, () => {
       const { ended } = upgrades.up();
       return Promise.all([ended, countApiServersDown(real().nodes, ended)]);

@@ -7,9 +7,3 @@ export const kubernetesReleases = {
 
 /** It has a shell, socat and kubectl. */
 export const shellImage = `registry.k8s.io/kube-proxy:v${kubernetesReleases.running}`;
-
-/** What `stacks/template/Pulumi.yaml` sets for a run. */
-export const templateSettings = {
-  rollbackOnFailure: true,
-  drain: { surge: true, kubelets: "minor" },
-} as const;

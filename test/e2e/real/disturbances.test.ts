@@ -19,7 +19,7 @@ import {
   useRealNodes,
 } from "./checked-upgrades";
 import { cutConnection } from "./cut-connection";
-import { kubernetesReleases, templateSettings } from "./defaults";
+import { kubernetesReleases } from "./defaults";
 import { assertVersions, countReboots, readPodUids } from "./live-state";
 import { longestMs } from "./real-cluster";
 import { underTraffic } from "./under-traffic";
@@ -71,8 +71,8 @@ describe("healthy upgrades of real Talos nodes that are disturbed, under traffic
     await kubectl("rollout status deployment --timeout 3m");
   }
 
-  async function up(wanted: Versions, settings: object = {}) {
-    upgrades.request(wanted, { ...templateSettings, ...settings });
+  async function up(wanted: Versions, settings = {}) {
+    upgrades.request(wanted, settings);
     return (await underTraffic(real().nodes, () => upgrades.up().ended)).result;
   }
 
@@ -109,7 +109,7 @@ describe("healthy upgrades of real Talos nodes that are disturbed, under traffic
 
   it("offline: a runner that is cut off from a reboot until after its deadline rolls nothing back", async () => {
     const nodeSeconds = 180;
-    upgrades.request(nextTalos, { ...templateSettings, timeouts: { nodeSeconds } });
+    upgrades.request(nextTalos, { timeouts: { nodeSeconds } });
     await underTraffic(real().nodes, async () => {
       const first = upgrades.up();
       await first.waitForOutput(/: Rebooting,/);
@@ -142,7 +142,7 @@ describe("healthy upgrades of real Talos nodes that are disturbed, under traffic
     const installedAt = await readInstalledAt();
 
     const other = talosPatches[talosPatches.indexOf(nextTalos.talos) + 1] ?? assert.fail();
-    upgrades.request({ ...running, talos: other }, templateSettings);
+    upgrades.request({ ...running, talos: other });
     assert.match(fail(await upgrades.up().ended), /INSTALLATION_PENDING/);
 
     succeed(await up(nextTalos));
@@ -170,7 +170,7 @@ describe("healthy upgrades of real Talos nodes that are disturbed, under traffic
     await install(["queue", "ledger"].flatMap((name) => unevictableReplica("worker-1", name)));
     const pods = await readPodUids(kubectl, "default");
     const refuse = async (allow: readonly string[]): Promise<string> => {
-      upgrades.request(nextTalos, { ...templateSettings, allow });
+      upgrades.request(nextTalos, { allow });
       return fail(await upgrades.up().ended);
     };
     const printedEntries = (output: string) =>
@@ -194,7 +194,7 @@ describe("healthy upgrades of real Talos nodes that are disturbed, under traffic
     await install(nodeNames.map((node) => replicaOn(node, `single-${node}`)));
     const readDetached = () => kubectl("get pods -A -o jsonpath={..metadata.annotations}");
     const untouched = await readNodes();
-    upgrades.request(nextTalos, templateSettings);
+    upgrades.request(nextTalos);
 
     await underTraffic(real().nodes, async () => {
       await upgrades.killUpAt(/: Draining,/, () =>
@@ -227,7 +227,7 @@ describe("healthy upgrades of real Talos nodes that are disturbed, under traffic
       return / 0\/1 +\S+ +[3-9]/.test(rows) && rows.match(/ 1\/1 /g)?.length === 3;
     });
     const wanted = { ...running, kubernetes: kubernetesReleases.nextPatch };
-    upgrades.request(wanted, templateSettings);
+    upgrades.request(wanted);
 
     await underTraffic(real().nodes, async () => {
       const stopped = await upgrades.interruptUpAt(/Verify the workloads on the new control plane/);

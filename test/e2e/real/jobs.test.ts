@@ -5,7 +5,7 @@ import { fail, succeed } from "../../integration/engine/support/engine";
 import { pastedSettings } from "../../support/paste";
 import { badVersion, closedApiPort, nodesOnBadVersion, podNetwork } from "./bad-releases";
 import { type CheckedUpgrades, type Kubectl, openUpgrades, useRealNodes } from "./checked-upgrades";
-import { kubernetesReleases, templateSettings } from "./defaults";
+import { kubernetesReleases } from "./defaults";
 import { forgetUpgrade } from "./forget-upgrade";
 import { assertVersions, countReboots } from "./live-state";
 import { longestMs } from "./real-cluster";
@@ -52,7 +52,7 @@ describe("a Talos patch that takes several jobs on real nodes, under traffic, wi
 
   it("closed API port: reaches one node, and each of three jobs names it and the way back", async () => {
     repair = await closedApiPort(real());
-    upgrades.request(wanted, templateSettings);
+    upgrades.request(wanted);
     await underTraffic(real().nodes, async () => {
       for (let job = 1; job <= 3; job += 1) {
         const output = fail(await upgrades.up().ended);
@@ -66,7 +66,7 @@ describe("a Talos patch that takes several jobs on real nodes, under traffic, wi
   });
 
   it("lost pod network: the next job changes no further node, and rolls the first one back", async () => {
-    upgrades.request(wanted, { ...templateSettings, ...oneNodePerJob });
+    upgrades.request(wanted, oneNodePerJob);
     await underTraffic(real().nodes, async () => {
       assert.match(fail(await upgrades.up().ended), /Code: RUN_STOPPED/);
       assert.equal((await nodesOnBadVersion(real().nodes.directory)).length, 1);
@@ -78,7 +78,7 @@ describe("a Talos patch that takes several jobs on real nodes, under traffic, wi
   });
 
   it("run limit: four jobs finish a healthy release, and no node reboots twice", async () => {
-    upgrades.request(wanted, { ...templateSettings, ...oneNodePerJob });
+    upgrades.request(wanted, oneNodePerJob);
     await underTraffic(real().nodes, async () => {
       for (let job = 1; job < nodeNames.length; job += 1) {
         assert.match(fail(await upgrades.up().ended), /Code: RUN_STOPPED/);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import { fail, succeed } from "../../integration/engine/support/engine";
 import type { Versions } from "../accept/evaluate";
-import { kubernetesReleases, templateSettings } from "./defaults";
+import { kubernetesReleases } from "./defaults";
 import { badVersion, nodesOnBadVersion, podNetwork, movedPods } from "./bad-releases";
 import { longestMs } from "./real-cluster";
 import {
@@ -53,7 +53,7 @@ describe("real Talos nodes that are in use, under traffic, with the template's s
   });
 
   async function up(wanted = raised) {
-    upgrades.request(wanted, templateSettings);
+    upgrades.request(wanted);
     const { result, ...requests } = await underTraffic(real().nodes, () => upgrades.up().ended);
     return { ...result, ...requests };
   }

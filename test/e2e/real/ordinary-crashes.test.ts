@@ -6,7 +6,7 @@ import { readKubelets } from "./bad-kubelets";
 import { type Kubectl, useRealNodes } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
 import { underTraffic } from "./under-traffic";
-import { kubernetesReleases, shellImage, templateSettings } from "./defaults";
+import { kubernetesReleases, shellImage } from "./defaults";
 
 const talos = "1.13.4";
 
@@ -64,7 +64,7 @@ describe("workloads that crash during any upgrade of real Talos nodes, and recov
     await installWorkloads(kubectl);
     const [kubernetes = ""] = (await readKubelets(kubectl)).values();
 
-    upgrades.request({ talos, kubernetes }, templateSettings);
+    upgrades.request({ talos, kubernetes });
     await underTraffic(nodes, async () => succeed(await upgrades.up().ended));
 
     const rows = (await kubectl("get nodes --no-headers --output wide")).trim().split("\n");

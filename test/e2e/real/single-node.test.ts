@@ -3,7 +3,7 @@ import { installOperator } from "../../bench/requests/install-services";
 import { succeed } from "../../integration/engine/support/engine";
 import type { Versions } from "../accept/evaluate";
 import { type Kubectl, useRealNodes } from "./checked-upgrades";
-import { kubernetesReleases, shellImage, templateSettings } from "./defaults";
+import { kubernetesReleases, shellImage } from "./defaults";
 import { assertVersions } from "./live-state";
 import { longestMs } from "./real-cluster";
 
@@ -32,7 +32,6 @@ describe("a single real Talos node with CoreDNS and Flannel", function () {
   async function upgrade(wanted: Versions): Promise<void> {
     const { upgrades } = real();
     upgrades.request(wanted, {
-      ...templateSettings,
       allow: ["control-plane-downtime", "downgrade"],
     });
     succeed(await upgrades.up().ended);

@@ -166,8 +166,10 @@ export async function runScenario(name: ScenarioName) {
   const stack = simulatedStack({ ...versions, workers: 2, workloads: [] }, { external: { send } });
   const { sim, clock } = stack;
   const __urn = "urn:pulumi:prod::clusters::talos:Talos::cluster";
+  // The defaults of the releases that have stored these runs.
+  const defaults = { rollbackOnFailure: false, drain: { surge: false, kubelets: "never" } };
   const up = (given: Properties = request) =>
-    stack.job({ ...versions, __urn, __run: { isPreview: false }, ...given });
+    stack.job({ ...versions, ...defaults, __urn, __run: { isPreview: false }, ...given });
   arrange?.(sim);
   assert.equal((await up({})).code, "done");
   const boots = new Map([...sim.nodes.values()].map((node) => [node.name, new Set([node.bootId])]));

@@ -17,7 +17,13 @@ import { byHand, removeWorker, rollBackByHand } from "./operator";
 const [minute, hour] = [60_000, 3_600_000];
 const workers = [worker, "demo-worker-2", "demo-worker-3"];
 const timeouts = { verifySeconds: 300, recoverySeconds: 300, healthSeconds: 60 };
-const upgrade = { talosVersion: badVersion, nodes: workers, upgradeType: "os", timeouts };
+const upgrade = {
+  talosVersion: badVersion,
+  nodes: workers,
+  upgradeType: "os",
+  timeouts,
+  rollbackOnFailure: false,
+};
 const withRollback = { ...upgrade, rollbackOnFailure: true };
 const featureGates = ["machine", "kubelet", "extraConfig", "featureGates"];
 
@@ -305,12 +311,12 @@ describe("an update of a cluster whose outage is already recorded", () => {
     [{ rebootIfStaged: true }, "CLUSTER_UNREACHABLE"],
   ] as const)
     it(`ends as ${expected} with ${JSON.stringify(request)}`, async () => {
-      const created = { rebootRequest: "1" };
+      const created = { rebootRequest: "1", onUnreachable: "warn" };
       const stack = await existingStack({}, created);
       armFault(stack.sim, { kind: "kubernetes-api-away" });
       assert.equal(await nextJob(stack, created), "done");
 
-      assert.equal(await nextJob(stack, request), expected);
+      assert.equal(await nextJob(stack, { ...request, onUnreachable: "warn" }), expected);
     });
 });
 

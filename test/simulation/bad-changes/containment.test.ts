@@ -10,6 +10,7 @@ import { badVersion, breakages, cordonedNodes } from "./breakages";
 const request = {
   talosVersion: badVersion,
   nodes: [worker],
+  rollbackOnFailure: false,
   timeouts: { recoverySeconds: 300, verifySeconds: 120, healthSeconds: 60 },
   hooks: { afterNode: [{ command: ["after-node"] }] },
 };

@@ -25,10 +25,16 @@ import { runDrawnSeed } from "./run-drawn-seed";
 const hourMs = 3_600_000;
 const workers = ["demo-worker-1", "demo-worker-2", "demo-worker-3"] as const;
 
-/** Three workers are upgraded, with the default timeouts. */
+/** Three workers are upgraded, with the default timeouts. A failure stays, unless `more` has it rolled back. */
 async function arrange(change: Arrange, more: Properties = {}) {
   const stack = await existingStack({ controlPlanes: 1, workers: 3 });
-  const request = { talosVersion: badVersion, nodes: workers, ...change(stack), ...more };
+  const request = {
+    talosVersion: badVersion,
+    nodes: workers,
+    rollbackOnFailure: false,
+    ...change(stack),
+    ...more,
+  };
   await stack.wait(120_000);
   return { stack, request };
 }

@@ -33,7 +33,7 @@ function crashingApp(replicas: number, more: Properties = {}, afterSeconds = 1):
 /** Faults of the new Talos that a node does not show while it is empty, or in its first half minute. */
 export const guiltyChanges = {
   "an application crashes": crashingApp(3),
-  "an application crashes, with a surge": crashingApp(3, { drain: { surge: true } }),
+  "an application crashes, without a surge": crashingApp(3, { drain: { surge: false } }),
   "an application crashes behind a PDB": (stack) => {
     crashingApp(3)(stack);
     const spec = { maxUnavailable: 1, selector: { matchLabels: { app } } };

@@ -23,11 +23,18 @@ const withAgent = guiltyLosses["the pod network is down, and a DaemonSet shows i
 const withMovedPods =
   guiltyLosses["the pod network is down, and only pods that move there show it"];
 
-/** By default only the workers are upgraded. The timeouts are the defaults. */
+/** By default only the workers are upgraded, and a failure stays. The timeouts are the defaults. */
 async function arrange(change: Arrange, more: Properties = {}, controlPlanes = 1) {
   const stack = await existingStack({ controlPlanes, workers: 3 });
   const allow = ["control-plane-downtime"];
-  const request = { talosVersion: badVersion, nodes: workers, allow, ...change(stack), ...more };
+  const request = {
+    talosVersion: badVersion,
+    nodes: workers,
+    allow,
+    rollbackOnFailure: false,
+    ...change(stack),
+    ...more,
+  };
   await stack.wait(120_000);
   return { stack, request };
 }

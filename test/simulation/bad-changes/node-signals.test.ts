@@ -19,7 +19,7 @@ const threeWorkers = (): Promise<Stack> => existingStack({ controlPlanes: 1, wor
 const threeMembers = (): Promise<Stack> => existingStack({ controlPlanes: 3, workers: 0 });
 
 async function assertEnds(stack: Stack, request: Properties, expected: string): Promise<string> {
-  const { code, text } = await stack.up({ talosVersion, ...request });
+  const { code, text } = await stack.up({ talosVersion, rollbackOnFailure: false, ...request });
   assert.equal(code, expected, text);
   return text;
 }

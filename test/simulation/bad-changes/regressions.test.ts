@@ -22,7 +22,7 @@ import { removeWorker } from "./operator";
 const rollback = { rollbackOnFailure: true };
 
 async function assertJob(stack: ApplicationStack, expected: string, more?: Properties) {
-  const { code, text } = await stack.nextJob(more);
+  const { code, text } = await stack.nextJob({ rollbackOnFailure: false, ...more });
   assert.equal(code, expected, text);
   return text;
 }

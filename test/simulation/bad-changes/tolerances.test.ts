@@ -6,7 +6,7 @@ import type {
 } from "../../../simulator/cluster/kubernetes/container-programs";
 import { sample } from "../../support/sample";
 import { versions } from "../cases/existing-stack";
-import { countReverts, templateSettings } from "../reference-clusters/untidy/run-untidy";
+import { countReverts } from "../reference-clusters/untidy/run-untidy";
 import { withConfigCommands } from "../runner/config-commands";
 import {
   type ApplicationStack,
@@ -42,7 +42,7 @@ function restartPods(stack: ApplicationStack): void {
 
 describe("a job that is cancelled after a reboot", () => {
   it("verifies that node, and returns it to service", async () => {
-    const stack = await stackWithApplications("3+0", templateSettings);
+    const stack = await stackWithApplications("3+0");
     stack.at("ready", 1, () => stack.clock.after(1_000, stack.interrupt));
     assert.equal((await stack.nextJob()).code, "RUN_STOPPED");
     assert.deepEqual([stack.changed().length, cordonedNodes(stack)], [1, []]);
@@ -52,7 +52,7 @@ describe("a job that is cancelled after a reboot", () => {
 describe("a pod that fails on the new Talos, ten hours after a job was cancelled", () => {
   /** The job is cancelled once this many nodes have the new Talos. The application is scaled to zero until later. */
   async function afterLateFailure(shape: Shape, nodes: number, { isPinned = false } = {}) {
-    const stack = await stackWithApplications(shape, templateSettings);
+    const stack = await stackWithApplications(shape);
     stack.add("Deployment", "app", 0, { containers });
     stack.program("app", { behave: onNewTalos(crash) });
     await stack.wait(hourMs);
@@ -126,7 +126,7 @@ describe("a pinned pod that was unsteady three hours before the upgrade", () => 
 
   /** It fails for a minute then, and again for `forMs` once its node has the new Talos. */
   async function upgradeAfterBlip(earlier: Kind, now: Kind, forMs: number) {
-    const stack = await stackWithApplications("3+0", templateSettings);
+    const stack = await stackWithApplications("3+0");
     const { clock, sim } = stack;
     const blipAt = clock.now() + hourMs;
     let endsAt: number | undefined;
@@ -170,7 +170,7 @@ describe("a kubelet under which a surged application cannot start", () => {
 
   for (const host of sample(2, [0, 1, 2]))
     it(`goes back with the printed commands, if the pod runs on node ${host + 1}`, async () => {
-      const stack = await stackWithApplications("3+0", { ...templateSettings, kubernetesVersion });
+      const stack = await stackWithApplications("3+0", { kubernetesVersion });
       // The run takes a node with a last replica late, unless every node has one.
       for (const index of [0, 1, 2])
         stack.addOn(stack.host(index), index === host ? "app" : `other-${index}`);
@@ -189,7 +189,7 @@ describe("a kubelet under which a surged application cannot start", () => {
 
 describe("a pinned application that cannot restart, whatever its node runs", () => {
   it("can be fixed right after the rollback that has not helped", async () => {
-    const stack = await stackWithApplications("1+2", templateSettings);
+    const stack = await stackWithApplications("1+2");
     let isBroken = false;
     stack.add("Deployment", "app", 1, pinnedTo(stack.host(0)));
     stack.program("app", { behave: () => (isBroken ? crash : {}) });

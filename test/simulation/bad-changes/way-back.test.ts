@@ -13,6 +13,7 @@ function checkAgainst(version: string, node = "demo"): Properties {
   const expr = `!metadata.name.startsWith("${node}") || !${reported}.contains("${version}")`;
   return {
     healthChecks: [{ apiVersion: "v1", kind: "Node", expr, timeout: "30s" }],
+    rollbackOnFailure: false,
     __urn: urn("prod"),
   };
 }

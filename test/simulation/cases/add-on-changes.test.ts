@@ -111,7 +111,7 @@ describe("the add-ons of Talos 1.14", () => {
     const stack = await afterTalosMinor();
     const template = { ...templateOf(read(stack, "DaemonSet", "kube-flannel")), $patch: "replace" };
     crashWith(stack, /NFTables/);
-    const minor = { ...onNewTalos, kubernetesVersion: "1.37.3" };
+    const minor = { ...onNewTalos, kubernetesVersion: "1.37.3", rollbackOnFailure: false };
     assert.equal((await stack.up(minor)).code, "ROLLOUT_FAILED");
     patchAs(stack.sim, "kubectl", read(stack, "DaemonSet", "kube-flannel"), { spec: { template } });
     await stack.wait(hourMs);

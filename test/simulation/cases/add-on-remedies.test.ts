@@ -8,7 +8,11 @@ import { withPrintedEntry } from "../runner/config-commands";
 import { existingStack, type Stack, worker } from "./existing-stack";
 import { pasteKubectl } from "./kubectl";
 
-const request = { talosVersion: "1.13.4", allow: ["control-plane-downtime"] };
+const request = {
+  talosVersion: "1.13.4",
+  allow: ["control-plane-downtime"],
+  drain: { surge: false },
+};
 
 async function refusal(stack: Stack, code: string): Promise<string> {
   await stack.wait(300_000);

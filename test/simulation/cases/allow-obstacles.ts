@@ -116,7 +116,10 @@ export const obstacles: Readonly<Record<EntryName, Obstacle | undefined>> = {
     entry: "etcd-minor-crossing@1.11.6",
   },
   "force-drain": {
-    upgrades: talos,
+    upgrades: [
+      { ...talos[0], drain: { surge: false } },
+      { ...talos[1], drain: { surge: false } },
+    ],
     arrange: inject({ kind: "budget-without-disruptions", node: worker }),
     code: "drain-blocked-by-budget",
     entry: `force-drain:default/guarded-${worker}@1.13.4`,

@@ -22,7 +22,13 @@ import { cordonedNodes } from "../node-objects";
 import { caseCluster } from "./case-cluster";
 
 const minute = 60_000;
-const request = { upgradeType: "os", talosVersion: "1.13.9", allow: ["control-plane-downtime"] };
+// A surge would get past most of these PDBs.
+const request = {
+  upgradeType: "os",
+  talosVersion: "1.13.9",
+  allow: ["control-plane-downtime"],
+  drain: { surge: false },
+};
 
 function clusterWith(options: CreateClusterOptions, install: (sim: SimulatedCluster) => unknown) {
   const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
@@ -141,7 +147,7 @@ describe("what resolves itself", () => {
   ] as const)
     it(`has a deadline, at which the node is not cordoned: ${title}`, async () => {
       const { up, sim, clock } = clusterWith({ workers: 2 }, install);
-      const outcome = await up({ ...request, drain: { waitSeconds: 900 } });
+      const outcome = await up({ ...request, drain: { ...request.drain, waitSeconds: 900 } });
       assert.ok(outcome.kind !== "done");
       assert.deepEqual(
         outcome.reasons.map((reason) => reason.code),

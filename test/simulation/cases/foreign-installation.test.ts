@@ -6,6 +6,7 @@ import { operations } from "../../../simulator/cluster/operations";
 import { upgradeLifecycle } from "../../../simulator/cluster/operations/upgrade";
 import { actAs } from "../../../simulator/cluster/record";
 import { existingStack, type Stack, worker } from "./existing-stack";
+import { armFault } from "../../../simulator/cluster/faults";
 
 const upgrade = { talosVersion: "1.13.4", nodes: [worker] };
 
@@ -77,14 +78,29 @@ describe("an installation by talosctl that no boot has followed", () => {
       assert.equal(stack.node(worker).bootTarget.talosVersion, version);
     });
 
-  it("is only a warning if the log has a start without an end", async () => {
+  it("is refused if the log has the start of another image without an end", async () => {
     const stack = await existingStack();
     logInstallation(stack.node(worker), { image: imageOf(stack, "1.13.5") });
-    assert.equal((await stack.up(upgrade)).code, "done");
-    assert.match(stack.lines.join("\n"), /\(installation-unfinished\)/);
+    assert.match((await stack.up(upgrade)).text, /INSTALLATION_PENDING/);
+    assert.deepEqual(stack.logged("cordon"), []);
   });
 
-  it("blocks nothing if the log has wrapped", async () => {
+  for (const [title, fault] of [
+    ["has completed", undefined],
+    ["has failed after it switched the boot entry", "installer-fails-late"],
+    ["has failed before that", "installer-fails"],
+  ] as const)
+    it(`keeps the old system if it ${title}, and machined's log has wrapped`, async () => {
+      const stack = await existingStack();
+      const repair = fault && armFault(stack.sim, { kind: fault, node: worker });
+      await stack.settle(installByHand(stack, "1.13.4"));
+      repair?.();
+      stack.node(worker).hasWrappedLog = true;
+      assert.equal((await stack.up({ talosVersion: "1.13.4" })).code, "done");
+      assert.deepEqual(slots(stack), ["1.13.4", "1.13.0"]);
+    });
+
+  it("blocks nothing if the logs have only its end", async () => {
     const stack = await existingStack();
     logInstallation(stack.node(worker), { exitCode: 0 });
     assert.equal((await stack.up(upgrade)).code, "done");

@@ -25,7 +25,7 @@ describe("nodes that were upgraded with other settings", () => {
     const { up, running, unused } = openStack();
     const expr = '!status.nodeInfo.osImage.contains("1.13.4")';
     const healthChecks = [{ apiVersion: "v1", kind: "Node", expr, timeout: "15s" }];
-    const request = { ...versions, talosVersion: "1.13.4", healthChecks };
+    const request = { ...versions, talosVersion: "1.13.4", healthChecks, rollbackOnFailure: false };
     assert.equal((await up(request)).code, "HEALTH_CHECK_CLOSED");
     const rollback = { ...request, ...versions, allow: ["downgrade-from:1.13.4"] };
     assert.equal((await up(rollback)).code, "done");

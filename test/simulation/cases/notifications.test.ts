@@ -16,6 +16,8 @@ const silences = { alertmanager: "https://alerts.example", matchers: ["job=kubel
 const urn = (stack: string): string => `urn:pulumi:${stack}::clusters::talos:Talos::cluster`;
 const settings = {
   ...versions,
+  // So that a PDB can block the drain.
+  drain: { surge: false },
   hooks: { afterRun: [{ webhook }, { command: ["clean-up"] }] },
   __urn: urn("prod"),
   __run: { isPreview: false },
@@ -158,7 +160,7 @@ describe("a refused pulumi up", () => {
 describe("an overdue node", () => {
   for (const kind of ["node-stays-down", "kubelet-not-ready"] as const)
     describe(kind, () => {
-      const request = { ...upgrade, silences };
+      const request = { ...upgrade, silences, rollbackOnFailure: false };
       let stack: NotifyingStack;
       let error: string;
 

@@ -61,7 +61,7 @@ describe("the documented recipes", () => {
 
 describe("the commands in the error of a node that came back badly", () => {
   const timeouts = { recoverySeconds: 60, verifySeconds: 120 };
-  const upgrade = { talosVersion: "1.13.9", allow, timeouts };
+  const upgrade = { talosVersion: "1.13.9", allow, timeouts, rollbackOnFailure: false };
   const canary = {
     ...upgrade,
     talosVersion: "1.13.0",

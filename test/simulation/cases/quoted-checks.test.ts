@@ -11,6 +11,7 @@ describe("the expression of a failed health check", () => {
       const expr = `!status.nodeInfo.osImage.contains("1.13.4") || metadata.name == "${marker}"`;
       const { code, text } = await stack.up({
         talosVersion: "1.13.4",
+        rollbackOnFailure: false,
         healthChecks: [{ apiVersion: "v1", kind: "Node", expr, timeout: "30s" }],
         __secrets: isSecret ? [{ name: "expr", value: expr }] : [],
       });

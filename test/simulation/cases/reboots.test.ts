@@ -316,7 +316,8 @@ describe("a reboot for a staged configuration", () => {
       const before = new Map(names.map((name) => [name, node(name).machineConfig]));
       const staged = names.filter((name) => node(name).role === role);
       stage(staged, [...path], value);
-      const [failure, retry] = [await up(request), await up(request)];
+      const job = () => up({ ...request, rollbackOnFailure: false });
+      const [failure, retry] = [await job(), await job()];
       assert.equal(failure.code, "CHECKS_FAILED");
       assert.equal(boots().filter((times) => times > 0).length, 1);
       const broken = logged("down")[0]?.node ?? "";
@@ -368,7 +369,7 @@ describe("a reboot for a staged configuration", () => {
     const { sim, up, plan, stage, node, wait, lines } = await existingStack();
     const yaml = node(member).machineConfig;
     stage([member], [...brokenEtcd[0]], brokenEtcd[1]);
-    assert.equal((await up(ifStaged)).code, "CHECKS_FAILED");
+    assert.equal((await up({ ...ifStaged, rollbackOnFailure: false })).code, "CHECKS_FAILED");
     lines.length = 0;
     const { text } = await up(ifStaged);
     assert.equal([text, ...lines].join().match(/talosctl apply-config/g)?.length, 1);

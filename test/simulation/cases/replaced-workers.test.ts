@@ -6,7 +6,7 @@ import { joinWorker, leaveCluster } from "../../../simulator/cluster/node/join-a
 import { actAs } from "../../../simulator/cluster/record";
 import type { SimulatedCluster, SimulatedNode } from "../../../simulator/cluster/types";
 import { stackWithApplications } from "../bad-changes/applications";
-import { countReverts, templateSettings } from "../reference-clusters/untidy/run-untidy";
+import { countReverts } from "../reference-clusters/untidy/run-untidy";
 
 const talosVersion = "1.13.4";
 
@@ -59,7 +59,7 @@ const rows: readonly (readonly [string, (sim: SimulatedCluster, node: SimulatedN
 /** Acts on the first worker, which has been upgraded, when the second one is cordoned. */
 async function upgradeWhile(act: (sim: SimulatedCluster, node: SimulatedNode) => void) {
   let hasActed = false;
-  const stack = await stackWithApplications("3+3", { ...templateSettings, talosVersion }, 1, {
+  const stack = await stackWithApplications("3+3", { talosVersion }, 1, {
     onLine: ({ text }) => {
       if (hasActed || !text.includes("worker-2: cordoned")) return;
       hasActed = true;
@@ -100,7 +100,7 @@ describe("an upgraded worker, while the next one is drained", () => {
 
 describe("a board whose UUID changes with its Talos", () => {
   it("is not mistaken for a replacement when it loses a link", async () => {
-    const stack = await stackWithApplications("3+3", { ...templateSettings, talosVersion }, 1);
+    const stack = await stackWithApplications("3+3", { talosVersion }, 1);
     const node = stack.sim.nodes.get("demo-worker-1") ?? assert.fail();
     changeUuidOnUpgrade(stack.sim, node);
     unplug(stack.sim, node);

@@ -142,7 +142,10 @@ describe("a workload that would not start again", () => {
     it(`does not block the ${title} of a node that the run has broken`, async () => {
       const { sim, job } = stackWith("DaemonSet", 1);
       injectDefect(sim, { kind: "plugin-crashes", talosVersion: "1.13.4" });
-      assert.equal((await job({ ...request, talosVersion: "1.13.4" })).code, "NODE_HAS_LESS");
+      assert.equal(
+        (await job({ ...request, talosVersion: "1.13.4", rollbackOnFailure: false })).code,
+        "NODE_HAS_LESS",
+      );
       sim.kubernetes.delete("ConfigMap", "apps", "db");
       await job({ ...request, ...repair });
       const running = nodes.map((name) => sim.nodes.get(name)?.running.talosVersion);
@@ -191,7 +194,10 @@ describe("a workload whose new pods admission would deny", () => {
     assert.deepEqual([stopped.code, countServing(sim)], ["REPLACEMENT_NOT_READY", 1]);
     assert.match(stopped.text, /PodSecurity/);
     assert.deepEqual(withConfigCommands(surging, stopped.text), surging);
-    assert.match((await job(request)).text, /PodSecurity[^]*LAST_REPLICA_NOT_BACK/);
+    assert.match(
+      (await job({ ...request, drain: { surge: false } })).text,
+      /PodSecurity[^]*LAST_REPLICA_NOT_BACK/,
+    );
   });
 
   it("does not surge once its loss is accepted", async () => {

@@ -2,13 +2,20 @@ import assert from "node:assert/strict";
 import { armFault } from "../../../simulator/cluster/faults";
 import { leaveCluster } from "../../../simulator/cluster/node/join-and-leave";
 import { operations } from "../../../simulator/cluster/operations";
-import { existingStack, member, type Stack, worker } from "./existing-stack";
+import { existingStack, member, type Stack, worker, secret, versions } from "./existing-stack";
+import { internalsOf } from "../../../simulator/cluster/internals";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { assertRuns } from "../assertions";
 
 const gates = ["machine", "kubelet", "extraConfig", "featureGates"];
 const workers = [worker, "demo-worker-2", "demo-worker-3"];
 const ifStaged = { rebootIfStaged: true };
 const upgrade = { talosVersion: "1.13.4" };
-const quick = { allow: ["control-plane-downtime"], timeouts: { verifySeconds: 120 } };
+const quick = {
+  allow: ["control-plane-downtime"],
+  timeouts: { verifySeconds: 120 },
+  rollbackOnFailure: false,
+};
 
 /** Returns a stack whose first worker a staged configuration has broken, and that worker's previous configuration. */
 async function breakWorker(request: object, { isKilled = false } = {}) {
@@ -123,5 +130,111 @@ describe("a staged configuration", () => {
     node(member).machineConfig = node(member).machineConfig.replace(/^( +)install:/m, "$1instal:");
     assert.equal((await up(upgrade)).code, "configuration-rejected");
     assert.equal((await up(ifStaged)).code, "done");
+  });
+});
+
+describe("a configuration that is staged before a Kubernetes hop", () => {
+  const kubernetesVersion = "1.35.4";
+  const stagedOn = ({ sim }: Stack, name: string) =>
+    internalsOf(sim).stagedConfigurations.get(name) ?? "";
+
+  async function stagedStack(): Promise<Stack> {
+    const stack = await existingStack({ workers: 2 });
+    stack.stage(stack.names);
+    return stack;
+  }
+
+  function assertStaged(stack: Stack, version: string): void {
+    for (const name of stack.names) {
+      const text = stagedOn(stack, name);
+      assert.ok(text.includes(secret), `${name} has lost it`);
+      assert.deepEqual([...new Set(text.match(/(?<=\/kube[\w-]+:v)[\d.]+/g))], [version], name);
+    }
+  }
+
+  it("stays staged with the new images, so that a reboot changes no version", async () => {
+    const stack = await stagedStack();
+    assert.equal((await stack.up({ kubernetesVersion })).code, "done");
+    assertStaged(stack, kubernetesVersion);
+    assert.equal((await stack.up({ kubernetesVersion, rebootIfStaged: true })).code, "done");
+    assertRuns(stack.sim, { ...versions, kubernetesVersion });
+    assert.ok(stack.names.every((name) => stack.node(name).machineConfig.includes(secret)));
+  });
+
+  it("stays staged with the previous images after a revert", async () => {
+    const stack = await stagedStack();
+    injectDefect(stack.sim, { kind: "proxy-cannot-sync", kubernetesVersion });
+    injectDefect(stack.sim, {
+      kind: "component-crashes",
+      component: "kube-scheduler",
+      kubernetesVersion,
+    });
+    assert.equal((await stack.up({ kubernetesVersion })).code, "ROLLED_BACK");
+    assertStaged(stack, versions.kubernetesVersion);
+  });
+
+  /** Kills the run right after this many patches or other writes have discarded a staged configuration. */
+  async function killAfterDiscard(stack: Stack, times: number, request: object): Promise<void> {
+    let discards = 0;
+    const had = new Set(stack.names);
+    stack.sim.listeners.add(() => {
+      for (const name of stack.names)
+        if (stagedOn(stack, name) !== "") had.add(name);
+        else if (had.delete(name) && (discards += 1) === times) stack.kill();
+    });
+    assert.equal((await stack.up({ ...request })).code, "killed");
+    await stack.wait(3_600_000);
+  }
+
+  for (const times of [1, 5, 8, 14])
+    it(`is staged again from the backup after a kill at discard ${times}`, async () => {
+      const stack = await stagedStack();
+      await killAfterDiscard(stack, times, { kubernetesVersion });
+      const { code, text } = await stack.up({ kubernetesVersion });
+      assert.equal(code, "done", text);
+      assertStaged(stack, kubernetesVersion);
+    });
+
+  it("fails one job after such a kill if the backup is gone, and names the node", async () => {
+    const stack = await stagedStack();
+    await killAfterDiscard(stack, 1, { kubernetesVersion });
+    const [lost = ""] = stack.names.filter((name) => stagedOn(stack, name) === "");
+    for (const path of [...stack.files.contents.keys()]) await stack.files.remove(path);
+    const { code, text } = await stack.up({ kubernetesVersion });
+    assert.deepEqual([code, text.includes(lost)], ["STAGED_CONFIGURATION_CHANGED", true]);
+    assert.equal((await stack.up({ kubernetesVersion })).code, "done");
+  });
+
+  it("stays held back with its new images, if it has broken another node", async () => {
+    const stack = await existingStack({ controlPlanes: 1, workers: 3 });
+    stack.stage(workers, gates, { NoSuchGate: true });
+    const settings = { ...quick, rollbackOnFailure: true };
+    assert.equal((await stack.up({ ...settings, rebootIfStaged: true })).code, "ROLLED_BACK");
+    assert.equal((await stack.up({ ...settings, kubernetesVersion })).code, "done");
+    const { text } = await stack.up({ ...settings, kubernetesVersion, rebootIfStaged: true });
+    assert.match(text, /STAGED_CHANGE_REVERTED/);
+  });
+
+  it("is rolled back to the new Kubernetes by a later job, if the Talos hop activates it and it breaks the node", async () => {
+    const stack = await existingStack({ controlPlanes: 1, workers: 3 });
+    stack.stage(workers, gates, { NoSuchGate: true });
+    const request = {
+      ...quick,
+      rollbackOnFailure: true,
+      kubernetesVersion,
+      talosVersion: "1.13.4",
+    };
+    stack.at("down", 2, stack.kill);
+    assert.equal((await stack.up(request)).code, "killed");
+    await stack.wait(3_600_000);
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "ROLLED_BACK", text);
+    for (const name of workers) {
+      const { machineConfig, kubelet } = stack.node(name);
+      assert.ok(
+        !machineConfig.includes("NoSuchGate") && kubelet.image.endsWith(kubernetesVersion),
+        name,
+      );
+    }
   });
 });

@@ -27,8 +27,8 @@ import { renderScreen } from "../../../provider/errors/screen";
 import { withToolCommands } from "../../../provider/errors/commands";
 import { pasteKubectl } from "./kubectl";
 
-const plain = { upgradeType: "os", talosVersion: "1.13.9", allow: ["control-plane-downtime"] };
-const surge = { ...plain, drain: { surge: true } };
+const surge = { upgradeType: "os", talosVersion: "1.13.9", allow: ["control-plane-downtime"] };
+const plain = { ...surge, drain: { surge: false } };
 const namespace = "default";
 const selector = { matchLabels: { app: "web" } };
 const startSeconds = 40;
@@ -338,7 +338,7 @@ describe("without drain.surge", () => {
 
   it("many slow replicas finish within the timeout, and one stays ready", async () => {
     const { upgrade, seen } = clusterWith({ on: Array<number>(12).fill(1) });
-    await upgrade({ ...plain, drain: { timeoutSeconds: 60 } });
+    await upgrade({ ...plain, drain: { surge: false, timeoutSeconds: 60 } });
     assert.ok(seen.fewestReady >= 1);
   });
 

@@ -125,6 +125,7 @@ describe("the gate, if the canary's jobs fail on an unhealthy cluster for longer
     "a health check fails after the first node of the next patch": ({ canary }) => {
       canary.isWell = () => !canary.talos().includes(newer);
       canary.request["talosVersion"] = newer;
+      canary.request["rollbackOnFailure"] = false;
       return () => (canary.isWell = () => true);
     },
     "a contained worker becomes Ready while a job waits for it": ({ canary, clock }) => {

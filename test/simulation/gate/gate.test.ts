@@ -463,7 +463,7 @@ describe("the gate of an upgrade with an intermediate hop", () => {
         if (ending === "killed") canary.kill();
         else canary.isWell = () => false;
       };
-      const request = { kubernetesVersion: "1.35.1" };
+      const request = { kubernetesVersion: "1.35.1", rollbackOnFailure: false };
       assert.equal(await canary.up({ ...request, supportMatrix: "/matrix.json" }), ending);
       Object.assign(canary, { onLine: () => undefined, isWell: () => true });
       await soakCanary(rings, 8);

@@ -62,7 +62,7 @@ async function openRing(
   const [sim, stack, files] = [newCluster(), openStack(name, clock), memoryFiles()];
   const { talosVersion, kubernetesVersion } = sim.options;
   const request: Record<string, unknown> = {
-    ...{ talosVersion, kubernetesVersion, onUnreachable: "fail", lease: { waitSeconds: 600 } },
+    ...{ talosVersion, kubernetesVersion, lease: { waitSeconds: 600 } },
     allow: ["control-plane-downtime", "downgrade", "cluster-changed"],
     healthChecks: [{ command: ["is-well"], timeout: "1m" }],
     ...options.request,

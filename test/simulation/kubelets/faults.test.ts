@@ -19,7 +19,7 @@ import {
 } from "./kubelet-stack";
 import { setPressure } from "../../../simulator/cluster/defects/node-pressure";
 
-const upgrade = { kubernetesVersion: patch };
+const upgrade = { kubernetesVersion: patch, rollbackOnFailure: false };
 const guarded = { ...upgrade, rollbackOnFailure: true };
 
 async function assertEnds(stack: KubeletStack, request: object, expected: string): Promise<string> {
@@ -197,7 +197,7 @@ describe("the first kubelet's node, if an autoscaler removes it", () => {
     assert.notEqual((await stack.up({ ...upgrade, drain })).code, "done");
     const component = "kube-scheduler";
     injectDefect(stack.sim, { kind: "component-crashes", component, kubernetesVersion });
-    await assertEnds(stack, { kubernetesVersion, drain }, "COMPONENT_NOT_READY");
+    await assertEnds(stack, { ...upgrade, kubernetesVersion, drain }, "COMPONENT_NOT_READY");
     assert.match(stack.applied("kubelet", kubernetesVersion)[0]?.node ?? "", /worker/);
     assertUnprotected(stack);
   });

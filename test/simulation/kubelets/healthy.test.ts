@@ -23,9 +23,9 @@ function gapsBetweenKubelets({ applied }: KubeletStack): readonly number[] {
 
 describe("a healthy Kubernetes upgrade", () => {
   for (const [kubelets, kubernetesVersion, isDrained] of [
-    [undefined, minor, false],
-    ["minor", patch, false],
-    ["minor", minor, true],
+    [undefined, minor, true],
+    [undefined, patch, false],
+    ["never", minor, false],
     ["always", patch, true],
   ] as const)
     it(`${isDrained ? "drains and runs" : "neither drains nor runs"} node hooks for ${kubernetesVersion} with drain.kubelets ${kubelets ?? "unset"}`, async () => {
@@ -35,7 +35,6 @@ describe("a healthy Kubernetes upgrade", () => {
         kubernetesVersion,
         drain: { kubelets },
         hooks,
-        rollbackOnFailure: true,
       });
       assert.equal(code, "done", text);
       assertRuns(stack.sim, { talosVersion: "1.13.4", kubernetesVersion });
@@ -43,7 +42,6 @@ describe("a healthy Kubernetes upgrade", () => {
       assert.equal(uidsOf(stack).filter((uid) => before.includes(uid)).length, isDrained ? 0 : 3);
       assert.equal(stack.commands.length, isDrained ? 12 : 0);
       assert.deepEqual(stack.logged("down"), []);
-      assert.equal(stack.lines.join().includes("kubelets-not-drained"), kubelets === undefined);
     });
 
   it("changes a node's components together for a patch, and all API servers first for a minor", async () => {
@@ -83,7 +81,7 @@ describe("a healthy Kubernetes upgrade", () => {
     injectObjects(stack.sim, [
       { apiVersion: "policy/v1", kind: "PodDisruptionBudget", metadata, spec },
     ]);
-    const { text } = await stack.up({ kubernetesVersion: minor, drain: { kubelets: "minor" } });
+    const { text } = await stack.up({ kubernetesVersion: minor, drain: { surge: false } });
     assert.match(text, /drain-blocked-by-budget/);
     assert.deepEqual(stack.logged("apply-configuration"), []);
   });

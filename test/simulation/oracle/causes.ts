@@ -107,6 +107,14 @@ const notRecovered: Causes = {
   actions: ["keep-node"],
 };
 
+/** Something must be wrong with a node or its pods. A failing connection or talosctl alone rolls nothing back. */
+const brokenByChange: Causes = {
+  anywhere: [...boot, ...badSystem, ...others, ...kubernetesWork, ...etcd, ...drains],
+  onNode: [],
+  defects: notRecovered.defects ?? [],
+  actions: ["diagnostic", "unready-pods", "keep-node", "sick-service"],
+};
+
 /** The possible causes of each error code. */
 export const causesOf = {
   CHANGED_NODE_REBOOTED: { anywhere: [], onNode: [...boot, ...others] },
@@ -198,6 +206,10 @@ export const causesOf = {
   LAST_REPLICA_NOT_BACK: notRecovered,
   NODE_HAS_LESS: notRecovered,
   SOAK_FAILED: notRecovered,
+  ROLLED_BACK: brokenByChange,
+  ROLLBACK_DID_NOT_HELP: brokenByChange,
+  ROLLBACK_UNFINISHED: brokenByChange,
+  ROLLBACK_CANCELLED: brokenByChange,
   BACKUP_FAILED: { anywhere: [...talosctl, ...etcd, ...connectivity, "disk-full"], onNode: boot },
   BACKUP_UNPROVEN: {
     anywhere: ["talosctl-damages-file", "talosctl-exits-without-doing", "disk-full"],
@@ -261,10 +273,6 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   CONFIGURATION_DAMAGED: "a talosctl whose patch drops documents: guarded-patch.test.ts",
   POD_CANNOT_RESTART: "a deleted image or dependency, which no scenario has",
   NODE_SHUTDOWN_HANGS: "a shutdown of an hour: test/simulation/bad-changes",
-  ROLLED_BACK: "rollbackOnFailure, whose seeds are in test/simulation/bad-changes",
-  ROLLBACK_CANCELLED: "rollbackOnFailure",
-  ROLLBACK_DID_NOT_HELP: "rollbackOnFailure",
-  ROLLBACK_UNFINISHED: "rollbackOnFailure",
   // The user's own programs: test/unit/provider/run/hooks.test.ts covers them.
   HOOK_FAILED: "a hook that fails",
   NODE_RENAMED: "a new host name: test/unit/provider/run/node/wait-for-reboot.test.ts",

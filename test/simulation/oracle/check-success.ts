@@ -213,8 +213,9 @@ export function invariantOptions(request: Properties): InvariantOptions {
     retryFallback: allow.flatMap((name) =>
       name.startsWith("retry-fallback:") ? [name.slice("retry-fallback:".length)] : [],
     ),
-    volumesWait: request["storage"] === "wait",
-    replacesFirst: (request["drain"] as Properties | undefined)?.["surge"] === true,
+    volumesWait: (request["storage"] ?? "wait") === "wait",
+    replacesFirst: (request["drain"] as Properties | undefined)?.["surge"] !== false,
+    mayUndo: request["rollbackOnFailure"] !== false,
     mayBeginAt: (at) => isWithin(request, at),
   };
 }

@@ -19,7 +19,7 @@ import { caseCluster, type CaseCluster } from "../cases/case-cluster";
 import type { Outcome } from "../runner/pulumi";
 import { watchOneRun } from "../assertions";
 
-const talosOnly = { upgradeType: "os", kubernetesVersion: undefined };
+const talosOnly = { upgradeType: "os", kubernetesVersion: undefined, rollbackOnFailure: false };
 
 function nodeOf({ nodes }: SimulatedCluster, name: string): SimulatedNode {
   const node = nodes.get(`demo-${name}`);

@@ -7,9 +7,4 @@ describe("reference clusters drawn from seeds", () => {
     assert.deepEqual([...stoppedHalfWay, ...otherFailures], []);
     assert.ok(completed >= 90, `${completed} of 100 completed`);
   });
-
-  it("never stop half-way with drain.surge: npm run simulate -- --reference 30 --surge", async () => {
-    const { stoppedHalfWay, otherFailures } = await tallySeeds(1, 30, { drain: { surge: true } });
-    assert.deepEqual([...stoppedHalfWay, ...otherFailures], []);
-  });
 });

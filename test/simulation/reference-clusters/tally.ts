@@ -1,5 +1,4 @@
 import { drawScenario, StoppedHalfWay, upgradeUnattended } from "./upgrade-cluster";
-import type { Properties } from "../../../provider/lifecycle/engine/properties";
 
 /** How fault-free upgrades of reference clusters ended. */
 export interface Tally {
@@ -11,16 +10,12 @@ export interface Tally {
   readonly otherFailures: string[];
 }
 
-/** Upgrades the clusters of `count` seeds from `first` on, with these additional settings. */
-export async function tallySeeds(
-  first: number,
-  count: number,
-  settings: Properties = {},
-): Promise<Tally> {
+/** Upgrades the clusters of `count` seeds from `first` on. */
+export async function tallySeeds(first: number, count: number): Promise<Tally> {
   const tally: Tally = { completed: 0, refused: {}, stoppedHalfWay: [], otherFailures: [] };
   for (let seed = first; seed < first + count; seed += 1) {
     const scenario = drawScenario(seed);
-    const request = { ...scenario.request, ...settings };
+    const { request } = scenario;
     try {
       const codes = (await upgradeUnattended({ ...scenario, request })).join(", ");
       if (codes === "") tally.completed += 1;

@@ -44,7 +44,7 @@ function addDaemonSet(
 describe("the repair of a failed Kubernetes upgrade", () => {
   /** The upgrade has failed on `app`, which crashes under the bad kubelet once two nodes have it. */
   async function afterFailure(prepare: (stack: ApplicationStack) => void) {
-    const stack = await stackWithApplications("3+0", versions);
+    const stack = await stackWithApplications("3+0", { ...versions, rollbackOnFailure: false });
     let hasShown = false;
     addDaemonSet(stack, "app", (node) => {
       hasShown ||= countKubelets(stack, bad) === 3;
@@ -156,7 +156,7 @@ describe("a job that is stopped after a kubelet has cut the pod network", () => 
       let isCut = false;
       const stack = await stackWithApplications(
         "3+0",
-        { ...versions, kubernetesVersion: bad, allow },
+        { ...versions, kubernetesVersion: bad, allow, rollbackOnFailure: false },
         1,
         {
           // Only the checks before the stop come after this.

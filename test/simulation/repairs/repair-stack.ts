@@ -18,7 +18,8 @@ export const bad = { talosVersion: "1.13.6", kubernetesVersion: "1.35.4" };
 export const fixed = { talosVersion: "1.13.9", kubernetesVersion: "1.35.6" };
 
 const settings = {
-  drain: { surge: true, kubelets: "minor" },
+  // The failure must stay, so that the next request has something to repair.
+  rollbackOnFailure: false,
   __urn: "urn:pulumi:prod::clusters::pulumi-nodejs:dynamic/talos:Talos::cluster",
 };
 

@@ -198,7 +198,7 @@ export function drawRequest(random: Random, cluster: CreateClusterOptions, move:
     ...(happens(random, 75) ? { timeouts: drawTimeouts(random, controlPlanes + workers) } : {}),
     ...(happens(random, 8) ? { rebootMode: "powercycle" } : {}),
     ...(happens(random, 8) ? { canaryRebootMode: "powercycle" } : {}),
-    ...(happens(random, 12) ? { onUnreachable: "fail" } : {}),
+    ...(happens(random, 12) ? { onUnreachable: "warn" } : {}),
     ...(cluster.schematic !== undefined && happens(random, 10)
       ? { schematic: moreExtensions }
       : {}),

@@ -46,7 +46,7 @@ export function withDescribedOperator(scenario: Scenario): Scenario {
   return { ...scenario, addOns: [...scenario.addOns, "described"], request };
 }
 
-/** Sets `drain.surge` in some scenarios, and adds a Deployment that needs it. */
+/** Adds a Deployment that needs a surge to some scenarios. */
 export function withSurge(scenario: Scenario): Scenario {
   const random = seededRandom(Math.imul(scenario.seed + 17 * streamOffset, 0x9e3779b1));
   if (!happens(random, 20)) return scenario;
@@ -59,13 +59,12 @@ export function withSurge(scenario: Scenario): Scenario {
     readinessDelaySeconds: random.integer(90),
   };
   const sim = { ...scenario.sim, workloads: [...(scenario.sim.workloads ?? []), single] };
-  const drain = { ...(scenario.request["drain"] as Properties | undefined), surge: true };
-  return { ...scenario, sim, request: { ...scenario.request, drain } };
+  return { ...scenario, sim };
 }
 
 /** Sets `drain.kubelets` in one scenario of five. It draws nothing, so that every seed keeps its other settings. */
 export function withKubeletDrains(scenario: Scenario): Scenario {
-  const kubelets = ["minor", "always"][(scenario.seed + 3) % 10];
+  const kubelets = ["never", "always"][(scenario.seed + 3) % 10];
   if (kubelets === undefined) return scenario;
   const drain = { ...(scenario.request["drain"] as Properties | undefined), kubelets };
   return { ...scenario, request: { ...scenario.request, drain } };

@@ -56,7 +56,7 @@ function withChecksAndHooks(random: Random, scenario: Scenario): Scenario {
   const closed = { from, to: from + 60_000 * (1 + random.integer(20)) };
   return {
     ...scenario,
-    request: { ...scenario.request, hooks, healthChecks, storage: "wait" },
+    request: { ...scenario.request, hooks, healthChecks },
     checksAndStorage: { closed, rebuildMs: 60_000 * random.integer(15) },
   };
 }

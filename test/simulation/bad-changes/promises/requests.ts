@@ -16,11 +16,9 @@ const fixed: Releases = {
   kubernetesVersion: { none: "1.35.6", patch: "1.35.6", minor: "1.36.4" },
 };
 
-/** The settings of stacks/template, except for rollbackOnFailure. */
+/** The settings of stacks/template. */
 const template = {
-  onUnreachable: "fail",
   onClosedWindow: "wait",
-  drain: { surge: true, kubelets: "minor" },
   lease: { waitSeconds: 900 },
   timeouts: { runSeconds: 14_400 },
 };

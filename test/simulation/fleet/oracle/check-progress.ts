@@ -117,7 +117,7 @@ function isRejected(ring: RingTruth, job: Job, { component, to }: Change): boole
   const { rollbacks, interventions } = ring;
   if (hasSecondTry(ring, job, to)) return false;
   if (interventions.some(({ at, retires }) => retires === to && at <= job.start)) return true;
-  if (job.request["rollbackOnFailure"] !== true && interventions.length === 0) return false;
+  if (job.request["rollbackOnFailure"] === false && interventions.length === 0) return false;
   return rollbacks.some(
     (each) => each.component === component && each.from === to && each.at <= job.start,
   );

@@ -11,8 +11,6 @@ import { disturbCluster, healthChecksFor } from "./disturb-cluster";
 import { leadMs, longAgoMs } from "./schedule";
 
 export const templateSettings = {
-  rollbackOnFailure: true,
-  drain: { surge: true, kubelets: "minor" },
   timeouts: { runSeconds: 14_400 },
   allow: ["control-plane-downtime"],
 };

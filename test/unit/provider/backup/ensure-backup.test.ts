@@ -86,7 +86,10 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), damage
     {
       ...ports,
       talosctl: talosctl as Talosctl,
-      talos: { machineConfiguration: () => Promise.resolve(configurationWithKey()) },
+      talos: {
+        persistentConfiguration: () => Promise.resolve(undefined),
+        machineConfiguration: () => Promise.resolve(configurationWithKey()),
+      },
     },
     {
       subject,

@@ -57,7 +57,10 @@ function backupInputs(
     ...quietPorts,
     clock: { ...systemClock, now: () => at, timeOfDay: () => at },
     talosctl: talosctl as Talosctl,
-    talos: { machineConfiguration: (node) => Promise.resolve(`machine of ${node}\n`) },
+    talos: {
+      persistentConfiguration: () => Promise.resolve(undefined),
+      machineConfiguration: (node) => Promise.resolve(`machine of ${node}\n`),
+    },
     backupStores: opened,
   };
   const options: EnsureBackupOptions = {

@@ -94,6 +94,7 @@ function portsThrough(ports: BackupPorts, point: Point): BackupPorts {
       },
     },
     talos: {
+      persistentConfiguration: () => Promise.resolve(undefined),
       machineConfiguration: async (node) => {
         await point("machine configuration");
         return talos.machineConfiguration(node);

@@ -36,7 +36,10 @@ describe("readStoredConfiguration", () => {
       const stores = [{ kind: "folder", directory: "/store" }] as const;
       const backupStorage = { ...buildRequest().backupStorage, stores, keyPath: "/key" };
       const text = await readStoredConfiguration(
-        { ...ports, talos: { machineConfiguration } },
+        {
+          ...ports,
+          talos: { machineConfiguration, persistentConfiguration: machineConfiguration },
+        },
         { location, request: buildRequest({ backupStorage }), controlPlane: ["10.5.0.2"] },
       );
       assert.equal(text, expected === "read" ? "previous" : undefined);

@@ -1,24 +1,25 @@
 import assert from "node:assert/strict";
 import { makePlan } from "../../../../provider/plan/make-plan";
-import { buildRequest, allowing } from "../../../support/request-builder";
+import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
 describe("a plan for both versions, with a staged configuration", () => {
   const running = buildSnapshot({ talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
   const staged = { fields: ["machine.env"], digest: "0123abcd", images: {}, settings: [] };
   const snapshot = withNode(running, "demo-worker-1", { staged });
-  for (const [title, repairFrom, isKubernetesBroken, first] of [
-    ["an upgrade", [], false, "talos"],
-    ["a repair of Talos", ["1.13.0"], false, "talos"],
-    ["a repair of Kubernetes", ["1.35.1"], false, "kubernetes"],
-    ["the retry of a failed Kubernetes hop", [], true, "kubernetes"],
+  const halfDone = withNode(snapshot, "demo-worker-2", { kubeletVersion: "1.35.5" });
+  const withNewNode = withNode(halfDone, "demo-worker-2", { talosVersion: "1.13.4" });
+  for (const [title, cluster, rebootIfStaged, begunKubernetes, expected] of [
+    ["by default", snapshot, undefined, undefined, "kubernetes talos"],
+    ["with rebootIfStaged", snapshot, true, undefined, "talos kubernetes"],
+    ["once a kubelet has changed", halfDone, true, "1.35.5", "kubernetes talos"],
+    ["even if the record of that is lost", halfDone, true, undefined, "kubernetes talos"],
+    ["even if a node has got the new Talos", withNewNode, undefined, "1.35.5", "kubernetes talos"],
   ] as const)
-    it(`starts with ${first} in ${title}`, () => {
-      const request = buildRequest({
-        talosVersion: "1.13.4",
-        kubernetesVersion: "1.35.5",
-        allow: allowing(...repairFrom.map((version) => `repair-from:${version}`)),
-      });
-      assert.equal(makePlan(snapshot, request, { isKubernetesBroken }).plan.hops[0]?.kind, first);
+    it(`has the order ${expected} ${title}`, () => {
+      const versions = { talosVersion: "1.13.4", kubernetesVersion: "1.35.5" } as const;
+      const request = buildRequest({ ...versions, rebootIfStaged });
+      const { hops } = makePlan(cluster, request, { begunKubernetes }).plan;
+      assert.equal(hops.map(({ kind }) => kind).join(" "), expected);
     });
 });

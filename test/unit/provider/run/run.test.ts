@@ -288,7 +288,7 @@ describe("runUpgrade", () => {
   ];
   for (const [title, request, change, error, last, touched] of cases) {
     it(`stops ${title}`, async () => {
-      const simulation = simulate({ request });
+      const simulation = simulate({ request: { kubeletDrains: "never", ...request } });
       const { began, message } = await runWith(simulation, change);
       assert.match(message, error);
       assert.equal(began.at(-1), last);
@@ -438,7 +438,7 @@ describe("a run with a soak period", () => {
 
   /** A run with one more pod, which has this status from the soak on. */
   async function soakWith(then: { readonly ready?: string; readonly restartCount?: number }) {
-    const simulation = simulateSmall({ soakMs });
+    const simulation = simulateSmall({ soakMs, rollbackOnFailure: false });
     const { log } = simulation.sim;
     const outcome = await runWith(simulation, (upgrade) => {
       let isSoaking = false;
@@ -491,7 +491,7 @@ describe("a run with a soak period", () => {
 describe("a run with optional settings", () => {
   it("does not evict pods that drain.leave selects, even with a PDB", async () => {
     const cache = { namespace: "default", name: "cache", replicas: 1, minAvailable: 1 };
-    const drain = { ...defaultDrain, timeoutMs: minute, waitMs: minute } as const;
+    const drain = { ...defaultDrain, surge: undefined, timeoutMs: minute, waitMs: minute } as const;
     const runOf = (request: Partial<Request>) =>
       simulateSmall({ drain, ...request }, { workloads: [cache] })
         .start()

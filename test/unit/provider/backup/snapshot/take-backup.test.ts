@@ -110,6 +110,7 @@ async function take(
     {
       talosctl: talosctl as Talosctl,
       talos: {
+        persistentConfiguration: () => Promise.resolve(undefined),
         machineConfiguration: (node) =>
           node === silent || isForbidden
             ? Promise.reject(new Error("permission denied"))

@@ -19,7 +19,10 @@ function take(directory: string, saved: Uint8Array) {
       return Promise.resolve(buildCommandResult({ durationMs: 1 }));
     },
   };
-  const talos = { machineConfiguration: unexpected };
+  const talos = {
+    persistentConfiguration: () => Promise.resolve(undefined),
+    machineConfiguration: unexpected,
+  };
   const backupStores = { open: unexpected, openCipher: unexpected };
   return takeVerifiedSnapshot(
     { ...quietPorts, talosctl: talosctl as Talosctl, talos, backupStores },

@@ -204,7 +204,10 @@ describe("the user's health checks in a run", () => {
   });
 
   it("stop the run between two nodes if one keeps failing, and report why", async () => {
-    const { sim: live, start } = simulate({ sim, request: { healthChecks: [check] } });
+    const { sim: live, start } = simulate({
+      sim,
+      request: { healthChecks: [check], rollbackOnFailure: false },
+    });
     const isUpgraded = () =>
       [...live.nodes.values()].some((node) => node.running.talosVersion === "1.13.0");
     const result = await start({

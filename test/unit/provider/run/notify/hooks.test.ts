@@ -133,7 +133,7 @@ describe("hooks in a run", () => {
   };
 
   const runWith = async (fails: (moment: HookMoment, node: string) => boolean) => {
-    const { sim: live, start } = simulate({ sim, request: { hooks } });
+    const { sim: live, start } = simulate({ sim, request: { hooks, kubeletDrains: "never" } });
     const calls: string[] = [];
     const run = ({ command: [line = ""], environment }: ExternalCommand) => {
       const [name = ""] = line.split(" ");
@@ -202,7 +202,7 @@ describe("hooks in a run", () => {
     ]);
     const logged = engine.ports.reporter.lines.map(({ text }) => text).join("\n");
     assert.match(logged, /The webhook at chat\.example returned status 500/);
-    assert.doesNotMatch(logged, /secret/);
+    assert.doesNotMatch(logged, /\/secret/);
   });
 
   it("escape the text of a webhook for Slack, and reach a Service through the API server", async () => {

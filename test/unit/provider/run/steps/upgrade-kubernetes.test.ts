@@ -63,7 +63,7 @@ describe("step upgrade-kubernetes", () => {
       assert.equal(kubeletVersion, "1.34.1");
     }
     assert.ok(lines.some(({ text }) => text === "Kubernetes: upgrading manifests"));
-    assert.ok(!lines.some(({ text }) => text.startsWith("waiting for")));
+    assert.ok(!lines.some(({ text }) => text.startsWith("Kubernetes: waiting for")));
   });
 
   it("times a full upgrade for later estimates, but not a resumed one", async () => {
@@ -141,7 +141,7 @@ describe("step upgrade-kubernetes", () => {
     failure, failure, failure                                  | manifests
     updating manifests, success                                |
     discovered, updating kube-proxy, success                   |
-    updating manifests, updating manifests, updating manifests | kube-proxy
+    updating manifests, updating manifests, updating manifests | manifests
   `);
   for (const [ends = "", missing = ""] of tries) {
     const outcome = missing === "" ? "reaches the version" : `gives up without ${missing}`;
@@ -170,7 +170,7 @@ describe("step upgrade-kubernetes", () => {
     [
       "reports talosctl's error and what is missing, but never a manifest",
       () => Promise.resolve(failed),
-      /unsupported upgrade path 1\.34->1\.35[^]*kube-proxy[^]*Code: KUBERNETES_NOT_UPGRADED$/,
+      /unsupported upgrade path 1\.34->1\.35[^]*manifests[^]*Code: KUBERNETES_NOT_UPGRADED$/,
     ],
     [
       "does not trust exit code 0",

@@ -35,7 +35,7 @@ describe("a node whose pods or resources do not recover", () => {
   ];
   for (const [defect, expected, title] of defects) {
     it(`blocks the next node, also in the following run: ${title}`, async () => {
-      const simulation = simulate({ sim: small });
+      const simulation = simulate({ sim: small, request: { rollbackOnFailure: false } });
       const { sim } = simulation;
       injectDefect(sim, defect);
       const upgraded = () => sim.log.filter(({ action }) => action === "upgrade").length;
@@ -50,7 +50,7 @@ describe("a node whose pods or resources do not recover", () => {
   }
 
   it("is offered brokenPods only for pods that fail during a soak period on a node that was not upgraded", async () => {
-    const { sim, start, settle } = simulate({ sim: small });
+    const { sim, start, settle } = simulate({ sim: small, request: { rollbackOnFailure: false } });
     injectDefect(sim, { kind: "plugin-crashes", talosVersion: "1.13.0" });
     const { hop } = await start().run();
     const run = await start().begin();

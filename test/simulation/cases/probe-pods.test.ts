@@ -1,0 +1,139 @@
+import assert from "node:assert/strict";
+import { probeLabel } from "../../../provider/workloads/probe-pod";
+import type { Defect } from "../../../simulator/cluster/defects/defect";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { cutPodNetwork } from "../../../simulator/cluster/kubernetes/pod-network";
+import { denyIngress } from "../bad-changes/node-losses";
+import { withPrintedEntry } from "../runner/config-commands";
+import { existingStack, type Stack, worker } from "./existing-stack";
+
+const talosVersion = "1.13.4";
+const allow = ["control-plane-downtime"];
+const hidden: Defect = { kind: "private-api-servers" };
+const cut = (node?: string): Defect => ({
+  kind: "pod-network-down",
+  talosVersion,
+  ...(node && { node }),
+});
+const without = (verb: string, resource: string): Defect => ({
+  kind: "missing-permission",
+  verb,
+  resource,
+});
+
+function probePods({ sim }: Stack): readonly unknown[] {
+  return sim.kubernetes.list("Pod").filter(({ metadata }) => metadata.labels?.[probeLabel]);
+}
+
+async function stackWith(controlPlanes: number, workers: number, defects: readonly Defect[]) {
+  const stack = await existingStack({ controlPlanes, workers });
+  for (const defect of defects) injectDefect(stack.sim, defect);
+  return stack;
+}
+
+describe("a changed node without a pod to probe", () => {
+  for (const [title, controlPlanes, workers, defects, broken] of [
+    ["the last worker", 3, 3, [cut("demo-worker-3")], "demo-worker-3"],
+    ["the only worker", 1, 1, [cut(worker)], worker],
+    [
+      "a worker, without the nodes' API servers",
+      3,
+      2,
+      [hidden, cut("demo-worker-2")],
+      "demo-worker-2",
+    ],
+    [
+      "the node behind the endpoint",
+      3,
+      0,
+      [hidden, cut("demo-control-plane-1")],
+      "demo-control-plane-1",
+    ],
+    [
+      "another control-plane node",
+      3,
+      0,
+      [hidden, cut("demo-control-plane-3")],
+      "demo-control-plane-3",
+    ],
+  ] as const) {
+    it(`is rolled back if it has lost its pod network: ${title}`, async () => {
+      const stack = await stackWith(controlPlanes, workers, defects);
+      const { code, text } = await stack.up({ talosVersion, allow });
+      assert.equal(code, "ROLLED_BACK", text);
+      assert.deepEqual([stack.node(broken).running.talosVersion, probePods(stack)], ["1.13.0", []]);
+    });
+
+    it(`passes, and is checked, if it is healthy: ${title}`, async () => {
+      const stack = await stackWith(controlPlanes, workers, defects.slice(0, -1));
+      assert.equal((await stack.up({ talosVersion, allow })).code, "done");
+      assert.doesNotMatch(stack.lines.join("\n"), /Not checked: the pod network/);
+      assert.deepEqual(probePods(stack), []);
+    });
+  }
+
+  for (const request of [{ talosVersion }, { kubernetesVersion: "1.35.4" }])
+    it(`is not blamed for ${JSON.stringify(request)} if it was cut off before`, async () => {
+      const stack = await stackWith(3, 3, []);
+      cutPodNetwork(stack.sim, ({ name }) => name === "demo-worker-3");
+      const { code, text } = await stack.up(request);
+      assert.equal(code, "done", text);
+    });
+
+  it("is rolled back if its new kubelet cuts the pod network", async () => {
+    const stack = await stackWith(3, 3, []);
+    cutPodNetwork(
+      stack.sim,
+      ({ name, kubelet }) => name === "demo-worker-3" && kubelet.image.endsWith("1.35.4"),
+    );
+    const { code, text } = await stack.up({ kubernetesVersion: "1.35.4" });
+    assert.equal(code, "ROLLED_BACK", text);
+  });
+
+  it("keeps no pod of a run that was killed", async () => {
+    const stack = await stackWith(3, 2, []);
+    stack.sim.listeners.add(function killAtProbe() {
+      if (probePods(stack).length === 0) return;
+      stack.sim.listeners.delete(killAtProbe);
+      stack.kill();
+    });
+    assert.equal((await stack.up({ talosVersion })).code, "killed");
+    await stack.wait(3_600_000);
+    assert.notDeepEqual(probePods(stack), []);
+    assert.equal((await stack.up({ talosVersion })).code, "done");
+    assert.deepEqual(probePods(stack), []);
+  });
+
+  for (const verb of ["create", "delete"])
+    it(`is upgraded without a pod of the run if that may not ${verb} one`, async () => {
+      const stack = await stackWith(3, 2, [without(verb, "pods")]);
+      assert.equal((await stack.up({ talosVersion })).code, "done");
+      assert.deepEqual(probePods(stack), []);
+    });
+});
+
+describe("a cluster in which no node can be checked", () => {
+  const obstacles: Record<string, (stack: Stack) => void> = {
+    "without the permission for pods/proxy": ({ sim }) =>
+      void injectDefect(sim, without("get", "pods/proxy")),
+    "behind a NetworkPolicy": (stack) => denyIngress(stack),
+    "behind a firewall that no preview sees": ({ sim }) => cutPodNetwork(sim, () => true),
+  };
+  for (const [title, arrange] of Object.entries(obstacles))
+    for (const request of [{ talosVersion }, { kubernetesVersion: "1.35.4" }])
+      it(`refuses ${JSON.stringify(request)} ${title}, until the printed entry is set`, async () => {
+        const stack = await stackWith(3, 2, []);
+        arrange(stack);
+        const { text } = await stack.up(request);
+        assert.deepEqual([stack.logged("cordon"), stack.logged("apply-configuration")], [[], []]);
+        assert.equal(
+          (await stack.up(withPrintedEntry(request, text, "overrule:pod-network@"))).code,
+          "done",
+        );
+      });
+
+  it("needs no check if it has one node", async () => {
+    const stack = await stackWith(1, 0, [without("get", "pods/proxy")]);
+    assert.equal((await stack.up({ talosVersion, allow })).code, "done");
+  });
+});
