@@ -148,7 +148,11 @@ function fetchedAuthentication(
   }: LoadedKubeconfig): Promise<Authentication> => {
     if (!user?.exec) return fetchAuthentication(config, proxyUrl);
     if (credential === undefined || credential.expiresAt <= timeOfDay(systemClock))
-      credential = await runCredentialPlugin(fieldsOf(user.exec), config.getCurrentCluster());
+      credential = await runCredentialPlugin(
+        fieldsOf(user.exec),
+        config.getCurrentCluster(),
+        timeoutMs,
+      );
     const used = credential;
     config.users = [{ ...user, ...used, exec: undefined }];
     const discard = (): void => {
@@ -242,8 +246,7 @@ function explainAuthFailure(user: User | null, error: unknown): string {
 /** The message of a failed plugin is its stderr. */
 function pluginProblem(command: string, error: unknown): string {
   const name = `its credential plugin ${executableOf([command])}`;
-  // Node's spawn error quotes the full command.
-  const code = error instanceof Error && "syscall" in error ? codeOf(error) : "";
+  const code = codeOf(error);
   if (code === "ENOENT") return `${name} is not installed here`;
   const detail = code || reasonOf(error);
   return `${name} failed${detail === "" ? "" : `: ${detail}`}`;

@@ -1,8 +1,10 @@
 // Runs the `exec` plugin of a kubeconfig as kubectl does (Kubernetes: client-go plugin/pkg/client/auth/exec/exec.go).
 // @kubernetes/client-node would run one without an expiry for every request, and sets no KUBERNETES_EXEC_INFO.
-import { execFile } from "node:child_process";
 import type { Cluster, User } from "@kubernetes/client-node";
 import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
+import { ResponseTimeoutError } from "../../ports/waiting";
+import { readEnvironment } from "../system/environment";
+import { runChild } from "../system/run-child";
 
 /** What a plugin has returned. Secret. */
 export interface PluginCredential extends Pick<User, "token" | "certData" | "keyData"> {
@@ -10,25 +12,26 @@ export interface PluginCredential extends Pick<User, "token" | "certData" | "key
   readonly expiresAt: number;
 }
 
-/** Rejects with the plugin's stderr, with the error of its start, or with a SyntaxError for its output. */
+/** Rejects with the plugin's stderr, with the `code` of a failed start, with a timeout, or with a SyntaxError for its output. */
 export async function runCredentialPlugin(
   exec: Fields,
   cluster: Cluster | null,
+  deadlineMs: number,
 ): Promise<PluginCredential> {
   const own = listOf(exec["env"]).map(({ name, value }) => [String(name), String(value)] as const);
-  const env = {
-    ...process.env,
+  const environment = {
+    ...readEnvironment().variables,
     ...Object.fromEntries(own),
     KUBERNETES_EXEC_INFO: JSON.stringify(execInfo(exec, cluster)),
   };
   const args = Array.isArray(exec["args"]) ? exec["args"].map(String) : [];
-  const stdout = await new Promise<string>((resolve, reject) => {
-    execFile(textIn(exec["command"]) ?? "", args, { env }, (error, output, stderr) => {
-      if (error === null) resolve(output);
-      // Node's message for an exit code quotes the arguments.
-      else reject("syscall" in error ? error : new Error(stderr));
-    }).stdin?.end();
-  });
+  const { exitCode, notStarted, timedOut, stdout, stderr } = await runChild(
+    { path: textIn(exec["command"]) ?? "", arguments: args, environment },
+    { deadlineMs, hasSecretOutput: true },
+  );
+  if (notStarted !== undefined) throw Object.assign(new Error(notStarted), { code: notStarted });
+  if (timedOut) throw new ResponseTimeoutError(deadlineMs);
+  if (exitCode !== 0) throw new Error(stderr);
   const status = fieldsOf(fieldsOf(JSON.parse(stdout))["status"]);
   const [token, certificate, key] = ["token", "clientCertificateData", "clientKeyData"].map(
     (name) => textIn(status[name]),
