@@ -257,7 +257,7 @@ export interface WorkersArgs {
   soakSeconds?: pulumi.Input<number | string>;
 }
 
-/** How nodes are drained. PodDisruptionBudgets are respected unless `allow` contains `force-drain`. */
+/** How nodes are drained. PodDisruptionBudgets are respected unless `allow` names them with `force-drain`. */
 export interface DrainArgs {
   /**
    * Timeout for draining one node, in seconds. It starts again while the remaining pods only wait for an operator, a
@@ -594,10 +594,11 @@ export interface TalosClusterVersionArgs {
   /**
    * Risks that you accept. A refusal or a failure prints the entry that it needs, and [the reference](reference.md#entries-of-allow)
    * says what each one permits, what it risks and when it ends. `@<version>` limits an entry to the upgrade that installs this
-   * requested version, as in `force-drain:apps/db@1.13.9`. Without a version, it applies to every upgrade.
-   * The hazards are `control-plane-downtime`, `skip-talos-minor`, `downgrade`, `etcd-minor-crossing`,
-   * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`,
-   * `manual-step` and `small-boot-partition`. These entries name an object: `force-drain:<namespace>/<pdb>`, `generic-image:<extension>`,
+   * requested version, as in `force-drain:apps/db@1.13.9`. Only `control-plane-downtime` needs neither a version nor an object.
+   * These need `@<version>`: `skip-talos-minor`, `downgrade`, `etcd-minor-crossing`,
+   * `unproven-backup`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`,
+   * `manual-step` and `small-boot-partition`. These name an object, and apply to every upgrade unless they have a version:
+   * `force-drain:<namespace>/<pdb>`, `generic-image:<extension>`, `lose-data:<namespace>/<name>`,
    * `lose-workload:<namespace>/<name>`, `reset-manifest:<kind>/<namespace>/<name>`, `retry-fallback:<node>` and
    * `retry-configuration:<id>`. These always have a version: `overrule:<name>@<version>`, `accept-loss:<signal>@<version>`,
    * `repair-from:<version>`, `downgrade-from:<version>` and `retry-fallback:<version>`. Default: none.
@@ -612,6 +613,7 @@ export interface TalosClusterVersionArgs {
       | `retry-fallback:${string}`
       | `retry-configuration:${string}`
       | `lose-workload:${string}`
+      | `lose-data:${string}`
       | `accept-loss:${string}`
       | `reset-manifest:${string}`
       | `overrule:${string}`

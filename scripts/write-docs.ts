@@ -35,7 +35,9 @@ import {
   entryKinds,
   lacksVersion,
   lifetimes,
-  withVersion,
+  entryForm,
+  missingPart,
+  type EntryName,
 } from "../provider/errors/allow-entries";
 import type { Advisory } from "../provider/model/releases";
 
@@ -405,7 +407,7 @@ function referencePage(): string {
     bulleted(describeOverruling(signalOverruling)),
     "Blockers:",
     bulleted(describeOverruling(findingOverruling)),
-    "## Entries of allow\n\nAn entry with `@<version>` covers the upgrade that installs this requested version, with all its hops. While that version stays requested, the entry also applies to later changes on it, as the last column says, so remove it after the upgrade. Refusals and errors print that form. The version is optional for the entries marked with \\*: without it, they apply until you remove them. `force-drain` without a name overrides every PodDisruptionBudget, and `generic-image` without one gives up every extension. `retry-fallback:<version>` accepts a version that has failed on any node. The result of a run names the entries that had an effect.",
+    "## Entries of allow\n\nAn entry with `@<version>` covers the upgrade that installs this requested version, with all its hops. While that version stays requested, the entry also applies to later changes on it, as the last column says, so remove it after the upgrade. Refusals and errors print that form. The version is optional for the entries marked with \\*: without it, they apply until you remove them. Any other form permits nothing, and blocks the next upgrade until it is corrected. `retry-fallback:<version>` accepts a version that has failed on any node. The result of a run names the entries that had an effect.",
     [
       "| Entry | Permits a run to | Risk | Ends | Still permits on the same version |",
       "| --- | --- | --- | --- | --- |",
@@ -474,8 +476,8 @@ function describeEntry([name, kind]: [string, EntryKind]): string {
     afterwards = "The same, if that version is installed again",
   } = kind;
   const bare = subject === "" ? name : `${name}:${subject}`;
-  const entry = withVersion(bare, ["<version>"]) + (lifetime === "installed" ? "@<version>" : "");
-  const mark = lacksVersion(bare) && name !== "overrule" ? "\\*" : "";
+  const entry = entryForm(name as EntryName);
+  const mark = lacksVersion(bare) && missingPart(bare) === undefined ? "\\*" : "";
   const cells = [permits(subject), risks].map(escapeMarkdown);
   return `| \`${entry}\`${mark} | ${cells.join(" | ")} | ${lifetimes[lifetime].ends} | ${lifetime === "cluster" ? "The same" : afterwards} |`;
 }

@@ -58,7 +58,7 @@ config:
   # Return a node that fails to its previous Talos or machine configuration.
   # pulumi-talos-upgrade:rollbackOnFailure: false
 
-  # How nodes are drained. PodDisruptionBudgets are respected unless allow contains force-drain.
+  # How nodes are drained. PodDisruptionBudgets are respected unless allow names them with force-drain.
   # pulumi-talos-upgrade:drain:
   #   timeoutSeconds: 300
   #   waitSeconds: 3600     # for storage rebuilds, PDBs that reopen, Jobs and CI runners

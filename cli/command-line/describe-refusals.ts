@@ -46,7 +46,9 @@ function nearestLines(refusals: readonly Refusal[], { flagsFor }: RefusalHints):
 function allowLines(refusals: readonly Refusal[], hints: RefusalHints): string[] {
   const { allowed, retried = [] } = hints;
   const allowable = refusals.filter(({ hazard, retry }) => (hazard ?? retry) !== undefined);
-  if (allowable.length < refusals.length) return [];
+  // That entry names an extension, which only the refusal's own command has.
+  const needsObject = refusals.some(({ hazard }) => hazard === "generic-image");
+  if (allowable.length < refusals.length || needsObject) return [];
   const hazards = refusals.flatMap(({ hazard }) => hazard ?? []);
   const nodes = [...retried, ...refusals.flatMap(({ retry }) => retry ?? [])];
   const retries = nodes.map((node) => `retry-fallback:${node}`);

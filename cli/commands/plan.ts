@@ -118,7 +118,7 @@ async function runPlan(
     stdout: switches.has("markdown")
       ? await review(view, { preview, request, stack }, target)
       : describe(view, stdout, screen),
-    stderr: `${describeRefusals(view.refusals, hints, stderr)}${describeBlockers(view, stderr)}`,
+    stderr: `${describeRefusals(view.refusals, hints, stderr)}${describeBlockers(view, stderr, screen)}`,
   };
 }
 

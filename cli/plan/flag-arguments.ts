@@ -64,7 +64,7 @@ export const argumentFlags: Readonly<Record<string, ArgumentFlag>> = {
   allow: {
     kind: "list",
     value: "hazard",
-    description: `accept a hazard, repeatable: ${hazards.join(", ")}; or an entry that a refusal prints, such as downgrade-from:<version>, repair-from:<version>, retry-fallback:<node> or overrule:<name>@<version>`,
+    description: `accept a hazard, repeatable: ${hazards.join(", ")}; or an entry that a refusal prints, such as force-drain:<namespace>/<pdb>, downgrade-from:<version>, repair-from:<version>, retry-fallback:<node> or overrule:<name>@<version>`,
     choices: hazards,
     argument: "allow",
   },

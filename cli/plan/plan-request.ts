@@ -15,6 +15,7 @@ import { flagArguments, flagOf } from "./flag-arguments";
 import { accessSettings, type Arguments, nearestProjectFile } from "./stack-file";
 import { storedUidOf } from "./stored-cluster";
 import { storedRebootOf } from "./stored-reboot";
+import { forOneCommand } from "../../provider/model/allow";
 
 /** What a command works on. */
 export interface CommandRequest {
@@ -82,7 +83,10 @@ export async function readRequestFrom(
     return { kind: "invalid", validationErrors };
   await noteDefaultTalosconfig(fallback, options);
   const storedClusterUid = storedUidOf(source, given);
-  const request = { ...parsed.request, ...(storedClusterUid && { storedClusterUid }) };
+  const request = {
+    ...forOneCommand(parsed.request, given.lists.get("allow") ?? []),
+    ...(storedClusterUid && { storedClusterUid }),
+  };
   const { rebootRequest: value } = request;
   if (value === undefined) return { ...parsed, request, given: raw, stack };
   const storedReboot = storedRebootOf(source?.clusters, value, options);

@@ -34,9 +34,8 @@ export function expectedUids(
   requested: readonly unknown[],
 ): readonly string[] {
   const versions = requested.map((version) => parseVersion(String(version)));
-  const entries = JSON.stringify(allow).matchAll(/cluster-changed(?:@v?([\w.-]+))?/g);
-  if ([...entries].some(([, version]) => version === undefined || versions.includes(version)))
-    return [];
+  const entries = JSON.stringify(allow).matchAll(/cluster-changed@v?([\w.-]+)/g);
+  if ([...entries].some(([, version]) => versions.includes(version))) return [];
   const uids = clusters.map(({ inputs, outputs }) => outputs["clusterUid"] ?? inputs["clusterUid"]);
   return uids.flatMap((uid) => textIn(uid) || []);
 }

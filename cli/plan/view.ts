@@ -17,6 +17,7 @@ import type { Failure } from "../command-line/command";
 import type { RefusalAsJson } from "../path/path-summary";
 import { counted, indentContinuation } from "../../provider/model/text";
 import { pendingLines } from "../../provider/state/unresolved";
+import { allowCommandFor } from "../../provider/lifecycle/engine/failures";
 
 /** The result of planning against a live cluster. */
 export interface PlanView {
@@ -94,11 +95,18 @@ function joinSections(view: PlanView, paint: Paint, findings: readonly Section[]
   return lines.length === 0 ? "" : `${lines.join("\n\n")}\n`;
 }
 
-/** A one-line count of blockers; empty if there are none. */
-export function describeBlockers({ findings }: PlanView, { bad }: Paint): string {
+/** The number of blockers, and one command if several have entries for `allow`. Empty if there are none. */
+export function describeBlockers(
+  { findings, refusals }: PlanView,
+  { bad }: Paint,
+  screen: Screen = openScreen(undefined),
+): string {
   const blockers = findings.filter(({ severity }) => severity === "blocker").length;
   if (blockers === 0) return "";
-  return `${bad("Refused")}: ${counted(blockers, "blocker")} among the findings.\n`;
+  const command = allowCommandFor(refusals, findings);
+  const all =
+    command === undefined ? "" : screen(msg` To add all their entries to allow: ${command}`);
+  return `${bad("Refused")}: ${counted(blockers, "blocker")} among the findings.${all}\n`;
 }
 
 function planSection(view: PlanView, { strong, good, warn }: Paint): readonly string[] {

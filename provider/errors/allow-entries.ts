@@ -84,8 +84,7 @@ export const entryKinds = {
   },
   "force-drain": {
     subject: "<namespace>/<pdb>",
-    permits: (pdb) =>
-      `delete pods despite ${pdb ? `PodDisruptionBudget ${pdb}` : "any PodDisruptionBudget"}`,
+    permits: (pdb) => `delete pods despite PodDisruptionBudget ${pdb}`,
     risks: "their workload may be down, or lose its quorum",
     needs: "workloads that survive the loss of these pods",
     lifetime: "way-back",
@@ -100,12 +99,11 @@ export const entryKinds = {
   },
   "generic-image": {
     subject: "<extension>",
-    permits: (name) => (name ? `let nodes lose ${name}` : "remove system extensions from any node"),
+    permits: (name) => `let nodes lose ${name}`,
     risks: "a node may need a removed extension for its storage or its network",
     needs: "a node that works without its extensions, including storage and network drivers",
     lifetime: "upgrade",
-    afterwards:
-      "A later schematic without that extension. Without a name, the loss of any extension",
+    afterwards: "A later schematic without that extension",
   },
   "prune-manifests": {
     permits: () => "delete all objects that Talos once installed and no longer ships",
@@ -236,11 +234,29 @@ export function splitEntry(entry: string): EntryParts {
   return { name, subject: rest.join(":"), version, bare, kind };
 }
 
+/**
+ * What an entry lacks to have any effect. One that names neither an object nor a version would outlive its occasion,
+ * and cover what nobody had in mind.
+ */
+export function missingPart(entry: string): "object" | "version" | undefined {
+  const { name, kind, subject, version } = splitEntry(entry);
+  if (kind === undefined || kind.lifetime === "cluster") return undefined;
+  if (kind.subject !== undefined && subject === "") return "object";
+  const needsVersion = kind.subject === undefined || name === "overrule" || name === "accept-loss";
+  return needsVersion && version === undefined ? "version" : undefined;
+}
+
+/** The form in which advice prints an entry of this kind, such as `force-drain:<namespace>/<pdb>@<version>`. */
+export function entryForm(name: EntryName): string {
+  const { subject }: EntryKind = entryKinds[name];
+  return withVersion(subject === undefined ? name : `${name}:${subject}`, ["<version>"]);
+}
+
 /** Whether the entry has no version, and would so outlive its upgrade although it need not. */
 export function lacksVersion(entry: string): boolean {
   const { kind, subject, version } = splitEntry(entry);
   if (version !== undefined || isVersion(subject)) return false;
-  return kind?.lifetime === "upgrade" || kind?.lifetime === "way-back";
+  return ["upgrade", "way-back", "installed"].includes(kind?.lifetime ?? "");
 }
 
 /** Limits an entry to the upgrade that installs `versions`, which lists those of Talos first. */
@@ -255,7 +271,8 @@ export function describeEntries(entries: readonly string[], limit = Infinity): s
   for (const entry of new Set(entries)) {
     const { kind, subject } = splitEntry(entry);
     if (kind === undefined) continue;
-    const { phrase } = lifetimes[lacksVersion(entry) ? "cluster" : kind.lifetime];
+    const { phrase } =
+      lifetimes[lacksVersion(entry) && !missingPart(entry) ? "cluster" : kind.lifetime];
     const terms = `${phrase && ` ${phrase}`}, although ${kind.risks}`;
     const earlier = permissions.get(terms) ?? [];
     const permitted = kind.permits(subject);

@@ -1,7 +1,7 @@
 import { fromParts, joinMessages, type Message, msg, toParts } from "./message";
 import type { CliCommand, ConfigEdit, Part, Placeholder } from "./message-parts";
 import { redact } from "./redact";
-import { describeEntries, withVersion } from "./allow-entries";
+import { describeEntries, withVersion, missingPart, splitEntry } from "./allow-entries";
 
 /** A command of the Pulumi CLI, for the stack that the message is about. */
 export function pulumiCommand(...words: readonly string[]): Message {
@@ -82,10 +82,21 @@ export function chain(commands: readonly Message[]): Message {
   return joinMessages(commands, fromParts([{ kind: "and" }]));
 }
 
-/** The command that adds entries to `allow` and keeps those that it has. */
+/** The command that adds entries to `allow` and keeps those that it has, except incomplete ones of the same kind. */
 export function allowCommand(allowed: readonly string[], ...added: readonly string[]): Message {
-  const entries = [...allowed, ...added];
-  return configCommand("allow", { kind: "merge", entries, without: [], added });
+  const kinds = added.map((entry) => splitEntry(entry).name);
+  const without = allowed.filter(
+    (entry) =>
+      missingPart(entry) && kinds.includes(splitEntry(entry).name) && !added.includes(entry),
+  );
+  return replaceEntriesCommand(allowed, { without, added });
+}
+
+export function replaceEntriesCommand(
+  allowed: readonly string[],
+  { without, added }: Readonly<Record<"without" | "added", readonly string[]>>,
+): Message {
+  return configCommand("allow", { kind: "merge", entries: [...allowed, ...added], without, added });
 }
 
 /** The entries that the commands of a message add to `allow`. */

@@ -1,5 +1,4 @@
-import { entryKinds, type EntryName } from "../errors/allow-entries";
-import { extensionPattern } from "../model/allow";
+import { entryKinds, type EntryName, missingPart } from "../errors/allow-entries";
 import { overrulableNames, overrulingOf } from "../model/overrulable";
 import { type AllowEntry, hazards } from "../model/request";
 import { acceptableLosses } from "../model/unresolved";
@@ -25,7 +24,7 @@ const subjectReaders: Readonly<Partial<Record<EntryName, SubjectReader>>> = {
     "needs the namespace and name of a PodDisruptionBudget, as in force-drain:apps/db",
   ),
   "generic-image": matching(
-    extensionPattern,
+    /^(?:[\w.-]+\/)?[\w.-]+$/,
     "needs the name of a system extension, as in generic-image:iscsi-tools",
   ),
   "lose-workload": matching(
@@ -68,20 +67,17 @@ function readEntry(written: string, version: Version | undefined): AllowEntry | 
   const [first = "", ...rest] = written.split(":");
   const name = Object.keys(entryKinds).find((each): each is EntryName => each === first);
   const readSubject = name && subjectReaders[name];
-  const isHazard = rest.length === 0 && hazards.some((hazard) => hazard === name);
-  const subject = isHazard ? "" : readSubject?.(rest.join(":").trim());
+  // An incomplete entry is no validation error, which would also fail a refresh and an idle job.
+  const subject = rest.length === 0 ? "" : readSubject?.(rest.join(":").trim());
   if (name === undefined || subject === undefined) return describeUnknown(written);
   if (typeof subject !== "string") return subject.problem;
   const bare = subject === "" ? name : `${name}:${subject}`;
-  if (version === undefined) {
-    if (name === "overrule" || name === "accept-loss")
-      return `needs the full requested version, as in ${bare}@1.13.9`;
-    return { text: bare, name, subject, version, isInForce: true };
-  }
+  if (version === undefined)
+    return { text: bare, name, subject, version, isInForce: missingPart(bare) === undefined };
   if (parseVersion(subject) !== undefined) return `has a version already: write ${bare}`;
   const text = `${bare}@${version}`;
   // Its version is that of a hop, which need not be the requested one.
-  if (name === "accept-loss")
+  if (name === "accept-loss" && subject !== "")
     return { text, name, subject: `${subject}@${version}`, version: undefined, isInForce: true };
   return { text, name, subject, version, isInForce: false };
 }

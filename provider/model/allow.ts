@@ -1,9 +1,9 @@
 import type { Rejection } from "./fallback";
-import { extensionsWithout, installerContents } from "./images";
+import { extensionsWithout, installerContents, plainExtensionName } from "./images";
 import { type AllowEntry, type Hazard, hazards, type Request } from "./request";
 import { minorDistance, type Version } from "./version";
 import type { AcceptableLoss } from "./unresolved";
-import { type EntryName, splitEntry, withVersion } from "../errors/allow-entries";
+import { type EntryName, splitEntry, withVersion, missingPart } from "../errors/allow-entries";
 import { allowCommand, explainAllow, withAllowCommand } from "../errors/commands";
 import type { Message } from "../errors/message";
 import type { Hop } from "./plan";
@@ -64,12 +64,9 @@ export function forceEntry(pdb: string): string {
   return `force-drain:${pdb}`;
 }
 
-/** The name of an extension, with or without its publisher. */
-export const extensionPattern = /^(?:[\w.-]+\/)?[\w.-]+$/;
-
-/** The entry of `allow` that lets nodes lose this extension. A name that no entry can hold needs the general one. */
+/** The entry of `allow` that lets nodes lose this extension. */
 export function extensionEntry(extension: string): string {
-  return extensionPattern.test(extension) ? `generic-image:${extension}` : "generic-image";
+  return `generic-image:${plainExtensionName(extension)}`;
 }
 
 /** The parts of a request that come from the argument `allow`. */
@@ -86,14 +83,28 @@ export function allows(request: AllowFields, name: EntryName, subject = ""): boo
   return allowedSubjects(request, name).includes(subject);
 }
 
+/** For those that name an object, the rule on that object decides. */
 export function allowedHazards(request: AllowFields): readonly Hazard[] {
-  return hazards.filter((hazard) => allows(request, hazard));
+  return hazards.filter((hazard) => allowedSubjects(request, hazard).length > 0);
 }
 
 /** An entry that is in force whatever the upgrade, for plans of clusters that do not exist. */
 export function entryInForce(text: string): AllowEntry {
   const { name, subject, version } = splitEntry(text);
   return { text, name: name as EntryName, subject, version, isInForce: true };
+}
+
+/** Puts these hazards in force without their version. For a command that changes nothing, and that they cannot outlast. */
+export function forOneCommand<Fields extends AllowFields>(
+  request: Fields,
+  names: readonly string[],
+): Fields {
+  const applies = ({ text, name }: AllowEntry): boolean =>
+    text === name && names.includes(name) && missingPart(text) === "version";
+  const allow = request.allow.map((entry) =>
+    applies(entry) ? { ...entry, isInForce: true } : entry,
+  );
+  return { ...request, allow };
 }
 
 /** The argument `allow`, as a user writes it. */
@@ -106,7 +117,6 @@ export function protectedExtensions(
   request: AllowFields,
   extensions: readonly string[],
 ): readonly string[] {
-  if (allows(request, "generic-image")) return [];
   return extensionsWithout(extensions, allowedSubjects(request, "generic-image"));
 }
 
@@ -115,7 +125,7 @@ export function isForced(
   request: AllowFields,
   pdb: Readonly<Record<"namespace" | "name", string>>,
 ): boolean {
-  return allows(request, "force-drain") || allows(request, "force-drain", nameOf(pdb));
+  return allows(request, "force-drain", nameOf(pdb));
 }
 
 /** Whether a drain may delete the pods of any PDB. */

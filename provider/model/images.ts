@@ -157,7 +157,7 @@ const renamed: ReadonlyMap<string, string> = new Map([
  * branches `-lts`, `-production` and `-new-feature` replace each other.
  */
 export function extensionName(text: string): string {
-  const plain = withoutPublisher(text).replace(/-(?:lts|production|new-feature)$/, "");
+  const plain = plainExtensionName(text).replace(/-(?:lts|production|new-feature)$/, "");
   return renamed.get(plain) ?? plain;
 }
 
@@ -165,6 +165,11 @@ export function extensionName(text: string): string {
 export function mergedExtensions(listed: readonly string[], running: readonly string[]): string {
   const added = running.map((name) => `siderolabs/${renamed.get(name) ?? name}`);
   return `officialExtensions: [${[...listed, ...added].join(", ")}]`;
+}
+
+/** Without its publisher, and with only the characters that an entry of `allow` can have. */
+export function plainExtensionName(extension: string): string {
+  return withoutPublisher(extension).replace(/[^\w.-]/g, "-");
 }
 
 /** `iscsi-tools` for `siderolabs/iscsi-tools`. */

@@ -8,6 +8,7 @@ type Protected =
   | "data"
   | "PodDisruptionBudgets"
   | "the way back"
+  | "your consent"
   | "the cluster's identity"
   | "a legal upgrade path";
 
@@ -115,6 +116,7 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "static-pod-disabled": "overrulable",
 
   "backup-key-needed": { protects: "the backup" },
+  "allow-incomplete": { protects: "your consent" },
   "backup-location-needed": { protects: "the backup" },
   "certificate-expires": "overrulable",
   "context-needed": { protects: "the cluster's identity" },

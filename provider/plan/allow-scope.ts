@@ -1,4 +1,4 @@
-import { entryKinds } from "../errors/allow-entries";
+import { entryKinds, missingPart } from "../errors/allow-entries";
 import type { AllowEntry, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop } from "../model/unresolved";
@@ -24,8 +24,9 @@ export function withAllowScope(
   const moves = pendingMoves(request, snapshot);
   const versions = installedVersions(request, moves, last);
   const undone = undoneVersions(moves, last);
-  const applies = ({ name, version, isInForce }: AllowEntry): boolean => {
+  const applies = ({ text, name, version, isInForce }: AllowEntry): boolean => {
     if (version === undefined) return isInForce;
+    if (missingPart(text) !== undefined) return false;
     const coversWayBack = ["way-back", "workload"].includes(entryKinds[name].lifetime);
     return versions.includes(version) || (coversWayBack && undone.includes(version));
   };

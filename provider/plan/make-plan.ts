@@ -214,8 +214,6 @@ function allowRefusals(
   const isWayBack =
     wayBack !== undefined && takesOnlyWayBack(hops, pathRequest(snapshot, request), wayBack);
   if (isWayBack || areDowngradesNamed(hops, snapshot, request)) allow.push("downgrade");
-  // The image of a node that would lose any other extension has its own refusal.
-  if (allowedSubjects(request, "generic-image").length > 0) allow.push("generic-image");
   const blocking = blockingFallbacks(hops, held, request);
   const missing = missingHazards(hops, allow);
   const nodes = [...snapshot.nodes, ...snapshot.unreadable];

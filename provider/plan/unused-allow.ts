@@ -2,7 +2,7 @@ import { configMergeCommand } from "../errors/commands";
 import { msg } from "../errors/message";
 import { allowEntries, coversDowngrade, forThisUpgrade } from "../model/allow";
 import type { Finding, Planned } from "../model/plan";
-import type { AllowEntry, Hazard, Request } from "../model/request";
+import type { AllowEntry, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop, Unresolved } from "../model/unresolved";
 import { isOlder } from "../model/version";
@@ -10,17 +10,7 @@ import { talosDowngrades } from "./path/downgrades";
 import { pathRequest } from "./requested";
 import { isUpgradeInProgress } from "../model/concurrent-run";
 import { withAllowScope } from "./allow-scope";
-import { describeEntries, lacksVersion, splitEntry } from "../errors/allow-entries";
-
-/** The hazards that are accepted for one occasion. */
-const oneTimeHazards: readonly Hazard[] = [
-  "downgrade",
-  "cluster-changed",
-  "unproven-backup",
-  "generic-image",
-  "downgrade-manifests",
-  "manual-step",
-];
+import { describeEntries, lacksVersion, splitEntry, missingPart } from "../errors/allow-entries";
 
 interface PlannedRequest {
   readonly request: Request;
@@ -40,7 +30,9 @@ export function allowFindings(input: PlannedRequest): readonly Finding[] {
   if (isUpgradeInProgress(input.findings)) return [];
   const scoped = withAllowScope(request, snapshot, state?.unresolved.hopAtStart);
   const unused = scoped.allow.filter((entry) => isUnused(entry, input)).map(({ text }) => text);
-  const inForce = allowEntries(request).filter((entry) => !unused.includes(entry));
+  const inForce = allowEntries(request).filter(
+    (entry) => !unused.includes(entry) && !missingPart(entry),
+  );
   return [
     ...(unused.length === 0 ? [] : [unusedFinding(unused, request)]),
     ...(planned.plan.hops.length === 0 ? [] : inForceFindings(inForce, scoped)),
@@ -51,9 +43,11 @@ function isUnused(entry: AllowEntry, input: PlannedRequest): boolean {
   const { name, subject, version } = entry;
   const { request, snapshot, planned, state } = input;
   const { hops, changes } = planned.plan;
+  // With a pending hop, the preflight checks report it.
+  if (missingPart(entry.text) !== undefined) return hops.length === 0;
   if (version !== undefined) {
     if (changes.length > 0 || state?.unresolved.isUnverified === true) return !entry.isInForce;
-    return name !== "cluster-changed" || !mayBeNeeded(name, input);
+    return name !== "cluster-changed" || input.storedUid === snapshot.clusterUid;
   }
   if (name === "downgrade-from") {
     const downgrades = talosDowngrades(pathRequest(snapshot, request));
@@ -62,14 +56,13 @@ function isUnused(entry: AllowEntry, input: PlannedRequest): boolean {
   if (name === "repair-from") return !hops.some(({ repairs }) => repairs?.includes(subject));
   // Only the preflight checks know whether a workload exists.
   if (["retry-fallback", "retry-configuration", "lose-data"].includes(name)) return false;
-  if (subject !== "") return changes.length === 0;
-  return oneTimeHazards.some((hazard) => hazard === name && !mayBeNeeded(hazard, input));
+  return subject !== "" && changes.length === 0;
 }
 
 function unusedFinding(unused: readonly string[], request: Request): Finding {
   const permitted = unused.flatMap((entry) => {
     const { kind, subject, version } = splitEntry(entry);
-    return (version === undefined && kind?.permits(subject)) || [];
+    return (version === undefined && !missingPart(entry) && kind?.permits(subject)) || [];
   });
   const later = permitted.length === 0 ? "" : ` A later run could ${permitted.join(", or ")}.`;
   const command = configMergeCommand("allow", allowEntries(request), unused);
@@ -106,13 +99,6 @@ function inForceFindings(entries: readonly string[], request: Request): readonly
 
 function quoted(entries: readonly string[]): string {
   return entries.map((entry) => `"${entry}"`).join(", ");
-}
-
-function mayBeNeeded(hazard: Hazard, { snapshot, planned, storedUid }: PlannedRequest): boolean {
-  if (hazard === "cluster-changed") return storedUid !== snapshot.clusterUid;
-  if (hazard === "downgrade") return planned.plan.hazards.includes(hazard);
-  // Only the preflight checks or the run find out whether a change needs the others.
-  return planned.plan.changes.length > 0;
 }
 
 /**

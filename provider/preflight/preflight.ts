@@ -69,6 +69,7 @@ import {
   unusableImages,
 } from "./rules/manifest-changes";
 import { failedReads } from "./rules/failed-reads";
+import { incompleteEntries } from "./rules/incomplete-entries";
 
 /**
  * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in
@@ -82,6 +83,7 @@ export async function runPreflight(input: PreflightInput): Promise<readonly Find
 
 /** All preflight rules. */
 export const rules: readonly Rule[] = [
+  incompleteEntries,
   closedWindows,
   shortWindow,
   severalJobs,

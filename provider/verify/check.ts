@@ -37,9 +37,7 @@ export interface Expectation {
   readonly schematics: ReadonlyMap<string, string | undefined>;
   /** The previous boot id of each upgraded node. */
   readonly previousBootIds: ReadonlyMap<string, string>;
-  /** The request allows `generic-image`. */
-  readonly extensionsMayGo: boolean;
-  /** The extensions that it gives up by name. */
+  /** The extensions that `allow` gives up. */
   readonly droppedExtensions?: readonly string[] | undefined;
   /** Extensions that the images of this run replace. */
   readonly replacedExtensions?: readonly ReplacedExtension[];

@@ -234,10 +234,7 @@ function schematicProblems(node: Node, expected: Expectation): readonly string[]
   if (requested !== undefined) return differs(node, runs, requested);
   if (before === undefined) return [];
   const exchanged = isOther ? [] : differs(node, runs, before.schematic?.id ?? "none");
-  return [
-    ...exchanged,
-    ...(expected.extensionsMayGo ? [] : lostExtensions(before, node, expected)),
-  ];
+  return [...exchanged, ...lostExtensions(before, node, expected)];
 }
 
 function differs({ name }: Node, runs: string, wanted: string): readonly string[] {

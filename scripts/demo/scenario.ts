@@ -9,6 +9,7 @@ import type { Role } from "../../provider/model/node";
 import { builtInMatrix } from "../../provider/releases/matrix";
 import { findPath } from "../../provider/plan/path/find-path";
 import type { Path, PathNode } from "../../provider/plan/path/search-space";
+import { withVersion } from "../../provider/errors/allow-entries";
 
 /** A pair of versions, without `v`. */
 interface Versions {
@@ -110,15 +111,17 @@ function refusalsOf(scenario: Scenario): readonly string[] {
   return ["Talos before 1.13 cannot upgrade a control plane of exactly two nodes: use 1 or 3."];
 }
 
-/** The hazards that the stack must allow for this scenario. */
+/** The entries of `allow` that the stack needs for this scenario. */
 export function hazardsOf(scenario: Scenario): readonly string[] {
   const { hops } = upgradePath(scenario);
   const isSmall = scenario.controlPlanes < 3 && hops.some(({ kind }) => kind === "talos");
-  return allowed.filter((hazard) =>
-    hazard === "control-plane-downtime"
-      ? isSmall
-      : hops.some(({ hazards }) => hazards.includes(hazard)),
-  );
+  return allowed
+    .filter((hazard) =>
+      hazard === "control-plane-downtime"
+        ? isSmall
+        : hops.some(({ hazards }) => hazards.includes(hazard)),
+    )
+    .map((hazard) => withVersion(hazard, [scenario.to.talosVersion]));
 }
 
 /** Hazards of a small control plane, which the demo allows automatically. It never downgrades or skips a minor. */

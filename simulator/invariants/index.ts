@@ -91,7 +91,6 @@ const defaults: Required<InvariantOptions> = {
   mayUndo: false,
   talosMayLeave: [],
   controlPlaneMayStop: false,
-  budgetsMayBreak: false,
   forcedBudgets: [],
   dataMayGo: [],
   droppedExtensions: [],

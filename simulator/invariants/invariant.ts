@@ -15,9 +15,7 @@ export interface InvariantOptions {
   readonly mayUndo?: boolean;
   /** An etcd of two voters may lose its quorum to a reboot. Default false. */
   readonly controlPlaneMayStop?: boolean;
-  /** Pods may be deleted in violation of their PDBs. Default false. */
-  readonly budgetsMayBreak?: boolean;
-  /** The same for only these PDBs, as `namespace/name`. Default none. */
+  /** The PDBs despite which pods may be deleted, as `namespace/name`. Default none. */
   readonly forcedBudgets?: readonly string[];
   /** The workloads, as `namespace/name`, that may lose the data on their node. Default none. */
   readonly dataMayGo?: readonly string[] | "all";

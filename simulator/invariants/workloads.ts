@@ -33,7 +33,7 @@ import {
  */
 export const pdbsRespected: Invariant = {
   name: "budgets-respected",
-  watch(sim, report, { budgetsMayBreak, forcedBudgets }) {
+  watch(sim, report, { forcedBudgets }) {
     /** By node. Pods terminate when the shutdown starts, but only the later log entry identifies the actor. */
     const atShutdown = new Map<string, readonly string[]>();
     const lateArrivals = trackLateArrivals(sim);
@@ -52,7 +52,6 @@ export const pdbsRespected: Invariant = {
     };
     return {
       onChange(change) {
-        if (budgetsMayBreak) return;
         lateArrivals.observe(change);
         const node = change.kind === "node" ? sim.nodes.get(change.node) : undefined;
         if (node !== undefined && !isShuttingDown(node)) atShutdown.delete(node.name);

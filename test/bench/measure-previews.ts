@@ -39,7 +39,7 @@ export function ownProgram(
     talosconfigPath,
     talosVersion,
     kubernetesVersion: "1.34.1",
-    allow: ["etcd-minor-crossing"],
+    allow: [`etcd-minor-crossing@${talosVersion}`],
     backup: { directory: join(directory, "backups") },
   };
   return `

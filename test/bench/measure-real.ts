@@ -25,7 +25,7 @@ interface Measured extends Readonly<Record<Phase, number>> {
 }
 
 const pulumiUp: Procedure = async ({ upgrades }, talos) => {
-  upgrades.request({ talos, kubernetes: "1.35.0" }, { allow: ["downgrade"] });
+  upgrades.request({ talos, kubernetes: "1.35.0" }, { allow: [`downgrade@${talos}`] });
   succeed(await upgrades.up().ended);
 };
 

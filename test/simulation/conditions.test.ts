@@ -20,6 +20,7 @@ import { internalsOf } from "../../simulator/cluster/internals";
 import { nodeNameOf } from "../../simulator/cluster/kubernetes/read-objects";
 import description from "../support/invented-add-on.json";
 import { simulatedStack } from "./simulated-stack";
+import { withVersions } from "../support/with-versions";
 
 const minute = 60_000;
 const worker = "demo-worker-1";
@@ -36,7 +37,7 @@ function openStack(options: CreateClusterOptions = {}) {
   const { sim, clock } = stack;
   const base = { ...versions, talosVersion: "1.13.4", allow: ["control-plane-downtime"] };
   const job = (request: Properties = {}) =>
-    stack.job({ ...base, lease: { waitSeconds: 600 }, ...request });
+    stack.job(withVersions({ ...base, lease: { waitSeconds: 600 }, ...request }));
   /** Calls `listener` whenever the cluster logs the action. */
   const on = (action: string, listener: (node: string | undefined) => unknown): void => {
     sim.listeners.add((change) => {

@@ -79,9 +79,9 @@ describe("upgrades that need a hazard", () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 2 };
     const options = {
       sim: { kubernetesVersion: "1.35.1", workloads: [web] },
-      request: { ...withoutSurge, allow: allowing("force-drain") },
+      request: { ...withoutSurge, allow: allowing("force-drain:default/web") },
     };
-    const { result, engine } = await run(options, { budgetsMayBreak: true });
+    const { result, engine } = await run(options, { forcedBudgets: ["default/web"] });
     const noted = result.changed.filter((line) => /^pods deleted from .* default\/web-/.test(line));
     assert.ok(noted.length > 0, result.changed.join("\n"));
     const warned = engine.ports.reporter.lines.filter(

@@ -23,7 +23,6 @@ async function secondsAt(pace: number): Promise<number> {
     talosconfig: await talosconfig(),
     talosVersion: "1.13.0",
     kubernetesVersion: "1.35.1",
-    allow: ["unproven-backup"],
   };
   const started = clock.now();
   const outcome = await settle(up(lifecycle, state, request));

@@ -22,7 +22,7 @@ const on113 = { talosVersion: "1.13.9", kubernetesVersion: "1.36.3", workers: 1,
 const releases = { talos: ["1.15.0"], kubernetes: ["1.38.0"] };
 
 function talosTo(talosVersion: string): Properties {
-  const allow = ["unproven-backup", "etcd-minor-crossing"];
+  const allow = ["etcd-minor-crossing"];
   return { upgradeType: "os", talosVersion, kubernetesVersion: undefined, allow };
 }
 
@@ -302,7 +302,7 @@ describe("the multipath-tools extension on the way to Talos 1.14", () => {
     const schematicOf = (name: string): Properties => ({
       customization: { systemExtensions: { officialExtensions: [`siderolabs/${name}`] } },
     });
-    const allow = ["unproven-backup", "etcd-minor-crossing", "generic-image"];
+    const allow = ["etcd-minor-crossing", "generic-image:zfs", "generic-image:multipath-tools"];
     const previewWith = (runs: string, requested: string): Promise<string> =>
       withExtension(runs).preview({ ...request, allow, schematic: schematicOf(requested) });
     assert.match(await previewWith("zfs", "multipath-tools"), /multipath-config-missing/);

@@ -212,7 +212,7 @@ describe("hourly retries", () => {
 
     it("let another version through behind an upgrade of Kubernetes, after a partial rollback", async () => {
       const overrides = [{ nodes: [worker], talosVersion: old }];
-      const allow = [...base.allow, "downgrade"];
+      const allow = [...base.allow, `downgrade@${old}`];
       assert.equal(await stack.jobs(1, { ...request, overrides, allow }), "SOAK_FAILED");
       const both = { ...request, talosVersion: fixed, kubernetesVersion: "1.35.1" };
       assert.equal(await stack.jobs(2, both), "done same");
@@ -281,7 +281,7 @@ describe("hourly retries", () => {
       await stack.jobs(2, { talosVersion: fixed, healthChecks }),
       "HEALTH_CHECK_CLOSED HEALTH_CHECK_CLOSED",
     );
-    const allow = [...base.allow, "downgrade"];
+    const allow = [...base.allow, `downgrade@${old}`];
     assert.equal(await stack.jobs(1, { healthChecks, allow }), "done");
     assert.deepEqual(
       stack.history().rejected?.map(({ version }) => version),
@@ -398,7 +398,7 @@ describe("hourly retries", () => {
       await stack.job({ talosVersion: bad });
       stack.canary = { kubernetesVersion: "1.34.1", versionHistory: { talos: [], kubernetes: [] } };
       const overrides = [{ nodes: [worker], talosVersion: old }];
-      const allow = [...base.allow, "downgrade"];
+      const allow = [...base.allow, `downgrade@${old}`];
       assert.equal(await stack.jobs(1, { ...both, overrides, allow }), "done");
       assert.deepEqual([stack.runs(old), stack.hasKubernetes("1.34.1")], [1, true]);
       assert.equal(stack.gate()?.state, "waiting");
@@ -470,7 +470,7 @@ describe("repairs", () => {
   describe("after the second worker broke a health check", () => {
     const broken = "demo-worker-2";
     const isBroken = () => stack.sim.nodes.get(broken)?.running.talosVersion === bad;
-    const rollback = { ...request, talosVersion: old, allow: [...base.allow, "downgrade"] };
+    const rollback = { ...request, talosVersion: old, allow: [...base.allow, `downgrade@${old}`] };
     let error: string;
 
     beforeEach(async () => {

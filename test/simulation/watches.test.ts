@@ -154,7 +154,7 @@ describe("a PDB whose watch is stale", () => {
     const { code } = await up({
       talosVersion: "1.13.4",
       nodes: ["demo-control-plane-2", first],
-      allow: ["force-drain"],
+      allow: ["force-drain:default/db"],
       timeouts: { recoverySeconds: 1_800 },
     });
     assert.equal(code, "done");

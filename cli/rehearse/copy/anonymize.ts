@@ -229,8 +229,7 @@ function anonymousArguments(request: Request, names: Names): Arguments {
 /** Undefined if the entry names something that a rehearsal does not have. */
 function anonymousEntry({ name, subject, version }: AllowEntry, names: Names): string | undefined {
   const suffix = version === undefined ? "" : `@${release(version)}`;
-  // The name of an extension may be private.
-  if (subject === "" || name === "generic-image") return `${name}${suffix}`;
+  if (subject === "") return `${name}${suffix}`;
   if (name === "overrule") return `${name}:${subject}${suffix}`;
   if (name === "downgrade-from" || name === "repair-from") return `${name}:${release(subject)}`;
   if (name === "retry-fallback") return `${name}:${names.node(subject)}${suffix}`;

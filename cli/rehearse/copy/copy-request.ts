@@ -4,9 +4,10 @@ import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import { inMemoryContext } from "../../../provider/inputs/backup-directory";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { schematicIn } from "../../../provider/model/images";
-import type { Request } from "../../../provider/model/request";
+import { type Request, hazards } from "../../../provider/model/request";
 import { listOf, textIn } from "../../../provider/model/fields";
 import { parseVersion, type Version } from "../../../provider/model/version";
+import { forOneCommand } from "../../../provider/model/allow";
 
 interface Saved {
   readonly arguments: Readonly<Record<string, unknown>>;
@@ -48,7 +49,8 @@ export function invalidArgument(saved: Saved): string | undefined {
 export function requestOf(saved: Saved): Request {
   const parsed = parseArguments(saved);
   if (parsed.kind === "request") {
-    const { request } = parsed;
+    // Saved clusters have the hazards of flags, and of earlier releases, without a version.
+    const request = forOneCommand(parsed.request, hazards);
     const schematicId = request.schematicId ?? schematicIn(request.installerImage ?? "");
     return { ...request, schematicId, factory: undefined, installerImage: undefined };
   }

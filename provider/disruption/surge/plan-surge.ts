@@ -14,7 +14,6 @@ import { isStalled } from "../../workloads/failing-pods";
 import { isActive, isServing, type PodFacts } from "../../workloads/pod";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
 import { isLossAccepted } from "../startup/exemptions";
-import { allows } from "../../model/allow";
 
 type Settings = ClusterView<PodFacts>["request"];
 
@@ -37,8 +36,6 @@ export function isServingReplica(pod: PodFacts): boolean {
 
 /** Whether the drain evicts a workload's ready pods on one node in turn, and their replacements can start elsewhere. */
 export function leaveInTurn(pods: readonly PodFacts[], request: Settings): boolean {
-  // The pods that a PDB blocks are then deleted together.
-  if (allows(request, "force-drain")) return false;
   const takesTurns = (pod: PodFacts): boolean =>
     isServingReplica(pod) || (isServing(pod) && isKind(workloadOf(pod), "StatefulSet"));
   const moves = (pod: PodFacts): boolean =>

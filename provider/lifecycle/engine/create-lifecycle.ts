@@ -44,12 +44,12 @@ import {
   failureOfError,
   failuresOfBlockers,
   failuresOfErrors,
-  failuresOfRefusals,
   isUnreachable,
   renderFailures,
   requireRequest,
   withLastFailure,
   withoutRepeatedAdvice,
+  failuresOfPlan,
 } from "./failures";
 import { logDeletion } from "./log-deletion";
 import {
@@ -412,8 +412,7 @@ function pausedRefusals({ planned, gate }: Preview): readonly Finding[] {
 function findProblems({ snapshot, planned, findings, gate }: Preview): readonly CheckProblem[] {
   const refusals = planned.kind === "refused" && gate?.pause === undefined ? planned.refusals : [];
   const others = findings.filter((finding) => !repeatsEtcdRefusal(finding, refusals, snapshot));
-  const problems = [...failuresOfRefusals(refusals), ...failuresOfBlockers(others)];
-  return withLastFailure(problems, findings);
+  return withLastFailure(failuresOfPlan(refusals, others), findings);
 }
 
 function computeInputs({ snapshot, planned, state }: Preview, request: Request): CheckOutcome {

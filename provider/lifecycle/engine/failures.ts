@@ -1,5 +1,5 @@
 import { joinMessages, type Message, msg, redactMessage } from "../../errors/message";
-import { withToolCommands } from "../../errors/commands";
+import { withToolCommands, addedEntries } from "../../errors/commands";
 import { openScreen, type Screen } from "../../errors/screen";
 import { explain } from "../../errors/catalogue";
 import { adviceOf, subjectsOf, UpgradeError } from "../../errors/upgrade-error";
@@ -14,6 +14,7 @@ import { PortError } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
 import type { parseRequest } from "../../inputs/parse-request";
 import type { Request } from "../../model/request";
+import { oneAllowCommand, countAllowCommands, deferAllowCommands } from "../../errors/one-command";
 
 export { describeFinding } from "../../findings/describe";
 export { mergeFindings } from "../../findings/merge";
@@ -71,6 +72,43 @@ export function failuresOfBlockers(findings: readonly Finding[]): CheckProblem[]
     code: finding.code,
     subjects: [finding.node],
   }));
+}
+
+/** All that refuses a plan. If several hazards and blockers have entries for `allow`, one command at the end adds them all. */
+export function failuresOfPlan(
+  refusals: readonly Refusal[],
+  findings: readonly Finding[],
+): readonly CheckProblem[] {
+  const ofHazards = refusals.filter(({ hazard }) => hazard !== undefined);
+  const others = failuresOfRefusals(refusals.filter((each) => !ofHazards.includes(each)));
+  const problems = [...failuresOfRefusals(ofHazards), ...failuresOfBlockers(findings)];
+  const command = allowCommandFor(ofHazards, findings);
+  const shown = problems.map(({ text }) => text);
+  const isComplete =
+    countAllowCommands(shown) === 1 &&
+    addedEntries(command ?? "").every((entry) => shown.flatMap(addedEntries).includes(entry));
+  if (command === undefined || isComplete)
+    return [...failuresOfRefusals(refusals), ...failuresOfBlockers(findings)];
+  const deferred = problems.map((problem, index) => {
+    const text = deferAllowCommands(problem.text);
+    const isLast = index === problems.length - 1;
+    return {
+      ...problem,
+      text: isLast ? msg`${text}\nTo add all of these entries to allow: ${command}` : text,
+    };
+  });
+  return [...others, ...deferred];
+}
+
+/** The one command for the entries of several hazards and blockers. */
+export function allowCommandFor(
+  refusals: readonly Refusal[],
+  findings: readonly Finding[],
+): Message | undefined {
+  return oneAllowCommand([
+    ...refusals.flatMap(({ hazard, message }) => (hazard === undefined ? [] : [message])),
+    ...findings.flatMap(({ severity, remedy }) => (severity === "blocker" ? [remedy] : [])),
+  ]);
 }
 
 /** Pulumi's prefix takes a row of each. */

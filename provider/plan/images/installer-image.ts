@@ -37,7 +37,7 @@ type ImageRequest = DesiredSystem & AllowFields & Pick<Request, "factory">;
 /**
  * The installer image that upgrades a node to a Talos version. Unless the request overrides them, the node keeps its
  * schematic (extensions, kernel arguments, board overlay), platform, Secure Boot and registry. Returns a refusal if the
- * node would not boot, or would lose extensions and `allow` lacks `generic-image`. Only `installerImage` can replace a
+ * node would not boot, or would lose extensions that `allow` does not name. Only `installerImage` can replace a
  * custom build with an official one.
  */
 export function installerImage(node: Node, request: Request, to: Version): string | Refusal {

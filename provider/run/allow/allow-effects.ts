@@ -3,7 +3,6 @@ import {
   acceptLossEntry,
   type AllowFields,
   coversDowngrade,
-  extensionEntry,
   lossEntry,
   allowedSubjects,
 } from "../../model/allow";
@@ -17,12 +16,10 @@ import { isActive, type PodFacts } from "../../workloads/pod";
 import { workloadOf } from "../../workloads/workload";
 import type { RunState } from "../job/run-state";
 
-/** Records what was done because of `entry`, whose version may be omitted. The narrowest entry in force gets the credit. */
+/** Records what was done because of `entry`, whose version may be omitted. */
 export function noteEffect(run: RunState, entry: string, object: string): void {
   const inForce = run.request.allow.filter(({ isInForce }) => isInForce).map(({ text }) => text);
-  const find = (wanted: string) =>
-    inForce.find((each) => each === wanted || splitEntry(each).bare === wanted);
-  const written = find(entry) ?? find(splitEntry(entry).name);
+  const written = inForce.find((each) => each === entry || splitEntry(each).bare === entry);
   if (written !== undefined) run.summary.noteAllowEffect(written, object);
 }
 
@@ -104,7 +101,7 @@ function namingEntry(request: AllowFields, extension: string): string {
   const written = allowedSubjects(request, "generic-image").find(
     (each) => extensionName(each) === extensionName(extension),
   );
-  return extensionEntry(written ?? extension);
+  return `generic-image:${written ?? extension}`;
 }
 
 /** No check has waited for these workloads, so this is the only report of their state. */

@@ -45,7 +45,7 @@ import { requireConditions } from "../workloads/require-conditions";
 import { isTalosLagging } from "../workloads/static-pods";
 import { isRecoveringFromReboot } from "../workloads/still-recovering";
 import { oneAtATime } from "./shared-observations";
-import { allows, allowedSubjects } from "../../model/allow";
+import { allowedSubjects } from "../../model/allow";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -250,7 +250,6 @@ export function expectationOf(run: KnownFacts, now: ClusterSnapshot = run.snapsh
     talosVersions: new Map(upgraded.map(([node, { to }]) => [node, to])),
     schematics: new Map(schematics.filter(([node, id]) => id !== earlier.get(node)?.schematic?.id)),
     previousBootIds: new Map(upgraded.map(([node, each]) => [node, each.previousBootId])),
-    extensionsMayGo: allows(run.request, "generic-image"),
     droppedExtensions: allowedSubjects(run.request, "generic-image"),
     // A replacement also applies to every later version, so the last upgrade lists them all.
     replacedExtensions: run.progress.begun

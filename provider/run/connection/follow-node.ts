@@ -9,7 +9,6 @@ import { isPortError, PortError, type Ports, type TalosApi, unlessPortError } fr
 import { type PollResult, withRetry } from "../../verify/wait-for";
 import type { ExpectedSystem } from "../owners/turns";
 import type { RunState } from "../job/run-state";
-import { allows, type AllowFields } from "../../model/allow";
 
 /**
  * Updates the change to the address at which its node responds with its own name. DHCP may assign a new one on reboot,
@@ -210,7 +209,7 @@ function differenceOf(runs: System, { change, expected }: NewBoot): Difference |
     return { kind: "other-schematic", found };
   }
   const lost = extensionsWithout(expected.extensions, runs.extensions);
-  if (expected.extensionsMayGo || lost.length === 0) return undefined;
+  if (lost.length === 0) return undefined;
   return { kind: "lost-extensions", found: `it has lost ${lost.join(", ")}` };
 }
 
@@ -241,13 +240,11 @@ export function expectedSystem(
     lostExtensions = [],
     replacedExtensions,
   }: Pick<UpgradeNode, "lostExtensions" | "replacedExtensions">,
-  request: AllowFields,
 ): ExpectedSystem {
   const names = [...extensions.map(({ name }) => name), ...lostExtensions];
   return {
     extensions: [...new Set(names.map((name) => afterReplacement(name, replacedExtensions)))],
     schematic: schematic?.id,
-    extensionsMayGo: allows(request, "generic-image"),
   };
 }
 

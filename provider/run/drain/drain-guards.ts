@@ -11,7 +11,7 @@ import { hasSingleNode } from "../cordon/cordon";
 import { type DrainTask, othersInFlight, overlapMs, settingsOf } from "./drain";
 import { noPlaceError, overlapError, overruledError, pdbsOf, refusedError } from "./obstacles";
 import { evictablePods, isReplacement } from "./pods";
-import { allows, type AllowFields } from "../../model/allow";
+import type { AllowFields } from "../../model/allow";
 
 interface DrainCheck extends Pick<
   DrainTask,
@@ -63,7 +63,6 @@ async function drainRefusal(
   let assessment = await assessLive(kubernetes, { node, pods }, view);
   const refused = obstaclesOfKind(assessment, "protected").find((pod) => pod.outlook === "never");
   if (refused !== undefined) return refusedError(node, refused, { request: drain });
-  if (allows(drain, "force-drain")) return undefined;
   const [overlap] = unforcedObstacles(assessment, "overlapping-pdbs", drain);
   if (overlap !== undefined) return overlapError(node, overlap, drain);
   // This lists every pod of the cluster. While other nodes are in flight, their pods are not where they will be.

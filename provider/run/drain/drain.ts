@@ -20,7 +20,7 @@ import { hasClients, type VolumeClients } from "../../disruption/volume-servers"
 import { type FailClosedWebhook, servesWebhook } from "../../disruption/webhooks";
 import { doubleTimeoutCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { isForced, mayForce, allows, type AllowFields } from "../../model/allow";
+import { isForced, mayForce, type AllowFields } from "../../model/allow";
 import { type DrainRequest, longestDrainMs, type Request } from "../../model/request";
 import { describeDuration, listed, nameOf } from "../../model/text";
 import {
@@ -550,14 +550,12 @@ function describePod(
 
 /**
  * Finishes a drain that has timed out: retries each eviction, and deletes the pods that a PDB still blocks. The next
- * member of a set waits for the previous one, for at most one timeout. If `allow` names PDBs, only their pods are taken.
+ * member of a set waits for the previous one, for at most one timeout. Only the pods of the PDBs that `allow` names are taken.
  */
 async function forceInTime(ports: Ports, drain: DrainTask, state: DrainState): Promise<Outcome> {
   const { node, settings, replaced } = drain;
   const { kubernetes, clock } = ports;
   const { backoffs, removals } = state;
-  const takesAll = allows(drain, "force-drain");
-  if (takesAll) backoffs.clear();
   const result = await waitFor(ports, {
     node,
     what: "its last pods to leave",
@@ -572,7 +570,7 @@ async function forceInTime(ports: Ports, drain: DrainTask, state: DrainState): P
       if (pods.length === 0) return { kind: "passed", value: "drained" };
       recordTerminating(pods, state, clock.now());
       const pdbs = await kubernetes.pdbs(namespacesOf(pods));
-      const taken = pods.filter((pod) => takesAll || isNamedByForce(pod, pdbs, drain));
+      const taken = pods.filter((pod) => isNamedByForce(pod, pdbs, drain));
       if (taken.length === 0) return { kind: "passed", value: "yielded" };
       const due = taken.filter(
         ({ uid, terminating }) => !terminating && clock.now() >= (backoffs.get(uid)?.until ?? 0),

@@ -52,7 +52,7 @@ export function previousSystem({
   change: { from },
   expected,
 }: NodeTurn): Pick<Fallback, "from" | "extensions"> {
-  return expected.extensionsMayGo ? { from } : { from, extensions: expected.extensions };
+  return { from, extensions: expected.extensions };
 }
 
 /** Leaves for later runs what a failure means for the node's boot slots: a fallback, a pending installation or nothing. */

@@ -35,7 +35,7 @@ export function newTurn(
     run,
     parts,
     node,
-    expected: withoutDropped(expectedSystem(node, change, run.request), run.request),
+    expected: withoutDropped(expectedSystem(node, change), run.request),
     deadlineMs,
     change,
     bootId: isPatch(change) ? "" : node.bootId,

@@ -11,8 +11,6 @@ export interface ExpectedSystem {
   readonly extensions: readonly string[];
   /** The schematic that it ran before. */
   readonly schematic: string | undefined;
-  /** The request allows `generic-image`. */
-  readonly extensionsMayGo: boolean;
 }
 
 /** For each controller, the UIDs of its pods on the node at its first eviction. Any other pod is a replacement. */

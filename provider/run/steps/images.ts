@@ -10,7 +10,6 @@ import { imageSources, schematicIn } from "../../model/images";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { desiredSystem, isImageChosen } from "../../model/desired-system";
 import { imageAt } from "../../model/changes/kubernetes-images";
-import { allows } from "../../model/allow";
 import { requireEtcdImage } from "../images/etcd-image";
 
 /** A registry may admit only the nodes. A missing image must not stop the run after an earlier hop. */
@@ -83,9 +82,8 @@ function reportImages(run: RunState): Promise<void> {
   return Promise.resolve();
 }
 
-/** Each image must have its node's schematic, unless the user chose an image or schematic, or allowed a generic one. */
+/** Each image must have its node's schematic, unless the user chose an image or schematic. */
 function requireKeptSchematics(run: RunState): Promise<void> {
-  if (allows(run.request, "generic-image")) return Promise.resolve();
   for (const { node, image, expectedSchematic } of pendingImages(run)) {
     const observed = run.snapshot.nodes.find(({ name }) => name === node);
     if (observed === undefined || isImageChosen(desiredSystem(observed, run.request))) continue;

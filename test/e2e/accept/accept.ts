@@ -19,8 +19,8 @@ import { observeCluster, type ClusterFacts } from "./observe";
 import { describeFindings, describeAnonymously, describeNodes } from "./report";
 import { startWatching } from "./watch";
 
-const usage = `npm run accept -- --talosconfig FILE [--kubeconfig FILE] [--to TALOS/KUBERNETES] [--allow HAZARD]… [--yes]
-npm run accept -- --create 3+1 --from TALOS/KUBERNETES --to TALOS/KUBERNETES [--allow HAZARD]…
+const usage = `npm run accept -- --talosconfig FILE [--kubeconfig FILE] [--to TALOS/KUBERNETES] [--allow ENTRY]… [--yes]
+npm run accept -- --create 3+1 --from TALOS/KUBERNETES --to TALOS/KUBERNETES [--allow ENTRY]…
 
 Upgrades a live cluster, and checks it with talosctl and kubectl before, during and after the upgrade.
 
@@ -28,7 +28,7 @@ Upgrades a live cluster, and checks it with talosctl and kubectl before, during 
   --create       creates a cluster of virtual machines with talosctl, and destroys it afterwards
   --kubeconfig   default: the one from Talos
   --to           such as 1.13.9/1.35.5; without it, nothing is changed
-  --allow        accepts a hazard of the plan by name; repeatable
+  --allow        an entry of allow, as a refusal prints it; repeatable
   --yes          skips the confirmation`;
 
 /** This talosctl can read every Talos version. An upgrade uses the talosctl of the requested version. */

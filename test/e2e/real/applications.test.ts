@@ -36,7 +36,7 @@ function useApplications(size: string, allow: readonly string[] = []) {
   async function requestOtherTalos(settings: object = {}) {
     const { nodes, upgrades } = real();
     const wanted = { talos: await otherTalos(real()), kubernetes: "1.35.0" };
-    upgrades.request(wanted, { allow: ["downgrade", ...allow], ...settings });
+    upgrades.request(wanted, { allow: [`downgrade@${wanted.talos}`, ...allow], ...settings });
     return async (): Promise<void> => {
       const writes = await whileWriting(nodes, () =>
         upgrades.checked(wanted, async () => succeed(await upgrades.up().ended)),

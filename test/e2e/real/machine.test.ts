@@ -127,7 +127,7 @@ describe("a real Talos 1.13 machine", function () {
 
   it("downgrades Talos", async () => {
     const { upgrades } = real();
-    await upgrades.checked(request(upgrades, "1.13.0", { allow: ["downgrade"] }), async () =>
+    await upgrades.checked(request(upgrades, "1.13.0", { allow: ["downgrade@1.13.0"] }), async () =>
       succeed(await upgrades.up().ended),
     );
   });

@@ -106,7 +106,7 @@ describe("pulumi up on real Talos nodes", function () {
 
   it("downgrades Talos despite kill -9 and Ctrl-C during reboots", async () => {
     const older = { ...nextPatches, talos: "1.13.0" };
-    upgrades.request(older, { allow: ["downgrade"] });
+    upgrades.request(older, { allow: ["downgrade@1.13.0"] });
     await checked(older, async () => {
       // Not the first node, which is the Kubernetes endpoint.
       await upgrades.killUpAt(/controlplane-[23]: Rebooting,/);

@@ -32,7 +32,7 @@ describe("a single real Talos node with CoreDNS and Flannel", function () {
   async function upgrade(wanted: Versions): Promise<void> {
     const { upgrades } = real();
     upgrades.request(wanted, {
-      allow: ["control-plane-downtime", "downgrade"],
+      allow: ["control-plane-downtime", `downgrade@${wanted.talos}`],
     });
     succeed(await upgrades.up().ended);
     await assertVersions(kubectl, wanted);

@@ -109,7 +109,7 @@ describe("engine: the identity of a cluster", function () {
   });
 
   it("adopts the other cluster when the hazard is allowed", async () => {
-    const allow = ["control-plane-downtime", "cluster-changed"];
+    const allow = ["control-plane-downtime", "cluster-changed@1.12.0"];
     fixture.configure({ allow });
     await fixture.succeeds("up");
     const uid = other.sim.kubernetes.get("Namespace", undefined, "kube-system")?.metadata.uid;

@@ -36,7 +36,7 @@ describe("a downgrade with talosctl 1.13.0 from Talos 1.13.0", () => {
   it("downgrades every node by one minor version if allowed, one control-plane node at a time", async function () {
     const { sim } = opened().simulator;
     const watched = watchOneRun(sim, { talosMayGoBack: true });
-    const end = await opened().up({ allow: ["downgrade"] });
+    const end = await opened().up({ allow: ["downgrade-from:1.13.0"] });
     watched.finish();
     const output = opened().output().slice(-15).join("\n");
     assert.equal(end.kind, "done", end.kind === "failed" ? `${end.message}\n${output}` : output);

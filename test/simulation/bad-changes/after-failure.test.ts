@@ -109,7 +109,11 @@ describe("an operator who rolls a node back", () => {
       rollBackByHand(stack, worker);
     });
 
-    const image = { talosVersion: "1.13.0", schematicId: emptySchematic, allow: ["generic-image"] };
+    const image = {
+      talosVersion: "1.13.0",
+      schematicId: emptySchematic,
+      allow: ["generic-image:iscsi-tools", "generic-image:util-linux-tools"],
+    };
     assert.equal((await stack.up({ ...withRollback, ...image })).code, "NODE_FELL_BACK");
 
     assert.equal(stack.node(worker).running.schematicId, schematicId);
@@ -256,7 +260,7 @@ describe("a rejected change", () => {
     const code = await nextJob(stack, {
       ...withRollback,
       schematicId: emptySchematic,
-      allow: ["generic-image"],
+      allow: ["generic-image:iscsi-tools", "generic-image:util-linux-tools"],
     });
 
     assert.equal(code, "NODE_FELL_BACK_BEFORE");

@@ -91,7 +91,7 @@ export const obstacles: Readonly<Record<EntryName, Obstacle | undefined>> = {
   "skip-talos-minor": {
     cluster: { controlPlanes: 3, workers: 0, talosVersion: "1.9.5", kubernetesVersion: "1.34.3" },
     upgrades: [
-      { talosVersion: "1.11.6", allow: ["etcd-minor-crossing"] },
+      { talosVersion: "1.11.6", allow: ["etcd-minor-crossing@1.11.6"] },
       { talosVersion: "1.13.4" },
     ],
     code: "HAZARD_NOT_ALLOWED",
@@ -148,7 +148,7 @@ export const obstacles: Readonly<Record<EntryName, Obstacle | undefined>> = {
       await stack.up({
         talosVersion: stack.node(worker).running.talosVersion,
         schematic: { customization: { systemExtensions: { officialExtensions } } },
-        allow: ["control-plane-downtime", "generic-image"],
+        allow: ["control-plane-downtime", "generic-image:util-linux-tools"],
       });
     },
     code: "EXTENSIONS_WOULD_BE_LOST",

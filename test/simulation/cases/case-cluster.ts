@@ -6,6 +6,7 @@ import type { ReportedLine } from "../../../simulator/in-process";
 import { newStack, type Outcome, preview, up } from "../runner/pulumi";
 import { talosconfig } from "../runner/fixture";
 import { simulatedStack, type SimulatedStack } from "../simulated-stack";
+import { withVersions } from "../../support/with-versions";
 
 /** A simulated cluster that a user wants to upgrade. */
 export interface CaseCluster extends Pick<SimulatedStack, "sim" | "clock" | "files"> {
@@ -30,12 +31,8 @@ export function caseCluster(options: CreateClusterOptions = {}): CaseCluster {
     lines.length = 0;
     return stack.start();
   };
-  const complete = async (request: Properties): Promise<Properties> => ({
-    talosconfig: await talosconfig(),
-    allow: ["unproven-backup"],
-    ...usual,
-    ...request,
-  });
+  const complete = async (request: Properties): Promise<Properties> =>
+    withVersions({ talosconfig: await talosconfig(), ...usual, ...request });
   return {
     sim,
     clock,

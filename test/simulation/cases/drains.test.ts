@@ -102,9 +102,13 @@ describe("what resolves itself", () => {
         installCiRunners(sim, { kind: "arc", hasPdb: true, jobSeconds: 1_200, jobs: 2 }),
     ],
   ] as const)
-    for (const allow of sample(1, [[...request.allow, "force-drain"], request.allow]))
-      it(`is waited for before the cordon: ${title}, with ${allow.join(" and ")}`, async () => {
+    for (const isForced of sample(1, [true, false]))
+      it(`is waited for before the cordon: ${title}${isForced ? ", with force-drain" : ""}`, async () => {
         const cluster = clusterWith(options, install);
+        const forced = cluster.sim.kubernetes
+          .list("PodDisruptionBudget")
+          .map(({ metadata }) => `force-drain:${metadata.namespace ?? ""}/${metadata.name}`);
+        const allow = [...request.allow, ...(isForced ? forced : [])];
         assert.equal((await cluster.up({ ...request, allow })).kind, "done");
         assert.deepEqual(harmOf(cluster.sim), []);
         assert.ok(cluster.clock.now() > 20 * minute);

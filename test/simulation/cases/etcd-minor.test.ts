@@ -56,7 +56,7 @@ describe("a new minor of etcd", () => {
     const etcdImage = "registry.k8s.io/etcd:v3.6.9";
     const cluster = caseCluster({ ...on113, controlPlanes: 1, etcdImage });
     const { up, lines } = cluster;
-    const allow = ["unproven-backup", "control-plane-downtime", "downgrade"];
+    const allow = ["control-plane-downtime", "downgrade"];
     const { copy } = await inspect(cluster, { ...to114, allow });
     assert.equal(await differenceInPlan(copy), undefined);
     assert.equal((await up({ ...to114, allow })).kind, "done");

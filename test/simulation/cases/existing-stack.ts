@@ -9,6 +9,7 @@ import type { ProcessOptions } from "../runner/engine-process";
 import { talosconfig } from "../runner/fixture";
 import { preview } from "../runner/pulumi";
 import { simulatedStack } from "../simulated-stack";
+import { withVersions } from "../../support/with-versions";
 
 export const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 export const settings = { ...versions, lease: { waitSeconds: 600 }, __urn: "urn:one" };
@@ -75,7 +76,7 @@ export async function existingStack(
     },
   );
   const { sim } = stack;
-  const job = (request: Properties) => stack.job({ ...settings, ...request });
+  const job = (request: Properties) => stack.job(withVersions({ ...settings, ...request }));
   const up = (request: Properties) => (isCut ? cutter.run(() => job(request)) : job(request));
   assert.equal((await job(created)).code, "done");
   const names = [...sim.nodes.keys()];
@@ -100,7 +101,7 @@ export async function existingStack(
     /** How often each node went down. */
     boots: () => names.map((name) => logged("down").filter(({ node }) => node === name).length),
     plan: async (request: Properties) => {
-      const news = { talosconfig: await talosconfig(), ...settings, ...request };
+      const news = withVersions({ talosconfig: await talosconfig(), ...settings, ...request });
       return stack.settle(preview(stack.start(), stack.state, news));
     },
     stage: (

@@ -25,7 +25,10 @@ function extensionsOf({ node }: Stack): string[] {
 async function stackWithExtensions(): Promise<Stack> {
   const stack = await existingStack();
   const request = { ...withExtensions("intel-ucode", "iscsi-tools"), talosVersion: "1.13.0" };
-  assert.equal((await stack.up({ ...request, allow: ["generic-image"] })).code, "done");
+  assert.equal(
+    (await stack.up({ ...request, allow: ["generic-image:util-linux-tools"] })).code,
+    "done",
+  );
   return stack;
 }
 
@@ -55,7 +58,7 @@ describe("a printed entry of allow that stays in the stack", () => {
   });
 
   for (const [entry, code] of [
-    ["generic-image@1.13.4", "done"],
+    ["generic-image@1.13.4", "EXTENSIONS_WOULD_BE_LOST"],
     ["generic-image:siderolabs/intel-ucode", "done"],
     ["generic-image:intel-ucode@1.13.9", "EXTENSIONS_WOULD_BE_LOST"],
     ["generic-image:iscsi-tools@1.13.4", "EXTENSIONS_WOULD_BE_LOST"],

@@ -52,7 +52,7 @@ const request = {
   talosVersion: `1.${target}.3`,
   kubernetesVersion: `1.${newKubernetes}.1`,
   supportMatrix: "/matrix.yaml",
-  allow: ["unproven-backup", "control-plane-downtime", "etcd-minor-crossing"],
+  allow: ["control-plane-downtime", "etcd-minor-crossing"],
 };
 
 function range(from: number, to: number): readonly number[] {

@@ -82,7 +82,7 @@ describe("machine configurations that moved Kubernetes by two minors", () => {
       const cluster = start(installed);
       await applyVersion(cluster, applied, names);
       const before = mutations(cluster.sim).length;
-      const outcome = await cluster.up({ allow: ["unproven-backup", ...allow] });
+      const outcome = await cluster.up({ allow });
       assert.deepEqual(outcome, { kind: "done", touched: true });
       assertRuns(cluster.sim, requested);
       const changes = mutations(cluster.sim)

@@ -11,7 +11,7 @@ import { type CaseCluster, caseCluster } from "./case-cluster";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 
 const [w1, w2, w3] = ["demo-worker-1", "demo-worker-2", "demo-worker-3"];
-const allow = ["control-plane-downtime", "unproven-backup"];
+const allow = ["control-plane-downtime"];
 
 function smallCluster(talosVersion: string, workers = 2): CaseCluster {
   return caseCluster({

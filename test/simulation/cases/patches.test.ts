@@ -28,7 +28,7 @@ async function upgradeThroughMinor(changes: Properties = {}) {
   changeFactory(sim, { published: [patch(1)] });
   const request = {
     ...{ talosconfig: await talosconfig(), talosVersion: "1.13.9", kubernetesVersion: "1.34.1" },
-    allow: ["unproven-backup", "control-plane-downtime"],
+    allow: ["control-plane-downtime"],
     ...changes,
   };
   const machine = { files: memoryFiles(), lines: [] as string[], processes: 0 };

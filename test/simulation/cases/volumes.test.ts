@@ -47,7 +47,7 @@ describe("an NFS server on the node of its client", () => {
     ["through a claim", claimed, {}, []],
     ["without a claim", { nfs }, {}, []],
     ["for longer than the drain's timeout", claimed, { drain: { timeoutSeconds: 10 } }, []],
-    ["until force-drain deletes it", claimed, { allow: ["force-drain"] }, [strict]],
+    ["until force-drain deletes it", claimed, { allow: ["force-drain:apps/wiki"] }, [strict]],
     ["while the server's replacement is ready", claimed, { drain: { surge: true } }, [slow]],
   ] as const)
     it(`outlasts a client that mounts it ${title}`, async () => {

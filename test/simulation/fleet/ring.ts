@@ -22,6 +22,7 @@ import {
   type RingName,
   type Versions,
 } from "./scenario";
+import { withVersions } from "../../support/with-versions";
 
 /** A cluster, its stack, and the CI job that runs `pulumi up`. */
 export interface Ring {
@@ -135,7 +136,7 @@ export function startJob(ring: Ring, canary: Ring): void {
   if (ring.job !== undefined || ring.unscheduled > 0) return;
   const { fixture, stack, request, network, truth } = ring;
   const name = `${ring.name}-${truth.jobs.length + 1}`;
-  const news = { ...fixture.request, ...request, __urn: stack.urn };
+  const news = withVersions({ ...fixture.request, ...request, __urn: stack.urn });
   const external = {
     run: ({ command: [command] }: { readonly command: readonly string[] }) =>
       isCheckFailing(ring, command) ? { exitCode: 1, outcome: "it exited with code 1" } : undefined,

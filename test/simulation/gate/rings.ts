@@ -11,6 +11,7 @@ import { startProcess } from "../runner/engine-process";
 import { openNetwork } from "../runner/failing-ports";
 import { talosconfig } from "../runner/fixture";
 import { preview, refresh, up } from "../runner/pulumi";
+import { withVersions } from "../../support/with-versions";
 
 export const hourMs = 3_600_000;
 
@@ -69,7 +70,7 @@ async function openRing(
   };
   const inputs = (isPreview: boolean) => ({
     ...access,
-    ...request,
+    ...withVersions(request),
     __urn: stack.urn,
     __run: { isPreview },
   });

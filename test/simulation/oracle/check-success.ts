@@ -69,7 +69,7 @@ function assertKeepsSystem(
   }
   const created = options.schematic?.id;
   // The invariant `no-extension-lost` checks that no other extension is gone.
-  if (mayLoseExtensions(request) || droppedExtensions(request).length > 0) return;
+  if (droppedExtensions(request).length > 0) return;
   const { schematic } = overrideFor(request, name);
   const hasAdded = running.extensions.some((extension) => extension.name === addedExtension);
   assert.equal(
@@ -161,7 +161,6 @@ function goalOf(request: Properties): Goal {
 export function invariantsOfOneRun(request: Properties): readonly Invariant[] {
   const others = [
     "cordon-state-restored",
-    ...(mayLoseExtensions(request) ? ["no-extension-lost"] : []),
     ...(overrulesDegradations(request) ? ["cluster-whole-before-next-node"] : []),
   ];
   return invariants.filter(({ name }) => !others.includes(name));
@@ -184,11 +183,6 @@ function overrulesDegradations(request: Properties): boolean {
   );
 }
 
-/** Whether the operator allows images without the extensions of the nodes. */
-function mayLoseExtensions(request: Properties): boolean {
-  return allowedEntries(request).includes("generic-image");
-}
-
 function droppedExtensions(request: Properties): readonly string[] {
   return allowedEntries(request).flatMap((name) => /^generic-image:(.+)/.exec(name)?.[1] ?? []);
 }
@@ -202,7 +196,6 @@ export function invariantOptions(request: Properties): InvariantOptions {
     talosMayGoBack: allow.includes("downgrade"),
     talosMayLeave: allow.flatMap((name) => /^downgrade-from:(.+)/.exec(name)?.[1] ?? []),
     controlPlaneMayStop: allow.includes("control-plane-downtime"),
-    budgetsMayBreak: allow.includes("force-drain"),
     forcedBudgets: allow.flatMap((name) => /^force-drain:(.+)/.exec(name)?.[1] ?? []),
     dataMayGo:
       (request["drain"] as Properties | undefined)?.["localData"] === "evict"

@@ -81,7 +81,7 @@ describe("the reference cluster of boards", () => {
         await cluster.check({ talosVersion: "1.13.0", kubernetesVersion: "1.35.1" }),
         [],
       );
-      await assertCompletes(cluster, { allow: ["unproven-backup"] });
+      await assertCompletes(cluster, {});
       for (const node of nodes) {
         assert.equal(node.running.talosVersion, "1.13.0");
         assert.equal(node.running.overlay, node.board.overlay);

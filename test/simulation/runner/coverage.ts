@@ -21,7 +21,8 @@ export function coveredBy(lines: Iterable<string>, allowed: readonly string[]): 
     steps: allSteps.filter(({ title }) => text.includes(`${title}.`)).map(({ name }) => name),
     checks: checks.filter(({ name }) => all.includes(`${name}: `)).map(({ name }) => name),
     hazards: hazards.filter(
-      (name) => allowed.some((entry) => entry.split(":")[0] === name) || all.includes(`"${name}"`),
+      (name) =>
+        allowed.some((entry) => entry.split(/[:@]/)[0] === name) || all.includes(`"${name}"`),
     ),
   };
 }

@@ -19,6 +19,7 @@ import { type FaultSchedule, scheduleFaults } from "./fault-schedule";
 import { newStack, type Outcome, type StackState } from "./pulumi";
 import { startUp, type Running } from "./runs";
 import type { Trace, TraceEvent } from "./timeline";
+import { withVersions } from "../../support/with-versions";
 
 /** How one run of a scenario ended. */
 export interface RunEnd {
@@ -110,7 +111,7 @@ export async function openFixture(
     ends: [],
     programs,
     faults,
-    request: { ...access, ...withProfile(scenario.request) },
+    request: { ...access, ...withProfile(withVersions(scenario.request)) },
     isCalm: false,
     repair: () => {
       for (const clear of clears.splice(0).toReversed()) clear();

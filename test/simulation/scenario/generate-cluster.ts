@@ -184,7 +184,9 @@ export function drawRequest(random: Random, cluster: CreateClusterOptions, move:
     ...(happens(random, 8) ? ["force-drain"] : []),
     ...(happens(random, 4) ? ["unproven-backup"] : []),
     ...(happens(random, 4) ? ["prune-manifests"] : []),
-  ].filter(() => !happens(random, 10));
+  ]
+    .filter(() => !happens(random, 10))
+    .flatMap((entry) => (entry === "force-drain" ? forceEveryPdb(cluster) : entry));
   return {
     talosVersion: move.to.talos,
     kubernetesVersion: move.to.kubernetes,
@@ -243,6 +245,12 @@ function drawDrain(random: Random): Properties {
     barePods: happens(random, 60) ? "evict" : "refuse",
     localData: happens(random, 80) ? "evict" : refusal,
   };
+}
+
+function forceEveryPdb({ workloads = [] }: CreateClusterOptions): readonly string[] {
+  return workloads
+    .filter(({ minAvailable }) => minAvailable !== undefined)
+    .map(({ namespace, name }) => `force-drain:${namespace}/${name}`);
 }
 
 /** Long enough for a healthy cluster. Every timeout that runs out costs simulation time. */

@@ -3,6 +3,7 @@ import { addedDuration } from "../../../provider/plan/lines/estimate";
 import { harmOf } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { adoptedStack } from "./adopted-stack";
 import { installHomeLab, installReplicatedStorage, homeLabConsent } from "./home-lab";
+import { withVersions } from "../../support/with-versions";
 
 const upgrades = {
   "a Talos patch": { talosVersion: "1.13.14" },
@@ -33,7 +34,7 @@ describe("a cluster with 190 workloads and a pinned pod on a replicated volume",
         installHomeLab(sim);
         installReplicatedStorage(sim);
         await wait(600_000);
-        const request = { ...settings, ...target };
+        const request = withVersions({ ...settings, ...target });
         const { view, text } = await plan(request);
         assert.ok(
           view.findings.every(({ severity }) => severity !== "blocker"),

@@ -187,7 +187,7 @@ describe("whether a workload with all replicas on the node has an outage", () =>
     ["a bare pod", pod({ controller: undefined }), {}, false],
     ["a pod that serves only its node", web, perNode, false],
     ["a PDB that moves one replica at a time", web, inTurn, false],
-    ["the same with force-drain", web, { ...inTurn, ...withRequest({ allow: allowing("force-drain") }) }, true],
+    ["the same with force-drain", web, { ...inTurn, ...withRequest({ allow: allowing("force-drain:default/web") }) }, true],
     ["the same without another node for them", web, { ...inTurn, ...stranded }, true],
     ["the same if the pods stay on the node", web, { ...inTurn, ...withRequest({ unevictedPods: { matchLabels: { app: "web" } } }) }, true],
     ["a PDB that lets all replicas go", web, pdb({ disruptionsAllowed: 2 }), true],

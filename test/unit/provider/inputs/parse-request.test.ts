@@ -64,7 +64,7 @@ describe("parse request", () => {
           runSeconds: 6,
         },
         lease: { name: "ours", namespace: "upgrades", durationSeconds: "30", waitSeconds: 7 },
-        allow: ["prune-manifests", "prune-manifests"],
+        allow: ["prune-manifests@1.35.1", "prune-manifests@v1.35.1"],
         onUnreachable: "fail",
         __urn: "urn:pulumi:dev::demo::talos:TalosClusterVersion::demo",
       });
@@ -101,7 +101,7 @@ describe("parse request", () => {
             runMs: 6000,
           },
           lease: { name: "ours", namespace: "upgrades", durationMs: 30_000, waitMs: 7_000 },
-          allow: allowing("prune-manifests"),
+          allow: allowing("prune-manifests@1.35.1"),
           onUnreachable: "fail",
           urn: "urn:pulumi:dev::demo::talos:TalosClusterVersion::demo",
         }),
@@ -245,7 +245,7 @@ describe("parse request", () => {
   /** Arguments whose fields depend on each other. */
   const demanding: Readonly<Record<string, unknown>> = {
     nodes: ["cp-1", "cp-2"],
-    allow: ["downgrade"],
+    allow: ["downgrade@1.13.0"],
     workers: { parallel: 2, groups: ["zone=a"] },
     drain: { leave: { matchExpressions: [{ key: "app", operator: "In", values: ["cache"] }] } },
     maintenanceWindows: [{ days: ["sat"], start: "22:00", end: "05:00" }],

@@ -217,7 +217,12 @@ describe("fallbacks", () => {
             const request = buildRequest({
               talosVersion,
               kubernetesVersion: kubernetes,
-              allow: allowing("control-plane-downtime", "generic-image", "etcd-minor-crossing"),
+              allow: allowing(
+                "control-plane-downtime",
+                "generic-image:gvisor",
+                "generic-image:iscsi-tools",
+                "etcd-minor-crossing",
+              ),
             });
             const planned = makePlan(snapshot, request, { fallbacks });
             const refusals = planned.kind === "refused" ? planned.refusals : [];

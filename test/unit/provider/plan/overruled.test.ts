@@ -32,7 +32,7 @@ describe("an overrule entry", () => {
     });
 
   it("needs a full version", () => {
-    for (const suffix of ["", "@", "@1.13", "@*", "@1.13.9@1.14.0"])
+    for (const suffix of ["@", "@1.13", "@*", "@1.13.9@1.14.0"])
       assert.equal(typeof readAllowEntry(`overrule:coredns${suffix}`), "string", suffix);
   });
 });

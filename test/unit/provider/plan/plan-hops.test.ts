@@ -84,6 +84,7 @@ describe("planHops", () => {
         to: "1.13.0",
         image: `factory.talos.dev/metal-installer/${vanillaSchematicId}:v1.13.0`,
         legacy: true,
+        etcdImage: { names: ["registry.k8s.io/etcd:v3.6.9"], isKnown: true },
       },
     ]);
   });
@@ -166,7 +167,7 @@ describe("planHops", () => {
 });
 
 describe("the hazards of a hop", () => {
-  const allow = allowing("generic-image");
+  const allow = allowing(...extensions.map(({ name }) => `generic-image:${name}`));
   const own = { extensions, schematic: { id: "ab".repeat(32), factory: undefined } };
   const unknownImage = {
     extensions,

@@ -73,7 +73,7 @@ describe("hazardRefusals", () => {
       hop("1.10.9", "1.11.6", "etcd-minor-crossing", "skip-talos-minor"),
       hop("1.11.6", "1.13.0", "skip-talos-minor"),
     ];
-    const refusals = hazardRefusals(hops, { allow: allowing("force-drain") });
+    const refusals = hazardRefusals(hops, { allow: allowing("force-drain:default/web") });
     assert.deepEqual(
       refusals.map(({ code, hazard }) => [code, hazard]),
       [
@@ -83,7 +83,7 @@ describe("hazardRefusals", () => {
     );
     assertLike(
       refusals[0]?.message,
-      '… skip-talos-minor: … two minors … (Talos 1.10.9 → 1.11.6, Talos 1.11.6 → 1.13.0). … a similar cluster … allow: ["force-drain", "skip-talos-minor", "etcd-minor-crossing"] … pulumi config set allow \'["force-drain","skip-talos-minor","etcd-minor-crossing"]\'',
+      '… skip-talos-minor: … two minors … (Talos 1.10.9 → 1.11.6, Talos 1.11.6 → 1.13.0). … a similar cluster … allow: ["force-drain:default/web", "skip-talos-minor", "etcd-minor-crossing"] … pulumi config set allow \'["force-drain:default/web","skip-talos-minor","etcd-minor-crossing"]\'',
     );
   });
 

@@ -13,15 +13,13 @@ describe("allowFindings", () => {
   // `left` is the value of `allow` after the remedy, if there is a warning.
   // prettier-ignore
   const rows: readonly (readonly [Partial<Request>, left?: string[], storedUid?: string])[] = [
-    [{ allow: allowing("downgrade", "force-drain", "retry-fallback:w") }, ["force-drain", "retry-fallback:w"]],
-    [{ allow: allowing("downgrade"), talosVersion: "1.13.9" }, []],
-    [{ allow: allowing("downgrade"), talosVersion: "1.13.0" }],
-    [{ allow: allowing("downgrade"), talosVersion: "1.99.0" }],
+    [{ allow: allowing("downgrade", "force-drain", "retry-fallback:w") }, ["retry-fallback:w"]],
+    [{ allow: allowing("downgrade@1.13.0"), talosVersion: "1.13.9" }, []],
+    [{ allow: allowing("downgrade@1.13.0"), talosVersion: "1.13.0" }],
+    [{ allow: allowing("downgrade@1.13.0"), talosVersion: "1.99.0" }],
     [{ allow: allowing("downgrade-from:1.13.4", "downgrade-from:1.13.9"), talosVersion: "1.13.0" }, ["downgrade-from:1.13.4"]],
-    [{ allow: allowing("cluster-changed") }, []],
-    [{ allow: allowing("cluster-changed") }, undefined, "another"],
-    [{ allow: allowing("unproven-backup", "generic-image") }, []],
-    [{ allow: allowing("unproven-backup"), talosVersion: "1.13.9" }, ["unproven-backup@1.13.9"]],
+    [{ allow: allowing("cluster-changed@1.13.4") }, []],
+    [{ allow: allowing("lose-data:apps/db") }],
     [{ allow: allowing("lose-workload:apps/db"), talosVersion: "1.13.9" }, ["lose-workload:apps/db@1.13.9"]],
     [{ allow: allowing("lose-workload:apps/db@1.13.4") }, []],
     [{ allow: allowing("lose-workload:apps/db@1.13.4"), talosVersion: "1.13.9" }, []],
@@ -30,7 +28,7 @@ describe("allowFindings", () => {
     [{ allow: allowing("control-plane-downtime") }],
   ];
   for (const [settings, left, storedUid = snapshot.clusterUid] of rows)
-    it(`${left ? "warns of" : "accepts"} ${JSON.stringify(settings)}`, () => {
+    it(`${left ? "warns of" : "accepts"} ${JSON.stringify({ ...settings, allow: settings.allow?.map(({ text }) => text) })}`, () => {
       const request = buildRequest({ ...versions, ...settings });
       const planned = makePlan(snapshot, request);
       const found = allowFindings({ request, snapshot, planned, storedUid, findings: [] });

@@ -135,7 +135,7 @@ describe("neededCalls", () => {
   });
 
   it("include pod deletion only if force-drain is allowed", () => {
-    const allow = allowing("force-drain");
+    const allow = allowing("force-drain:default/web");
     assert.ok(describeCalls({ request: buildRequest({ allow }) }).includes("delete pods"));
   });
 

@@ -102,7 +102,10 @@ const expectations: Readonly<Record<string, Partial<Expectation>>> = {
   "i915-ucode before": { before: withNode(before, worker, withExtension("i915-ucode")) },
   "the other one": { schematics: new Map([[worker, other]]) },
   "an unknown one": { schematics: new Map([[worker, undefined]]) },
-  "no extensions": { schematics: new Map([[worker, undefined]]), extensionsMayGo: true },
+  "no extensions": {
+    schematics: new Map([[worker, undefined]]),
+    droppedExtensions: ["gvisor", "iscsi-tools"],
+  },
 };
 
 // The check, the live state, the expectation, and the result; empty if it passes.

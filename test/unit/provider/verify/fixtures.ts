@@ -17,7 +17,6 @@ export function expectationFor(
     talosVersions: new Map(),
     schematics: new Map(),
     previousBootIds: new Map(),
-    extensionsMayGo: false,
     kubernetesVersion: undefined,
     inFlight: new Set(),
     ...request,

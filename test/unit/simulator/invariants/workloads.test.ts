@@ -76,10 +76,10 @@ describeInvariant(pdbsRespected, {
     },
     found: [/^kubernetes-delete disrupts pod default\/web-.* in violation of PDB web$/],
   },
-  "allows violations with budgetsMayBreak": {
+  "allows violations of a forced PDB": {
     sim: guarded(4),
     act: deleteOne,
-    options: { budgetsMayBreak: true },
+    options: { forcedBudgets: ["default/web"] },
   },
   "fails if a node shuts down with pods covered by a PDB": {
     sim: guarded(4),

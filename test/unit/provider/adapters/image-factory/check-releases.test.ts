@@ -193,7 +193,7 @@ describe("checkReleases", () => {
     );
     const allowed = await check({
       ...shape,
-      request: { schematicId: id, allow: allowing("generic-image") },
+      request: { schematicId: id, allow: allowing("generic-image:gvisor") },
     });
     assert.deepEqual(
       allowed.map(({ code }) => code),

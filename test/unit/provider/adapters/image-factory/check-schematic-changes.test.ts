@@ -120,7 +120,7 @@ describe("checkSchematicChanges", () => {
       const query = releaseQuery({
         talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }],
         eachNode: { schematic: running },
-        request: { allow: allowing("generic-image") },
+        request: { allow: allowing("generic-image:gvisor") },
       });
       const factory = { schematic } as unknown as ImageFactory;
       const queries = imageQueries({ factory, registry: {} as ImageRegistry });

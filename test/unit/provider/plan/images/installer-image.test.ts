@@ -226,7 +226,7 @@ describe("extensions", () => {
   });
 
   it("may be lost if generic-image is allowed", () => {
-    const allow = allowing("generic-image");
+    const allow = allowing(...(runs.extensions ?? []).map(({ name }) => `generic-image:${name}`));
     assert.equal(
       imageOf({ node: { ...runs, schematic: undefined }, request: { allow } }),
       "ghcr.io/siderolabs/installer:v1.13.0",

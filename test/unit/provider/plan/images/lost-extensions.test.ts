@@ -11,6 +11,8 @@ import {
 } from "../../../../../provider/plan/images/lost-extensions";
 import { buildNode } from "../../../../support/snapshot-builder";
 import { allowing } from "../../../../support/request-builder";
+import { readAllowEntry } from "../../../../../provider/inputs/allow";
+import { extensionEntry } from "../../../../../provider/model/allow";
 
 describe("lost extensions", () => {
   const own = "ab".repeat(32);
@@ -51,9 +53,16 @@ describe("lost extensions", () => {
       assert.match(render(refusal.message), /runs: gvisor\. .* contains: siderolabs\/zfs\./);
     });
 
+    it("can be allowed for an extension with any name", () => {
+      const odd = { ...node, extensions: [{ name: "My Driver (v2)", version: "1" }] };
+      const entry = readAllowEntry(extensionEntry("My Driver (v2)"));
+      assert.ok(typeof entry !== "string");
+      assert.equal(checkExtensions(odd, image, { schematic, allow: [entry] }), image);
+    });
+
     it("is used if the hazard is allowed", () => {
       assert.equal(
-        checkExtensions(node, image, { schematic, allow: allowing("generic-image") }),
+        checkExtensions(node, image, { schematic, allow: allowing("generic-image:gvisor") }),
         image,
       );
     });

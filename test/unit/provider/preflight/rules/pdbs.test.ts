@@ -114,7 +114,7 @@ describe("rule blocking-pdbs", () => {
   });
 
   it("only warns if force-drain is allowed", () => {
-    const request = buildRequest({ allow: allowing("force-drain") });
+    const request = buildRequest({ allow: allowing("force-drain:default/web") });
     const [finding] = drainBlockingPdbs(buildFacts({ pdbs: closed, request }));
     assert.equal(finding?.severity, "warning");
   });
@@ -211,7 +211,9 @@ describe("rule overlapping-pdbs", () => {
   });
 
   it("only warns if force-drain is allowed", () => {
-    const request = buildRequest({ allow: allowing("force-drain") });
+    const request = buildRequest({
+      allow: allowing("force-drain:default/web", "force-drain:default/all"),
+    });
     const [finding] = overlappingPdbs(buildFacts({ pdbs: [web, all], request }));
     assert.equal(finding?.severity, "warning");
   });

@@ -23,7 +23,7 @@ import {
   buildPlan,
   mebibyte,
 } from "../../../../support/preflight-cluster";
-import { buildRequest, allowing } from "../../../../support/request-builder";
+import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { buildPdbFacts } from "../../run/pods";
 
@@ -366,9 +366,6 @@ describe("rule last-replicas", () => {
         ]),
       },
       "no other node can run them": { pods: replicas({ nodeSelector: { gpu: "true" } }) },
-      "force-drain overrides the PDB": {
-        request: buildRequest({ allow: allowing("force-drain") }),
-      },
     })) {
       it(`names the Deployment if ${title}`, () => {
         const [finding] = lastReplicas(buildFacts({ ...protectedByPdb, ...changes }));

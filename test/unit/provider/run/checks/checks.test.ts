@@ -176,7 +176,7 @@ describe("expectationOf", () => {
   });
 
   it("reflects what the run has done", async () => {
-    const run = await simulate({ request: { allow: allowing("generic-image") } })
+    const run = await simulate({ request: { allow: allowing("generic-image:gvisor") } })
       .start()
       .begin();
     run.progress.upgraded.set("demo-worker-1", { to: "1.12.11", previousBootId: "" });
@@ -186,7 +186,7 @@ describe("expectationOf", () => {
     assert.equal(expected.before, run.before);
     assert.equal(expected.talosVersions.get("demo-worker-1"), "1.13.0");
     assert.ok(expected.inFlight.has("demo-worker-2"));
-    assert.equal(expected.extensionsMayGo, true);
+    assert.deepEqual(expected.droppedExtensions, ["gvisor"]);
   });
 });
 

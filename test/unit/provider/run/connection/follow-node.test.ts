@@ -4,17 +4,12 @@ import {
   expectedSystem,
   followNode,
   checkBoot,
-  ownBootId,
-  otherNodeAt,
-  readFromNode,
 } from "../../../../../provider/run/connection/follow-node";
 import { pendingNodes } from "../../../../../provider/run/job/progress";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { MachineStage } from "../../../../../provider/model/node";
-import { PortError } from "../../../../../provider/ports";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { buildNode, vanillaSchematicId } from "../../../../support/snapshot-builder";
-import { allowing } from "../../../../support/request-builder";
 
 const elsewhere = "10.5.200.9";
 
@@ -67,7 +62,6 @@ interface Scenario {
   readonly extensions?: readonly string[];
   readonly ranBefore?: readonly string[];
   readonly change?: Partial<UpgradeNode>;
-  readonly extensionsMayGo?: boolean;
 }
 
 /** The result as text: the error code and fallback kind, `passed`, or the wait reason. */
@@ -97,7 +91,6 @@ async function check(scenario: Scenario): Promise<string> {
       expected: {
         extensions: scenario.ranBefore ?? ["gvisor"],
         schematic: vanillaSchematicId,
-        extensionsMayGo: scenario.extensionsMayGo ?? false,
       },
       bootId: "b",
     },
@@ -127,10 +120,9 @@ describe("checkBoot", () => {
     assert.equal(await check({ change: sameVersion, schematic: "c".repeat(64) }), different);
   });
 
-  it("detects lost extensions unless their loss is allowed", async () => {
+  it("detects lost extensions", async () => {
     const lost = { extensions: [] };
     assert.equal(await check(lost), "NODE_CAME_BACK_DIFFERENT lost-extensions");
-    assert.equal(await check({ ...lost, extensionsMayGo: true }), "passed");
   });
 
   it("recognizes a renamed extension", async () => {
@@ -155,83 +147,14 @@ const node = buildNode({ role: "worker", number: 1 }, { extensions });
 
 describe("expectedSystem", () => {
   it("includes the current extensions and those that an earlier upgrade lost", () => {
-    assert.deepEqual(expectedSystem(node, { lostExtensions: ["iscsi-tools"] }, { allow: [] }), {
+    assert.deepEqual(expectedSystem(node, { lostExtensions: ["iscsi-tools"] }), {
       extensions: ["gvisor", "iscsi-tools"],
       schematic: vanillaSchematicId,
-      extensionsMayGo: false,
     });
   });
 
   it("lists no extension twice", () => {
-    const { extensions } = expectedSystem(node, { lostExtensions: ["gvisor"] }, { allow: [] });
+    const { extensions } = expectedSystem(node, { lostExtensions: ["gvisor"] });
     assert.deepEqual(extensions, ["gvisor"]);
   });
-
-  it("allows the loss of extensions with generic-image", () => {
-    assert.ok(expectedSystem(node, {}, { allow: allowing("generic-image") }).extensionsMayGo);
-  });
-});
-
-const target = { node: "w-1", address: "10.0.0.1" };
-const responding = (name: string) => ({
-  nodename: () => Promise.resolve(name),
-  bootId: () => Promise.resolve("b-1"),
-});
-const unnamed = {
-  nodename: () => Promise.reject(new PortError({ kind: "not-found", message: "no nodename yet" })),
-  bootId: () => Promise.resolve("b-1"),
-};
-
-describe("otherNodeAt", () => {
-  it("returns the name of a different node, and undefined if no name can be read", async () => {
-    assert.equal(await otherNodeAt(responding("w-1"), target), undefined);
-    assert.equal(await otherNodeAt(responding("w-2"), target), "w-2");
-    assert.equal(await otherNodeAt(unnamed, target), undefined);
-  });
-});
-
-describe("ownBootId", () => {
-  it("returns the node's boot id, and throws if another node responds", async () => {
-    assert.equal(await ownBootId(responding("w-1"), target), "b-1");
-    assert.equal(await ownBootId(unnamed, target), "b-1");
-    await assert.rejects(
-      ownBootId(responding("w-2"), target),
-      /^PortError: w-2 responds at 10\.0\.0\.1, the address of w-1$/,
-    );
-  });
-});
-
-describe("readFromNode", () => {
-  /** Reads the address itself, from a node that Kubernetes lists elsewhere. Without a name, an address is silent. */
-  async function readWith(atOld: string | undefined, atNew: string | undefined): Promise<string> {
-    const { simulation, change } = await begin();
-    const { ports } = simulation.start();
-    const nodename = (address: string): Promise<string> => {
-      const name = address === elsewhere ? atNew : atOld;
-      if (name !== undefined) return Promise.resolve(name === "own" ? change.node : name);
-      return Promise.reject(new PortError({ kind: "unreachable", message: "no route" }));
-    };
-    armFault(simulation.sim, { kind: "endpoint-moves", node: change.node, address: elsewhere });
-    const talos = { ...ports.talos, nodename };
-    const read = (address: string) => nodename(address).then(() => address);
-    return simulation.settle(readFromNode({ ...ports, talos }, change, read));
-  }
-
-  for (const [title, atOld, follows] of [
-    ["stays at an address where the node responds", "own", false],
-    ["leaves a silent address", undefined, true],
-    ["leaves the address of another node", "other", true],
-  ] as const)
-    it(title, async () => {
-      assert.equal((await readWith(atOld, "own")) === elsewhere, follows);
-    });
-
-  for (const [atOld, atNew, kind] of [
-    [undefined, undefined, "unreachable"],
-    [undefined, "other", "unreachable"],
-    ["other", undefined, "other"],
-  ] as const)
-    it(`throws if the old address is ${atOld ? "taken" : "silent"}, and the new one ${atNew ? "taken" : "silent"}`, async () => {
-      await assert.rejects(readWith(atOld, atNew), { name: "PortError", kind });
-    });
 });

@@ -116,7 +116,12 @@ describe("requireDrainAllowed", () => {
       settle(requireDrainAllowed(ports, newTask())),
       /default\/web-1[^]*default\/all and default\/web[^]*Code: DRAIN_HAS_MANY_BUDGETS$/,
     );
-    await settle(requireDrainAllowed(ports, newTask({ allow: allowing("force-drain") })));
+    await settle(
+      requireDrainAllowed(
+        ports,
+        newTask({ allow: allowing("force-drain:default/web", "force-drain:default/all") }),
+      ),
+    );
   });
 
   it("retries a failed request", async () => {
@@ -131,7 +136,13 @@ describe("requireDrainAllowed", () => {
     const own = { ...settings, barePods: "refuse" } as const;
     await assert.rejects(
       settle(
-        requireDrainAllowed(ports, newTask({ settings: own, allow: allowing("force-drain") })),
+        requireDrainAllowed(
+          ports,
+          newTask({
+            settings: own,
+            allow: allowing("force-drain:default/web", "force-drain:default/all"),
+          }),
+        ),
       ),
       /drain\.barePods[^]*Code: DRAIN_REFUSED$/,
     );

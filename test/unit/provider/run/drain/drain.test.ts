@@ -369,7 +369,7 @@ describe("drain with an eviction that is refused while an operator moves the pod
   });
   const closed = [buildPdbFacts({ name: "events-kafka" })];
   const open = [buildPdbFacts({ name: "events-kafka", disruptionsAllowed: 1 })];
-  const force = ["force-drain"] as const;
+  const force = ["force-drain:default/web"] as const;
 
   // The pod, its PDBs, the refusal, `allow`, the minute at which it leaves, and the result with its minute.
   // prettier-ignore
@@ -377,7 +377,7 @@ describe("drain with an eviction that is refused while an operator moves the pod
     ["a migration behind a PDB", vm, [buildPdbFacts({ controller })], "its budget", [], 8, "drained 8"],
     ["a migration without a PDB", vm, [], denied, [], 8, "drained 8"],
     ["a migration that never ends", vm, [], denied, [], Infinity, "DRAIN_TIMED_OUT 60"],
-    ["a machine that cannot migrate", { ...vm, controller: { ...controller, name: "pinned" } }, [], denied, force, Infinity, "DRAIN_TIMED_OUT 10"],
+    ["a machine that cannot migrate", { ...vm, controller: { ...controller, name: "pinned" } }, [], denied, force, Infinity, "DRAIN_TIMED_OUT 5"],
     ["the Drain Cleaner", broker, open, denied, [], 8, "drained 8"],
     ["the Drain Cleaner, with force-drain", broker, open, denied, force, 20, "drained 20"],
     ["the Drain Cleaner while a broker is down, with force-drain", broker, closed, denied, force, 20, "drained 20"],
@@ -437,7 +437,7 @@ describe("drain with an eviction that is refused while an operator moves the pod
 });
 
 describe("drain with force-drain", () => {
-  const allow = allowing("force-drain");
+  const allow = allowing("force-drain:default/web", "force-drain:default/all");
 
   it("deletes the pods of a PDB that can never allow them before the deadline, and warns", async () => {
     const simulation = simulateWorkload({ replicas: 4, minAvailable: 4 });
@@ -527,7 +527,7 @@ describe("drain with force-drain", () => {
         pods: ({ sim }) => (sim.clock.now() < 1.5 * settings.timeoutMs ? [buildPodFacts()] : []),
         pdbs: [buildPdbFacts({ pods: ["another"] })],
       },
-      true,
+      false,
       [],
     ],
     [

@@ -31,7 +31,7 @@ async function workerTurn({ start }: Simulation) {
     image,
     legacy: false,
   };
-  const expected = { extensions: ["gvisor"], schematic: "ab", extensionsMayGo: false };
+  const expected = { extensions: ["gvisor"], schematic: "ab" };
   return { ...startTurn(await start().begin(), change, 60_000), expected, bootId: "before" };
 }
 

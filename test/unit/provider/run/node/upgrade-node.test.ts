@@ -272,7 +272,11 @@ describe("upgradeNode", () => {
     const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
     const simulation = simulate({
       sim: { ...onlyTalos, workloads: [web] },
-      request: { ...withoutSurge, allow: allowing("force-drain"), nodes: ["demo-worker-1"] },
+      request: {
+        ...withoutSurge,
+        allow: allowing("force-drain:default/web"),
+        nodes: ["demo-worker-1"],
+      },
     });
     const run = await simulation.start().begin();
     await upgradeFirst(simulation, run, "upgrade-worker");
@@ -289,7 +293,11 @@ describe("upgradeNode", () => {
     const id = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
     const simulation = simulate({
       sim: onlyTalos,
-      request: { schematicId: id, allow: allowing("generic-image"), nodes: ["demo-worker-1"] },
+      request: {
+        schematicId: id,
+        allow: allowing("generic-image:iscsi-tools", "generic-image:util-linux-tools"),
+        nodes: ["demo-worker-1"],
+      },
     });
     const run = await simulation.start().begin();
     await upgradeFirst(simulation, run, "upgrade-worker");

@@ -58,7 +58,7 @@ async function waitDuring(scenario: Scenario, given: Given = {}): Promise<Awaite
   });
   const awaited = {
     ...{ change, bootId, systemUuid: uuid, names: [...sim.nodes.keys()], deadlineMs, endCommand },
-    expected: { extensions: [], schematic: undefined, extensionsMayGo: false, ...expected },
+    expected: { extensions: [], schematic: undefined, ...expected },
     command: startCommand(command === undefined ? killed : Promise.race([command(), killed])),
     wait: true,
     obstacles: () =>
@@ -271,7 +271,6 @@ describe("waitForReboot", () => {
     ["old-slot", "another-boot", bootsAt(5 * seconds, "1.12.0"), {}],
     ["other-schematic", "another-boot", bootsAt(5 * seconds), { image }],
     ["lost-extensions", "another-boot", bootsAt(5 * seconds), { expected: lost }],
-    [undefined, "no boot", bootsAt(5 * seconds), { expected: { ...lost, extensionsMayGo: true } }],
     ["maintenance", "another-boot", bootsAt(5 * seconds, "1.13.0", { stage: "maintenance" }), {}],
     ["maintenance", "", stays, { talos: { bootId: () => Promise.reject(certificateError) } }],
     ["not-back", "the boot before", goesDown, {}],

@@ -36,7 +36,7 @@ describe("step back-up-etcd", () => {
   });
 
   it("stops the run if the snapshot is damaged", async () => {
-    const simulation = simulate({ request: { allow: allowing("force-drain") } });
+    const simulation = simulate({ request: { allow: allowing("force-drain:default/web") } });
     const run = await simulation.start(damages).begin();
     await assert.rejects(perform(simulation, run, backUpEtcd), /Code: BACKUP_UNPROVEN$/);
     assert.equal(run.progress.backup, undefined);

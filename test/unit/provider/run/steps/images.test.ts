@@ -12,7 +12,6 @@ import { leaveCluster } from "../../../../../simulator/cluster/node/join-and-lea
 import { mutations } from "../../../../simulation/assertions";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
-import { allowing } from "../../../../support/request-builder";
 
 const reached = { sim: { kubernetesVersion: "1.35.1" } };
 
@@ -214,11 +213,5 @@ describe("step prepare-installer-images", () => {
       request: { schematicId: id },
     });
     assert.ok(lines.some((line) => line.endsWith(`demo-worker-2: will install ${image}`)));
-  });
-
-  it("accepts the loss of a schematic with generic-image", async () => {
-    const bare = "ghcr.io/siderolabs/installer:v1.13.0";
-    const lines = await prepareWith(() => bare, { request: { allow: allowing("generic-image") } });
-    assert.ok(lines.some((line) => line.endsWith(`demo-worker-2: will install ${bare}`)));
   });
 });

@@ -1,0 +1,33 @@
+import { fromParts, type Message, toParts } from "./message";
+import type { ConfigEdit, Part } from "./message-parts";
+import { combineEdits } from "./screen";
+
+/** A command in a chain is an alternative to the rest of its message. */
+function editsAllow(part: Part, index: number, parts: readonly Part[]): part is ConfigEdit {
+  const isLink = (other: Part | undefined): boolean =>
+    typeof other === "object" && other.kind === "and";
+  if (typeof part === "string" || part.kind !== "config" || part.path !== "allow") return false;
+  return !isLink(parts[index - 1]) && !isLink(parts[index + 1]);
+}
+
+/** One command for all that the remedies add to `allow` or remove from it. Undefined unless they have several. */
+export function oneAllowCommand(remedies: readonly Message[]): Message | undefined {
+  const [first, ...others] = remedies.flatMap((remedy) => toParts(remedy).filter(editsAllow));
+  if (first === undefined || others.length === 0) return undefined;
+  const change = others.reduce((all, edit) => combineEdits(all, edit) ?? all, first.change);
+  return fromParts([{ ...first, change }]);
+}
+
+export function countAllowCommands(messages: readonly Message[]): number {
+  return messages.flatMap((message) => toParts(message).filter(editsAllow)).length;
+}
+
+/** Replaces the message's commands for `allow` with a reference to the one that follows. */
+export function deferAllowCommands(message: Message): Message {
+  const parts = toParts(message).map((part, index, all) => {
+    if (!editsAllow(part, index, all)) return part;
+    const next = all[index + 1];
+    return `the last command below${typeof next === "string" && /^[.,;)]/.test(next) ? "" : "."}`;
+  });
+  return fromParts(parts);
+}
