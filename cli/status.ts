@@ -1,4 +1,4 @@
-import { withToolCommands } from "../provider/errors/commands";
+import { cliCommand, withToolCommands } from "../provider/errors/commands";
 import { joinMessages, mapText, type Message, msg } from "../provider/errors/message";
 import type { CurrentStack } from "../provider/errors/render";
 import { renderScreen } from "../provider/errors/screen";
@@ -10,6 +10,7 @@ import type { LeaseRecord } from "../provider/state/run-record";
 import {
   counted,
   describeDuration,
+  groupBy,
   indentContinuation,
   listed,
   printable,
@@ -41,6 +42,8 @@ import { mayBeActive } from "../provider/lifecycle/engine/explain-concurrent-run
 import type { PendingInstallation } from "../provider/model/fallback";
 import { installationFindings } from "../provider/plan/pending-installations";
 import { isContained } from "../provider/model/containment";
+import { describeImage, heldChanges, holdsInForce } from "../provider/plan/fallbacks";
+import { withAllowScope } from "../provider/plan/allow-scope";
 
 /** For people: the last failure, what runs, who is at work, what is pending, and the last backup. */
 export function describeStatus(status: Status, now: number, stack?: CurrentStack): string {
@@ -50,6 +53,7 @@ export function describeStatus(status: Status, now: number, stack?: CurrentStack
     upgradeText(status, now),
     pendingText(status, now),
     ...installationTexts(status, now),
+    heldReleasesText(status),
     ...status.held.map((hold) => `${printable(describeHold(hold))}.\n`),
     gateText(status),
     backupText(status, now),
@@ -132,6 +136,17 @@ function refusalsOf({ planned, blockers }: Status): readonly Pick<Refusal, "code
   }));
 }
 
+/** A refusal names the hold that the request runs into. The others would otherwise surprise the next request. */
+function heldReleasesText(status: Status): Message {
+  const isRefused = refusalsOf(status).some(({ code }) => code === "NODE_FELL_BACK_BEFORE");
+  if (isRefused || status.heldReleases.length === 0) return "";
+  const lines = status.heldReleases.map(
+    ({ release, nodes }) =>
+      `Held: ${printable(`${release} has failed on ${listed(nodes)}`)}, so every run refuses it.\n`,
+  );
+  return msg`${lines.join("")}For another patch or a fixed release, see: ${cliCommand("versions")}\n`;
+}
+
 /** A live run is about to reboot the node that it has installed. */
 function installationTexts(
   { installations, lease, planned }: Status,
@@ -187,6 +202,7 @@ export function statusAsJson(status: Status, now: number): object {
         }
       : null,
     held: status.held,
+    heldReleases: status.heldReleases,
     installations: status.installations,
     contained: snapshot.nodes.filter(isContained).map(({ name }) => name),
     gate: status.gate ?? null,
@@ -230,7 +246,10 @@ export interface Status {
   readonly warnings: readonly Finding[];
   /** The cause of the last failure, and the next step. */
   readonly lastFailure?: LastFailure | undefined;
+  /** The nodes that a setting or a lock keeps from the requested versions. */
   readonly held: readonly Hold[];
+  /** What has failed on this cluster, and is refused when it is requested. */
+  readonly heldReleases: readonly { readonly release: string; readonly nodes: readonly string[] }[];
   readonly installations: readonly PendingInstallation[];
   readonly pause: Pause | undefined;
   /** Undefined without `after`. */
@@ -286,6 +305,10 @@ export async function readStatus(
         ...(await oldBackupFindings({ request, clusterUid, found, isRunUnfinished }, files)),
       ],
       held: hasVersions ? findHolds(snapshot, request) : [],
+      heldReleases: findHeldReleases(
+        state,
+        withAllowScope(request, snapshot, unresolved.hopAtStart),
+      ),
       installations: state.installations,
       pause: state.pause,
       gate:
@@ -297,6 +320,17 @@ export async function readStatus(
   } finally {
     cluster.close();
   }
+}
+
+function findHeldReleases(
+  { fallbacks, rejected }: UpgradeState,
+  request: Request,
+): Status["heldReleases"] {
+  const holds = holdsInForce(heldChanges(fallbacks, rejected), request);
+  return [...groupBy(holds, describeImage)].map(([release, same]) => ({
+    release,
+    nodes: same.map(({ node }) => node),
+  }));
 }
 
 /** Adds the blockers that `plan` would find. The preflight checks run only for an upgrade that no run is working on. */

@@ -152,6 +152,7 @@ function failureAsJson({ code, message }: Failure): object {
     pending: null,
     lastFailure: null,
     held: [],
+    heldReleases: [],
     gate: null,
     pause: null,
     refusals: [{ code, message }],

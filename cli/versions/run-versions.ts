@@ -1,4 +1,4 @@
-import { configSetCommand } from "../../provider/errors/commands";
+import { cliCommand } from "../../provider/errors/commands";
 import { type Message, msg, renderJson } from "../../provider/errors/message";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Dependencies } from "../../provider/lifecycle/connect/dependencies";
@@ -55,12 +55,12 @@ export function optionToWrite({ rows, isComplete }: Survey, level: Level): Optio
   if (row === undefined || !isComplete)
     throw refuse("A node cannot be read, and it may run a newer version than the others.");
   const [failed] = row.failed;
-  if (failed !== undefined) {
-    const retry = configSetCommand(`${failed}Version`, row[failed]);
+  if (failed !== undefined)
     throw refuse(
-      msg`${row[failed]} has failed on this cluster. Wait for a fixed release, or once you have fixed the cause, run: ${retry}`,
+      msg`${row[failed]} has failed on this cluster, and some nodes run it. For the way back, see: ${cliCommand("status")}`,
     );
-  }
+  const hold = row.refusals.find(({ code }) => code === "NODE_FELL_BACK_BEFORE");
+  if (hold !== undefined) throw refuse(hold.message);
   if (row.isHeld)
     throw refuse(
       `No node would get Talos ${row.talos}. First remove what holds them: nodes, nodeSelector, overrides or locks.`,

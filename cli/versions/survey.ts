@@ -3,6 +3,7 @@ import { render } from "../../provider/errors/render";
 import {
   type Component,
   type ComponentVersion,
+  componentNames,
   components,
   isSameVersion,
 } from "../../provider/model/gate";
@@ -117,6 +118,7 @@ export async function surveyVersions(subject: Subject): Promise<Survey> {
     rows,
     notYet: newest?.kind === "option" ? limitsOf(newest, subject) : [],
     notes: [
+      ...failureNotes(rows, subject),
       ...scopeNotes(subject),
       ...holdNotes(newest, subject),
       ...runningNotes(subject),
@@ -212,6 +214,17 @@ function distinct(versions: readonly Version[]): readonly Version[] {
 function reviewNotes(rows: readonly Row[], { matrix }: Cluster): readonly string[] {
   const versions = distinct(rows.flatMap((row) => (row.kind === "option" ? row.unreviewed : [])));
   return versions.length === 0 ? [] : [describeUnreviewed(versions, matrix)];
+}
+
+/** A row that has a failed version says so itself. */
+function failureNotes(rows: readonly Row[], cluster: Subject): readonly string[] {
+  const notes = cluster.failed.flatMap(({ component, version }) => {
+    const isInRow = rows.some((row) => row.kind === "option" && row[component] === version);
+    const isAhead = runningVersions(component, cluster).every((each) => isOlder(each, version));
+    if (isInRow || !isAhead) return [];
+    return `${componentNames[component]} ${version} has failed on this cluster, so no row offers it.`;
+  });
+  return [...new Set(notes)];
 }
 
 function scopeNotes({ request: { upgradeType, nodes }, snapshot }: Cluster): readonly string[] {

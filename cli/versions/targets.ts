@@ -1,3 +1,4 @@
+import semver from "semver";
 import { joinMessages, type Message, msg } from "../../provider/errors/message";
 import { validateVersion } from "../../provider/inputs/requested-versions";
 import type { VersionPair } from "../../provider/model/plan";
@@ -10,6 +11,7 @@ import {
 } from "../../provider/model/snapshot";
 import {
   highestVersion,
+  isInRange,
   isOlder,
   minorDistance,
   minorOf,
@@ -25,6 +27,8 @@ import {
   talosMinorOf,
 } from "../../provider/releases/matrix";
 import { desiredSystem } from "../../provider/model/desired-system";
+import type { ComponentVersion } from "../../provider/model/gate";
+import { isGoodPatch } from "../../provider/plan/path/patches";
 
 export const levels = ["patch", "minor", "newest"] as const;
 
@@ -38,6 +42,10 @@ export interface Cluster {
   readonly snapshot: ClusterSnapshot;
   readonly request: Request;
   readonly matrix: SupportMatrix;
+  /** No row goes to these versions. */
+  readonly failed?: readonly ComponentVersion[];
+  /** Talos versions that an image factory marks as broken. */
+  readonly broken?: readonly Version[];
 }
 
 /** `reason` is one or more sentences. */
@@ -166,13 +174,45 @@ function candidates(component: Component, level: Level, cluster: Cluster): reado
   const running = highestVersion(runningVersions(component, cluster));
   if (running === undefined) return [];
   if (!isMoved(component, cluster)) return [running];
-  const newer = stableVersions(cluster.matrix[component]).filter(
-    (version) =>
-      isOlder(running, version) && minorDistance(running, version) <= minorsAllowed[level],
-  );
+  const newer = stableVersions(cluster.matrix[component])
+    .flatMap((latest) => unlessFailed(component, latest, cluster) ?? [])
+    .filter(
+      (version) =>
+        isOlder(running, version) && minorDistance(running, version) <= minorsAllowed[level],
+    );
   return [running, ...newer]
     .filter((version) => validateVersion(`${component}Version`, version) === undefined)
     .reverse();
+}
+
+/**
+ * The latest patch of a minor, or the one before it if that has failed here. After a second failure in that minor there
+ * is none, or a scheduled `--write` would try every patch in turn.
+ */
+function unlessFailed(
+  component: Component,
+  latest: Version,
+  cluster: Cluster,
+): Version | undefined {
+  const { matrix, failed = [], broken = [] } = cluster;
+  const ofMinor = failed.flatMap((each) =>
+    each.component === component && minorOf(each.version) === minorOf(latest) ? each.version : [],
+  );
+  if (!ofMinor.includes(latest)) return latest;
+  const patch = semver.patch(latest);
+  if (patch === 0 || new Set(ofMinor).size > 1) return undefined;
+  const previous = `${minorOf(latest)}.${String(patch - 1)}`;
+  // The preview may refuse a defect that a later patch fixes.
+  const hasDefect = matrix.advisories.some(
+    (each) =>
+      each.component === component &&
+      each.severity !== "note" &&
+      isInRange(previous, each.to) &&
+      !isInRange(latest, each.to),
+  );
+  const isBad =
+    component === "talos" && (broken.includes(previous) || !isGoodPatch(matrix, previous));
+  return hasDefect || isBad ? undefined : previous;
 }
 
 function stableVersions(entries: readonly Minor[]): readonly Version[] {

@@ -178,18 +178,30 @@ export function isAccepted(rejection: Rejection, retryFallback: readonly string[
   return acceptingNames(rejection).some((name) => retryFallback.includes(name));
 }
 
-/** The entries that advice offers for a hold. Unlike `retry-fallback`, those of its failure leave rollbacks enabled. */
+/**
+ * The entries that advice offers for a hold: those that give up the workloads that have failed, or else a retry with
+ * every check, but without a second rollback. Never `overrule`, which would disable the check that has stopped the release, although it releases the hold.
+ */
 export function releasingEntries(rejection: Rejection, request: AllowFields): readonly string[] {
   const missing = rejection.acceptedBy?.filter(
     (entry) => !covers(request, entry, installerContents(rejection.image).version),
   );
-  const entries = missing ?? [`retry-fallback:${acceptingNames(rejection)[0]}`];
+  const entries =
+    missing === undefined || missing.some(isOverruling) ? [retryEntry(rejection)] : missing;
   // The hold may date from an upgrade to another version, whose entries would not apply.
   return entries.flatMap((entry) => {
     const { bare, version = "" } = splitEntry(entry);
     if (request.allowScope?.includes(version) !== false) return entry;
     return forThisUpgrade(request, [bare], rejection.part && "kubernetes");
   });
+}
+
+export function retryEntry(rejection: Rejection): string {
+  return `retry-fallback:${acceptingNames(rejection)[0]}`;
+}
+
+export function isOverruling(entry: string): boolean {
+  return entry.startsWith(overrulePrefix);
 }
 
 /** Whether `allow` accepts the change itself, or the failure for which it is held back. */

@@ -46,6 +46,14 @@ export type ProgressEvent =
     }
   /** The node's next phases undo its change, and its next `node-upgraded` says that this has worked. */
   | { readonly kind: "node-rolling-back"; readonly node: string }
+  /** Something has kept failing since a change, and the upgrade waits. `nodes` is empty if it concerns the cluster. */
+  | {
+      readonly kind: "regression-opened";
+      readonly id: string;
+      readonly nodes: readonly string[];
+      readonly symptom: string;
+    }
+  | { readonly kind: "regression-cleared"; readonly id: string }
   /** `workload` is such as `Deployment default/web`. */
   | { readonly kind: "pod-evicted"; readonly workload: string }
   /** An application such as `default/db` has a new primary. */

@@ -21,17 +21,22 @@ import {
 } from "../state/fallbacks";
 import { refuse, allowLine } from "./refusal";
 import { byName } from "../model/text";
-import { parseVersion } from "../model/version";
+import { minorOf, parseVersion, type Version } from "../model/version";
 import {
   acceptingNames,
   type AllowFields,
   commandToAllow,
+  forThisUpgrade,
+  retryEntry,
   isReleased,
   releasingEntries,
   allows,
   allowedSubjects,
 } from "../model/allow";
 import { describeEntries } from "../errors/allow-entries";
+import { configSetCommand } from "../errors/commands";
+import type { Component, TargetVersions } from "../model/gate";
+import { runningVersions } from "../model/target-versions";
 
 /** The rejections, and the fallbacks that they do not cover, sorted by node name. */
 export function heldChanges(
@@ -48,19 +53,29 @@ export function heldChanges(
   );
 }
 
+type HoldRequest = AllowFields & Pick<Request, "talosVersion">;
+
 /** The held changes that block the plan. */
 export function blockingFallbacks(
   hops: readonly Hop[],
   held: readonly Rejection[],
-  request: AllowFields & Pick<Request, "talosVersion">,
+  request: HoldRequest,
 ): readonly Rejection[] {
   const changes = hops.flatMap((hop) => hop.changes);
+  return holdsInForce(held, request).filter((each) =>
+    changes.some((change) => repeats(change, each)),
+  );
+}
+
+/** The held changes that would block a plan that has them. */
+export function holdsInForce(
+  held: readonly Rejection[],
+  request: HoldRequest,
+): readonly Rejection[] {
   // CoreDNS and Flannel come with Talos, so another Talos may be the fix. The run keeps their old templates meanwhile.
   const holdsVersion = (each: Rejection): boolean =>
     each.templates === undefined || (isSameRequest(each, request.talosVersion) && !each.isRetried);
-  return held
-    .filter((each) => holdsVersion(each) && !isReleased(each, request))
-    .filter((each) => changes.some((change) => repeats(change, each)));
+  return held.filter((each) => holdsVersion(each) && !isReleased(each, request));
 }
 
 /**
@@ -102,6 +117,8 @@ function repeatsBoot({ node, image, from, to }: UpgradeNode, held: Rejection): b
 interface HoldContext {
   readonly nodes: readonly Pick<Node, "name" | "address">[];
   readonly request: AllowFields;
+  /** Settings that request only what every node runs. Default: none is known to do so. */
+  readonly running?: TargetVersions;
   /** The hazards that the plan needs too. Default: none. */
   readonly missing?: readonly Hazard[];
 }
@@ -109,13 +126,19 @@ interface HoldContext {
 /** One refusal per held change, each with the complete `allow` value that accepts all of them. */
 export function fallbackRefusals(
   blocking: readonly Rejection[],
-  { nodes, request, missing = [] }: HoldContext,
+  { nodes, request, running = {}, missing = [] }: HoldContext,
 ): readonly Refusal[] {
   const entries = blocking.flatMap((each) => releasingEntries(each, request));
   const line = allowLine(request, [...missing, ...entries]);
   return blocking.map((rejection) => {
     const { node, kind } = rejection;
     const address = nodes.find(({ name }) => name === node)?.address;
+    const own = releasingEntries(rejection, request);
+    const isRetry = own.every((entry) => entry.startsWith("retry-fallback:"));
+    const component = rejection.part === undefined ? "talos" : "kubernetes";
+    const version = running[component];
+    const { previous } = describePrevious(rejection);
+    const [retry = ""] = forThisUpgrade(request, [retryEntry(rejection)], component);
     return refuse({
       code: "NODE_FELL_BACK_BEFORE",
       values: {
@@ -125,14 +148,36 @@ export function fallbackRefusals(
         how: clauses[kind],
         ...(rejection.part && { part: rejection.part }),
         image: describeImage(rejection),
-        ...describePrevious(rejection),
+        ...(previous && { previous }),
+        ...(previous &&
+          version === rejection.from &&
+          version && { stay: configSetCommand(`${component}Version`, version) }),
+        ...(!isRetry && { retry }),
         line,
         command: commandToAllow(request, [...missing, ...entries]),
-        effect: describeEntries(releasingEntries(rejection, request)),
+        effect: describeEntries(own),
       },
-      ...(rejection.acceptedBy === undefined && { retry: acceptingNames(rejection)[0] }),
+      ...(isRetry && { retry: acceptingNames(rejection)[0] }),
     });
   });
+}
+
+/**
+ * For each component, the version that all nodes run, if requesting it instead is certain to be accepted: it is of the
+ * requested minor, so the other version stays supported, and no override sets another.
+ */
+export function versionsToStayOn(snapshot: ClusterSnapshot, request: Request): TargetVersions {
+  const stayOn = (component: Component): Version | undefined => {
+    const [only, other] = new Set(runningVersions(snapshot, component));
+    const requested = request[`${component}Version`];
+    if (only === undefined || other !== undefined || requested === undefined) return undefined;
+    return minorOf(only) === minorOf(requested) && only !== requested ? only : undefined;
+  };
+  const hasOverride = request.overrides?.some(({ talosVersion }) => talosVersion !== undefined);
+  return {
+    talos: hasOverride === true ? undefined : stayOn("talos"),
+    kubernetes: stayOn("kubernetes"),
+  };
 }
 
 /** Nothing for a failure that came with another image or configuration of the same version. */
@@ -141,7 +186,8 @@ function describePrevious({ image, part, from }: Rejection): { readonly previous
   return { previous: `${part === undefined ? "Talos" : "Kubernetes"} ${from}` };
 }
 
-function describeImage({ image, part, kind, from }: Rejection): string {
+/** Such as `Talos 1.13.14`, or an image. */
+export function describeImage({ image, part, kind, from }: Rejection): string {
   const { version } = installerContents(image);
   if (part !== undefined) return `Kubernetes ${version ?? ""}`;
   if (kind === "rolled-back" && version !== undefined && version !== from)

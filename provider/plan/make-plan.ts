@@ -44,6 +44,7 @@ import { etcdRefusals, voterCount } from "./etcd-refusals";
 import {
   blockingFallbacks,
   fallbackRefusals,
+  versionsToStayOn,
   heldChanges,
   planFallbackClearing,
   withFallbacks,
@@ -218,7 +219,12 @@ function allowRefusals(
   const missing = missingHazards(hops, allow);
   const nodes = [...snapshot.nodes, ...snapshot.unreadable];
   return [
-    ...fallbackRefusals(blocking, { nodes, request, missing }),
+    ...fallbackRefusals(blocking, {
+      nodes,
+      request,
+      missing,
+      running: versionsToStayOn(snapshot, request),
+    }),
     ...hazardRefusals(hops, request, missing).map((refusal) =>
       refusal.hazard === "control-plane-downtime"
         ? refuseDowntime(snapshot, allowLine(request, missing))

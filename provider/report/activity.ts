@@ -10,6 +10,7 @@ import {
   withNode,
 } from "../model/progress-event";
 import { NodeRows, type Wordings } from "./node-rows";
+import { OpenRegressions } from "./open-regressions";
 
 /** What a run is doing right now. Each text for something in progress includes its elapsed time. */
 export interface Activity {
@@ -28,6 +29,8 @@ export interface Activity {
   /** For a table that has little room: each node's phase and version first, and details only in the longer wordings. */
   readonly wordings: ReadonlyMap<string, Wordings>;
   readonly rolledBack: readonly string[];
+  /** For each node with an open regression, and for the cluster under the empty name: what its row says instead. */
+  readonly regressions: ReadonlyMap<string, Wordings>;
 }
 
 export interface ActivityTracker {
@@ -70,6 +73,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
   const durations = new Map<string, number[]>();
   const nodes = new Set<string>();
   const nodeRows = new NodeRows();
+  const openRegressions = new OpenRegressions();
   let queue: ReadonlyMap<string, string> = new Map();
 
   /** Returns the subject, which becomes the most recent one. */
@@ -129,6 +133,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
   };
   const record = (event: ProgressEvent): void => {
     nodeRows.record(event);
+    openRegressions.record(event);
     switch (event.kind) {
       case "phase-started":
         if (event.of === "node") beginNode(event);
@@ -176,6 +181,10 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
       states.set(name, stateOf(shown));
       if (name !== "" && subject.phase !== undefined) phases.set(name, subject.phase.name);
     }
+    const regressions = new Map(
+      openRegressions.subjects().map((name) => [name, openRegressions.wordings(name)]),
+    );
+    for (const [name, [text = ""]] of regressions) activeRows.set(name, text);
     const rows = new Map<string, string>();
     for (const [name, text] of [...queue, ...finished, ...activeRows]) {
       rows.delete(name);
@@ -195,6 +204,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
       rows,
       wordings,
       rolledBack,
+      regressions,
     };
   };
   const wordingsOf = (node: string, now: number): Wordings => {

@@ -266,14 +266,16 @@ export const rollErrors = {
       `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. The change is the likely cause, because ${evidence}.`,
     next: ({ needsPod = optional() }) =>
       `No run continues the change until the node is repaired.${needsPod && " To show that it is, uncordon it, and start a pod with an HTTP readiness probe there."}`,
-    accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) => explainAllow(accept),
+    accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) =>
+      acceptAdvice({ accept }),
   },
   CHANGED_NODE_DEGRADED: {
     title: "A changed node has lost a part of its network, a service, or its ability to keep pods.",
     why: ({ node = "", change = "", component = "", from = "", symptom = "" }) =>
       `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. It is not known whether the change is the cause.`,
     next: () => msg`Repair the node or its network, and run ${pulumiUp} again.`,
-    accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) => explainAllow(accept),
+    accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) =>
+      acceptAdvice({ accept }),
   },
   CHANGED_NODE_UNHEALTHY: {
     title: "A pod fails on a node that was changed earlier in this upgrade.",

@@ -282,9 +282,18 @@ export const planErrors = {
       previous = optional("the previous version"),
       line = msg`allow: ["retry-fallback:<node>@<version>"]`,
       effect = optional(describeEntries(["retry-fallback:<node>@<version>"])),
+      stay = optionalMessage(),
+      retry = optional(),
     }) => {
-      if (kind === "removed" || kind === "rolled-back")
-        return msg`Request ${previous} again, or a fixed release or image. To list the releases: ${cliCommand("versions")}\nTo ${effect}: ${command}`;
+      if (kind === "removed" || kind === "rolled-back") {
+        const back =
+          stay === "" ? `Request ${previous} again. ` : msg`To stay on ${previous}: ${stay}\n`;
+        const again =
+          retry === ""
+            ? msg`Once you have fixed the cause, you can retry it with all checks. To ${effect}: ${command}`
+            : msg`If you have fixed the cause, add ${retry} to allow. Otherwise, to ${effect}: ${command}`;
+        return msg`${back}For another patch or a fixed release, see: ${cliCommand("versions")}\n${again}`;
+      }
       return msg`Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or fix the cause or replace the machine, and then, to ${effect}, set: ${line}\n${bootMenuAdvice(`-n ${address}`)}`;
     },
   },

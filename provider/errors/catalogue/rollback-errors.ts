@@ -29,7 +29,7 @@ export const rollbackErrors = {
     },
     next: ({ released = optional(), remaining = optional() }) => {
       if (!released)
-        return msg`The change may not be the cause. Fix what still fails, then run ${pulumiUp}, which prints how to accept the change by name.`;
+        return msg`The change may not be the cause. Fix what still fails, then run ${pulumiUp}, which prints how to retry the change.`;
       return remaining
         ? msg`Fix what still fails. ${pulumiUp} continues the upgrade only once that works again.`
         : msg`The version is not held back. Fix what still fails. The next ${pulumiUp} then continues the upgrade.`;

@@ -76,7 +76,7 @@ export function openProgress(options: ProgressOptions): Progress {
   });
   return {
     emit: (event) => {
-      if (event.kind === "phase-started") refresh();
+      if (event.kind === "phase-started" || event.kind === "regression-opened") refresh();
       const line = describeEvent(event);
       if (line === undefined) return;
       last = line;
@@ -184,8 +184,11 @@ function narrowDisplay(log: EngineLog, done: () => string, now: () => number): D
       names = rows;
     },
     step: () => undefined,
-    update: ({ phases, rolledBack, step = "" }) => {
+    update: ({ phases, rolledBack, regressions, step = "" }) => {
       markRolledBack(log, names, rolledBack);
+      // Even a full table gets these rows.
+      for (const node of regressions.keys())
+        log.addRows([{ label: names.get(node)?.label ?? "Cluster", target: "regression?" }]);
       if (step !== "" && step !== current.step) current = { step, since: now(), shown: new Set() };
       const { since, shown } = current;
       if (step !== "" && shown.size === 0 && now() - since >= briefStepMs) {
@@ -223,16 +226,19 @@ function tableDisplay(log: EngineLog, { inContext, done, room }: Table): Display
     step: (line) => {
       log.resourceStatus(line);
     },
-    update: ({ headline, active, wordings, rolledBack }) => {
+    update: ({ headline, active, wordings, rolledBack, regressions }) => {
       // A node's own row says what it does.
       const [latest = ""] = [...active.keys()].slice(-1);
       const ofCluster = names.has(latest) ? "" : headline;
       const context = inContext("");
       const terse = context.replace(" done,", ",");
-      const line = fit([inContext(ofCluster), context, terse, done() || fitLabel(ofCluster, room)]);
+      const [, withoutRow] = [...regressions].find(([node]) => !names.has(node)) ?? [];
+      const line = fit(
+        withoutRow ?? [inContext(ofCluster), context, terse, done() || fitLabel(ofCluster, room)],
+      );
       if (isChanged("", line)) log.status(line);
       for (const [node, name] of names) {
-        const text = fit(wordings.get(node) ?? []);
+        const text = fit(regressions.get(node) ?? wordings.get(node) ?? []);
         if (isChanged(node, text)) log.row(name, text);
       }
       markRolledBack(log, names, rolledBack);

@@ -3,7 +3,7 @@ import { userKeyFindings } from "../../backup/user-key";
 import { isUpgradeInProgress } from "../../model/concurrent-run";
 import { isContained } from "../../model/containment";
 import type { Gate } from "../../model/gate";
-import type { Finding, Planned } from "../../model/plan";
+import { type Finding, type Planned, rebootedNames } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
@@ -86,8 +86,11 @@ async function withLeftovers(preview: Preview, { kubernetes }: OpenCluster): Pro
   const isRefused = planned.kind === "refused" || blockerCodes(findings).length > 0;
   if (isUpgradeInProgress(findings) || (!isRefused && !snapshot.nodes.some(isContained)))
     return preview;
-  const leftovers = (await unlessPortError(readLeftovers(kubernetes, snapshot.nodes))) ?? [];
-  return { ...preview, findings: [...findings, ...leftovers] };
+  const reinstalled = isRefused
+    ? []
+    : planned.plan.hops.flatMap(({ changes }) => rebootedNames(changes));
+  const leftovers = await unlessPortError(readLeftovers(kubernetes, snapshot.nodes, reinstalled));
+  return { ...preview, findings: [...findings, ...(leftovers ?? [])] };
 }
 
 async function previewOn(

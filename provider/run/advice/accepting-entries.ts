@@ -1,8 +1,9 @@
 import { addedEntries, allowCommand } from "../../errors/commands";
-import { msg } from "../../errors/message";
+import { type Message, msg } from "../../errors/message";
 import { hasCode, type UpgradeError, withValues } from "../../errors/upgrade-error";
-import { acceptingEntryPattern, allowEntries, covers } from "../../model/allow";
+import { acceptingEntryPattern, allowEntries, covers, isOverruling } from "../../model/allow";
 import { causesOf } from "../failure/error-kinds";
+import { isConfirmed } from "../owners/judge";
 import type { Regressions } from "../owners/regressions";
 import type { RunRecord, RunState } from "../job/run-state";
 
@@ -40,16 +41,30 @@ export function recordingAcceptingEntries(
   };
 }
 
-/** Adds those entries to an error that only quotes the failure, or stands for several. */
+/**
+ * Adds those entries to an error that only quotes the failure, or stands for several. No error offers to overrule a
+ * check whose failure a counter-test has confirmed: that would install the fault on every node.
+ */
 export function withAcceptingEntries(
   run: Pick<RunState, "regressions" | "request">,
   error: UpgradeError,
 ): UpgradeError {
   const entries = run.regressions.acceptingEntries;
-  if (entries === undefined) return error;
   const isQuoting = hasCode(error, "ROLLED_BACK", "ROLLBACK_DID_NOT_HELP", "WORKERS_FAILED");
-  if (!isQuoting && causesOf(error).length === 1) return error;
-  return withValues(error as UpgradeError & { code: "WORKERS_FAILED" }, {
-    accept: allowCommand(allowEntries(run.request), ...entries),
-  });
+  const offer = (accept: Message): UpgradeError =>
+    withValues(error as UpgradeError & { code: "WORKERS_FAILED" }, { accept });
+  const isOwn = !isQuoting && causesOf(error).length === 1;
+  const offered = isOwn ? offeredEntries(error) : (entries ?? []);
+  if (offered.some(isOverruling) && isConfirmedFailure(run, error)) return offer("");
+  if (isOwn || entries === undefined) return error;
+  return offer(allowCommand(allowEntries(run.request), ...entries));
+}
+
+/** A rollback is a counter-test too. It confirms the failure if it has helped, and the version stays held. */
+function isConfirmedFailure(
+  { regressions }: Pick<RunState, "regressions">,
+  { code, values }: UpgradeError,
+): boolean {
+  if (code === "ROLLED_BACK") return values["released"] === undefined;
+  return code !== "ROLLBACK_DID_NOT_HELP" && regressions.concluded().some(isConfirmed);
 }

@@ -19,11 +19,13 @@ type ClusterReader = Pick<KubernetesApi, "nodes" | "podsOnNode" | "objects">;
 
 /**
  * What runs have left in the cluster that still changes its behaviour, each with the command that removes it.
- * `observed` shows which of the cordoned nodes are unverified. Throws PortError.
+ * `observed` shows which of the cordoned nodes are unverified. An update is about to reboot the `reinstalled` ones and
+ * return them to service, so advice about them would be wrong by the time it is read. Throws PortError.
  */
 export async function readLeftovers(
   kubernetes: ClusterReader,
   observed: readonly Node[] = [],
+  reinstalled: readonly string[] = [],
 ): Promise<readonly Finding[]> {
   const nodes = await kubernetes.nodes();
   const contained = observed.filter(isContained).map(({ name }) => name);
@@ -38,7 +40,9 @@ export async function readLeftovers(
     each.filter((pod) => pod.isDetached && isActive(pod)),
   );
   return [
-    ...nodes.flatMap((node) => nodeLeftovers(node, contained.includes(node.name), detached)),
+    ...nodes
+      .filter(({ name }) => !reinstalled.includes(name))
+      .flatMap((node) => nodeLeftovers(node, contained.includes(node.name), detached)),
     ...taintLeftovers(nodes),
     ...detached.map(detachedPod),
     ...(proxies ?? []).filter(isPausedByRun).map(pausedRollout),

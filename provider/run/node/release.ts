@@ -58,7 +58,7 @@ async function releaseUnlessBroken(run: RunState, node: Node): Promise<void> {
   const recoveredAt = isBroken ? undefined : await probeRecovery(run, name);
   const isHealthy = await confirmRecovery(run, name, recoveredAt);
   if (!isHealthy && !(await hasPendingPods(run, name))) {
-    run.ports.reporter.info(`${name}: stays out of service until it is repaired`);
+    run.ports.reporter.info(`${name}: stays out of service until it is repaired`, "progress");
     return;
   }
   await uncordon(run, name);

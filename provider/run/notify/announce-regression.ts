@@ -1,5 +1,6 @@
 import { redact } from "../../errors/redact";
 import { isFailing, isSameRegression, type Regression } from "../../model/regression";
+import { lineOf } from "../../model/text";
 import { describeRegression } from "../../state/describe-run";
 import { jobCache, type RunState } from "../job/run-state";
 import { post } from "./run-messages";
@@ -22,6 +23,9 @@ export function announceRegression(run: RunState, id: string, regression: Regres
   const reason = redact(describeRegression(regression));
   const summary = `Possible regression ${reason}. The upgrade waits.`;
   run.ports.reporter.warn(summary);
+  // Pulumi's table shows a warning only when the update has ended.
+  const symptom = redact(lineOf(regression.symptom));
+  run.ports.reporter.emit({ kind: "regression-opened", id, nodes: regression.nodes, symptom });
   // `status` reads the record. If this write fails, so does the one before the next change, which reports it.
   run.record.flush().catch(() => undefined);
   if (wasReported(run, regression) || posted(run).size >= maxPosted) return;
@@ -34,6 +38,7 @@ export function announceEnd(run: RunState, id: string): void {
   const regression = announced(run).get(id);
   if (regression === undefined) return;
   announced(run).delete(id);
+  run.ports.reporter.emit({ kind: "regression-cleared", id });
   const reason = redact(describeRegression(regression));
   const summary = `Cleared the possible regression ${reason}.`;
   run.ports.reporter.info(summary);

@@ -64,8 +64,8 @@ describe("a release that takes something from a node whose pods stay ready", () 
   for (const [title, change] of Object.entries(guiltyLosses))
     it(`is rolled back before a second node reboots: ${title}`, async () => {
       const { stack, request } = await arrange(change, { rollbackOnFailure: true });
-      // Only a signal of the node can be overruled: a workload would get `lose-workload`.
-      assert.match(await assertEnds(stack, request, "ROLLED_BACK"), /"overrule:[a-z-]+@/);
+      // A signal of the node has found it: a workload would get `lose-workload`.
+      assert.doesNotMatch(await assertEnds(stack, request, "ROLLED_BACK"), /config set allow/);
       await assertEnds(stack, request, "NODE_FELL_BACK_BEFORE");
       assertUndone(stack);
     });
@@ -137,7 +137,7 @@ describe("a release that takes something from a node whose pods stay ready", () 
     assert.deepEqual([changedNodes(stack), cordonedNodes(stack)], [[workers[0]], [workers[0]]]);
     const others = ["accept-loss:pod-network@1.13.3", `accept-loss:link@${badVersion}`];
     await assertEnds(stack, { ...request, allow: others }, "CHANGE_BREAKS_NODE");
-    await assertEnds(stack, { ...request, allow: text.match(/overrule:[\w@.-]+/g) }, "done");
+    await assertEnds(stack, { ...request, allow: [`overrule:pod-network@${badVersion}`] }, "done");
   });
 
   it("refuses an acceptance that lacks a known signal or a version", async () => {

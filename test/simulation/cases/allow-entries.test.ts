@@ -42,7 +42,10 @@ async function pasteEntry(name: string, obstacle: Obstacle) {
   const undo = await obstacle.arrange?.(stack, upgrade);
   const { code, text } = await stack.up(upgrade);
   assert.equal(code, obstacle.code, text);
-  const { allow } = withPrintedEntry(upgrade, text, `"${name}`) as { allow: string[] };
+  assert.equal(text.includes(`"${name}`), obstacle.isWithheld === undefined, text);
+  const { allow } = obstacle.isWithheld
+    ? { allow: [...upgrade.allow, obstacle.entry] }
+    : (withPrintedEntry(upgrade, text, `"${name}`) as { allow: string[] });
   const [entry = "", ...others] = allow.filter((each) => !upgrade.allow.includes(each));
   assert.deepEqual([entry.replace(/(?<=:)[\da-f]{8}/, ""), others], [obstacle.entry, []]);
   assert.equal(allow.length, upgrade.allow.length + 1);

@@ -28,6 +28,8 @@ export interface Obstacle {
   readonly code: string;
   /** As it is printed, without the ID of a configuration. */
   readonly entry: string;
+  /** The error does not print the entry, because a counter-test has confirmed the failure. */
+  readonly isWithheld?: true;
   /** Another obstacle of the same kind. Absent if the table of entries says that the entry covers all. */
   readonly second?: (stack: Stack) => Undo;
   /** The entry only turns a blocker into a warning. The upgrade would still need the manual step, or the space. */
@@ -243,6 +245,7 @@ export const obstacles: Readonly<Record<EntryName, Obstacle | undefined>> = {
     },
     code: "ROLLED_BACK",
     entry: "overrule:pod-network@1.13.4",
+    isWithheld: true,
     second: inject({ kind: "inventory-lost", item: "default-route", talosVersion }),
   },
   "repair-from": {

@@ -43,8 +43,8 @@ describe("overruling a check", () => {
       node.diagnostics.length = 0;
       if (node.running.talosVersion === talosVersion) node.diagnostics.push(diagnostic);
     });
-    const error = await stack.ends({ talosVersion }, "ROLLED_BACK");
-    await stack.ends(withPrintedEntry({ talosVersion }, error, "overrule:diagnostics"), "done");
+    await stack.ends({ talosVersion }, "ROLLED_BACK");
+    await stack.ends({ talosVersion, allow: [`overrule:diagnostics@${talosVersion}`] }, "done");
   });
 });
 
@@ -69,11 +69,10 @@ describe("overruling a signal", () => {
     return { stack, error: await stack.ends({ talosVersion }, "ROLLED_BACK") };
   }
 
-  it("takes one edit after a rollback, which the first and the next job print", async () => {
+  it("takes one edit after a rollback, which no job offers", async () => {
     const { stack, error } = await rollBackForNetwork();
     const refusal = await stack.ends({ talosVersion }, "NODE_FELL_BACK_BEFORE");
-    for (const text of [error, refusal])
-      assert.deepEqual(withPrintedEntry({ talosVersion }, text, "overrule:"), request);
+    assert.doesNotMatch(error + refusal, /overrule:/);
     const other = { talosVersion, allow: [`overrule:link@${talosVersion}`] };
     await stack.ends(other, "NODE_FELL_BACK_BEFORE");
     await stack.ends(request, "done");
@@ -85,9 +84,8 @@ describe("overruling a signal", () => {
     addAgent(stack);
     const image = `registry.k8s.io/kube-proxy:v${kubernetesVersion}`;
     stack.inject({ kind: "image-cuts-pod-network", image });
-    const error = await stack.ends(bad, "ROLLED_BACK");
-    const entry = `overrule:pod-network@${kubernetesVersion}`;
-    await stack.ends(withPrintedEntry(bad, error, entry), "done");
+    await stack.ends(bad, "ROLLED_BACK");
+    await stack.ends({ ...bad, allow: [`overrule:pod-network@${kubernetesVersion}`] }, "done");
     stack.assertHealthyOn(bad);
   });
 

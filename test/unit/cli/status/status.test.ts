@@ -21,7 +21,7 @@ import { pauseAnnotation } from "../../../../provider/state/pause";
 import { expiringCredentials } from "../../../support/credentials";
 import { withNode } from "../../../support/snapshot-builder";
 import { blocker, note } from "../plan/example-view";
-import { buildRequest } from "../../../support/request-builder";
+import { allowing, buildRequest } from "../../../support/request-builder";
 import {
   type FakeEnvironment,
   fakeEnvironment,
@@ -108,6 +108,22 @@ describe("status", () => {
       annotations: { [pauseAnnotation]: "freeze" },
     });
     assert.match(await render(false, buildRequest(), leases), /freeze.*\n.*resume/);
+  });
+
+  it("names a held release, whether it is requested or not, until allow releases it", async () => {
+    const image = "ghcr.io/siderolabs/installer:v1.13.0";
+    const node = "demo-worker-1";
+    const rejected = [{ node, kind: "rolled-back", image, from: "1.12.0", bootId: "" }] as const;
+    const record = recordText(buildRecord({ clusterUid: sim.snapshot.clusterUid, rejected }));
+    const { leases } = await heldLease({ holder: "", annotations: { [recordAnnotation]: record } });
+    const back = buildRequest({ talosVersion: "1.12.0" });
+    for (const request of [back, buildRequest()]) {
+      const status = await read(true, request, leases);
+      assert.deepEqual(status.heldReleases, [{ release: "Talos 1.13.0", nodes: [node] }]);
+      assert.match(describeStatus(status, sim.now), /Talos 1\.13\.0[^]* versions/);
+    }
+    const retry = buildRequest({ allow: allowing(`retry-fallback:${node}@1.13.0`) });
+    assert.deepEqual((await read(true, retry, leases)).heldReleases, []);
   });
 
   it("is refused by a preflight blocker, unless a run holds the Lease", async () => {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import semver from "semver";
 import { describeSurvey } from "../../../../cli/versions/describe-survey";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { surveyCluster } from "../../../../cli/versions/subjects";
@@ -67,12 +68,14 @@ describe("surveying a live cluster", () => {
   });
 
   for (const component of ["talos", "kubernetes"] as const)
-    it(`does not write a ${component} version that has failed, unless every node runs it now`, async () => {
+    it(`writes the patch before a ${component} version that has failed, unless every node runs that now`, async () => {
       const version = optionToWrite(await survey(), "patch")[component];
       const rejected = [{ component, version, reason: "failed", time: "2026-01-01T00:00:00Z" }];
       const history = { talos: [], kubernetes: [], lastRun: null, rejected };
       const found = await survey({}, history);
-      assert.throws(() => optionToWrite(found, "patch"), { code: "PLAN_REFUSED" });
+      const other = optionToWrite(found, "patch");
+      assert.deepEqual([semver.inc(other[component], "patch"), other.refusals], [version, []]);
+      assert.equal(found.notes.filter((note) => note.includes(version)).length, 1);
       assert.deepEqual(optionToWrite(found, "minor").failed, []);
       sim.snapshot = buildSnapshot({ [`${component}Version`]: version });
       assert.deepEqual(optionToWrite(await survey({}, history), "patch").failed, []);

@@ -71,6 +71,26 @@ describe("the target versions", () => {
     });
   }
 
+  // What runs, the Talos versions that have failed, those that the factory marks as broken, then the patch level.
+  const afterFailures = rowsOf(`
+    1.13.4/1.35.2 | 1.13.10        | -      | 1.13.9/1.35.9
+    1.13.4/1.35.2 | 1.13.9         | -      | 1.13.10/1.35.9
+    1.13.4/1.35.2 | 1.13.10 1.13.9 | -      | 1.13.4/1.35.9
+    1.13.4/1.35.2 | 1.13.10        | 1.13.9 | 1.13.4/1.35.9
+    1.13.9/1.35.2 | 1.13.10        | -      | 1.13.9/1.35.9
+    1.13.4/1.35.2 | 1.14.4         | -      | 1.13.10/1.35.9
+  `);
+  for (const [running = "", failed = "", broken = "", expected] of afterFailures)
+    it(`from ${running} after a failure of ${failed}, with ${broken} broken: ${expected}`, () => {
+      const target = findTarget("patch", {
+        ...clusterOf(running, "both"),
+        failed: failed.split(" ").map((version) => ({ component: "talos", version })),
+        broken: [broken],
+      });
+      assert.ok(target.kind === "pair");
+      assert.equal(`${target.pair.talos}/${target.pair.kubernetes}`, expected);
+    });
+
   const limits = rowsOf(`
     1.13.4/1.35.2 | both   | ^Kubernetes 1.38 needs Talos 1.15, .*no stable release.$
     1.13.4/1.35.2 | k8s    | ^Kubernetes 1.37 needs Talos 1.14, and upgradeType is k8s.$

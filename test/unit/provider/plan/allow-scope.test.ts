@@ -58,6 +58,7 @@ describe("a hold", () => {
     ({ node: "w-1", kind: "rolled-back", image, bootId: "", acceptedBy }) as const;
   const [app, db] = ["lose-workload:apps/app", "lose-workload:apps/db"];
   const network = "overrule:pod-network@1.13.9";
+  const retry = "retry-fallback:w-1@1.13.9";
   // The last column has what advice offers; nothing if the hold is released.
   // prettier-ignore
   const rows: readonly [string, stored: string[], allow: string[], offered: string[]][] = [
@@ -67,11 +68,12 @@ describe("a hold", () => {
     ["by the entry without a version", [`${app}@1.13.9`], [app], []],
     ["by the upgrade's other version", [network], ["overrule:pod-network@1.35.4"], []],
     ["by accept-loss", [network], ["accept-loss:pod-network@1.13.9"], []],
-    ["by accept-loss of another version", [network], ["accept-loss:pod-network@1.13.4"], [network]],
-    ["by an entry that is no longer in force", ["overrule:link@1.14.0"], ["overrule:link@1.14.0"], ["overrule:link@1.13.9"]],
+    ["by accept-loss of another version", [network], ["accept-loss:pod-network@1.13.4"], [retry]],
+    ["by an entry that is no longer in force", ["overrule:link@1.14.0"], ["overrule:link@1.14.0"], [retry]],
+    ["without an entry, if only overruling would accept a part of it", [app, network], [], [retry]],
     ["by one of two entries", [app, db], [app], [`${db}@1.13.9`]],
     ["by both entries", [app, db], [app, `${db}@1.35.4`], []],
-    ["by a retry of its node", [app], ["retry-fallback:w-1@1.13.9"], []],
+    ["by a retry of its node", [app], [retry], []],
     ["by a retry in an earlier upgrade", [app], ["retry-fallback:w-1@1.13.4"], [`${app}@1.13.9`]],
   ];
   for (const [title, stored, allow, offered] of rows)

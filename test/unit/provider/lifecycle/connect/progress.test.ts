@@ -95,6 +95,30 @@ describe("openProgress", () => {
       assert.deepEqual([last.get(undefined), last.get("w-1")], [ofStack, ofNode]);
     });
 
+  for (const width of [80, 83, 100, 160])
+    for (const nodes of [["w-1"], ["without-row"], []])
+      it(`shows an open regression of [${nodes.join()}] at once, at width ${width}`, async () => {
+        const { progress, reporter } = start(width);
+        reporter.emit({ kind: "phase-started", ...draining });
+        reporter.emit({ kind: "regression-opened", id: "a", nodes, symptom: "pod web crashes" });
+        await progress.end();
+        assert.match(JSON.stringify(engine.received), /regression/i);
+      });
+
+  it("gives the row back to its phase when the regression is cleared", async () => {
+    const { progress, reporter } = start(120);
+    reporter.emit({ kind: "phase-started", ...draining });
+    reporter.emit({ kind: "regression-opened", id: "a", nodes: ["w-1"], symptom: "it crashes" });
+    reporter.emit({ kind: "regression-cleared", id: "a" });
+    progress.overview("");
+    await progress.end();
+    const texts = received().flatMap(([row, text]) => (row === "w-1" && text ? text : []));
+    assert.deepEqual(
+      texts.map((text) => text.includes("it crashes")),
+      [false, true, false],
+    );
+  });
+
   for (const width of [80, 100])
     it(`marks a rolled-back node in a column that stays, at width ${width}`, async () => {
       const { progress, reporter } = start(width);
