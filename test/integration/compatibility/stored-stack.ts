@@ -97,7 +97,9 @@ export async function follow(
   await upgradeTo(production, old);
   await production.wait(47 * hourMs - production.clock.now());
   const after = { stacks: ["canary"], soak };
-  assert.equal(await upgradeTo(production, talosVersion, { after }), "done");
+  // A stored canary runs Talos 1.13.8, which the release data refuses for these nodes.
+  const allow = ["control-plane-downtime", "overrule:iscsi-records-unreadable@1.13.8"];
+  assert.equal(await upgradeTo(production, talosVersion, { after, allow }), "done");
   return { runs: talosOn(production)[0], gate: production.state.outputs["gate"] as Gate };
 }
 

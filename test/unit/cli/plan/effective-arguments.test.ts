@@ -192,11 +192,11 @@ describe("readEffectiveArguments", () => {
 
   for (const [allow, expected] of [
     ["downgrade", ["uid"]],
-    ["cluster-changed", []],
+    ["cluster-changed@1.13.0", []],
   ] as const)
     it(`expects the UIDs [${expected.join()}] if ${allow} is allowed`, async () => {
       const stack = {
-        settings: { allow: [allow] },
+        settings: { talosVersion: "1.13.0", allow: [allow] },
         resources: [{ outputs: { clusterUid: "uid" } }],
       };
       assert.deepEqual((await resolve(stack)).clusterUids, expected);

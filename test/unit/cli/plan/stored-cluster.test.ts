@@ -51,7 +51,7 @@ describe("refuseOtherCluster", () => {
 describe("expectedUids", () => {
   const clusters = [{ inputs: {}, outputs: { clusterUid: "old" } }] as unknown as StoredCluster[];
   for (const [entry, expected] of [
-    ["cluster-changed", []],
+    ["cluster-changed", ["old"]],
     ["cluster-changed@1.13.9", []],
     ["cluster-changed@1.13.4", ["old"]],
     ["downgrade", ["old"]],

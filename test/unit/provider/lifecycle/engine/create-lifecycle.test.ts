@@ -302,7 +302,7 @@ describe("check", () => {
   it("refuses a different cluster unless cluster-changed is allowed", async () => {
     const { failures } = await check({}, { clusterUid: "another" });
     assert.match(failures[0]?.reason ?? "", /CLUSTER_CHANGED/);
-    const allowed = await check({ allow: ["cluster-changed"] }, { clusterUid: "another" });
+    const allowed = await check({ allow: ["cluster-changed@1.12.0"] }, { clusterUid: "another" });
     assert.deepEqual([allowed.failures, allowed.inputs.clusterUid], [[], clusterUid]);
   });
 
@@ -351,7 +351,7 @@ describe("diff", () => {
     [
       "there is another cluster, which must be recorded",
       () => (sim.snapshot = { ...buildSnapshot(), clusterUid: "another" }),
-      { allow: ["cluster-changed"] },
+      { allow: ["cluster-changed@1.12.0"] },
       true,
     ],
     [

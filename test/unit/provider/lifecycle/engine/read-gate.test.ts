@@ -158,7 +158,11 @@ describe("the gate of after, in the lifecycle", () => {
 
   for (const [what, change, runs] of [
     ["nothing pending", {}, 0],
-    ["a rollback", { talosVersion: "1.11.6", allow: ["downgrade", "etcd-minor-crossing"] }, 1],
+    [
+      "a rollback",
+      { talosVersion: "1.11.6", allow: ["downgrade@1.11.6", "etcd-minor-crossing@1.11.6"] },
+      1,
+    ],
     ["another schematic", { schematicId: "a".repeat(64) }, 1],
   ] as const)
     it(`reads no stack for ${what}`, async () => {

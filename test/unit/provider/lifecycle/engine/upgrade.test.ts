@@ -257,7 +257,7 @@ describe("upgrade", () => {
   it("discards the records of a cluster that this one replaced", async () => {
     const { outputs: first } = await start(request);
     const former = { ...first, clusterUid: "another" };
-    const { outputs } = await start({ ...request, allow: ["cluster-changed"] }, former);
+    const { outputs } = await start({ ...request, allow: ["cluster-changed@1.13.0"] }, former);
     assert.equal(outputs.clusterUid, clusterUid);
     assert.deepEqual([outputs.lastUpgrade, outputs.talosctl], [null, null]);
   });
