@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import { z } from "zod";
+// Not through `z.core`, which would keep all of zod's translations in the bundle.
+import { type $ZodIssue, toDotPath } from "zod/v4/core";
 import { isDeeperThan } from "../../model/parse-yaml";
 import type { SchematicCustomization } from "../../model/request";
 import { type GoValue, goYaml } from "./go-yaml";
@@ -29,8 +30,8 @@ export function parseSchematic(value: unknown): SchematicCustomization | string 
   };
 }
 
-function describeIssue({ path, message }: z.core.$ZodIssue): string {
-  return `${z.core.toDotPath(path)} ${message}`.trimStart();
+function describeIssue({ path, message }: $ZodIssue): string {
+  return `${toDotPath(path)} ${message}`.trimStart();
 }
 
 type CustomizationFields = SchematicFields["customization"];
