@@ -182,7 +182,7 @@ describe("the command rehearse", () => {
     });
 
     it("is ready, with the estimate that plan prints", async () => {
-      const flags = target("1.13.0", "1.35.1");
+      const flags = target("1.13.0", "1.34.1");
       const { exitCode, verdict, upgrade, codes } = await asJson(...flags, "--runs", "1");
       assert.deepEqual([exitCode, verdict], [0, "ready"], codes.join());
       const { durationMs = 0, planEstimateMs = 0 } = upgrade ?? {};
