@@ -54,6 +54,7 @@ async function preflight({ cluster = planned(), talosctl, exists = true, inspect
       ...kubernetes,
       objects: () => Promise.resolve(undefined),
       probePod: () => Promise.resolve("reached"),
+      dryRunCreation: () => Promise.resolve({ kind: "admitted", requester: "user" }),
     },
     inspection: {
       talos,
@@ -98,12 +99,9 @@ async function preflight({ cluster = planned(), talosctl, exists = true, inspect
   return findings.map(({ severity, code }) => `${severity} ${code}`);
 }
 
-/** The plan has a Kubernetes minor, and the workers have no probed DaemonSet. */
-const usualNotes = ["note pod-network-unchecked"];
-
 describe("preflightUpgrade", () => {
   it("finds no problem if the cluster, talosctl and registries are healthy", async () => {
-    assert.deepEqual(await preflight(), usualNotes);
+    assert.deepEqual(await preflight(), []);
   });
 
   it("lists all pods once, and evaluates the PDBs over that list", async () => {
@@ -144,13 +142,13 @@ describe("preflightUpgrade", () => {
     const findings = await preflight({
       talosctl: commandResult(1, "1 error occurred:\n\t* wrong\n"),
     });
-    assert.deepEqual([...new Set(findings)], ["blocker configuration-rejected", ...usualNotes]);
+    assert.deepEqual([...new Set(findings)], ["blocker configuration-rejected"]);
   });
 
   it("treats a crashed talosctl as unknown, not as a rejection", async () => {
     for (const exitCode of [2, undefined]) {
       const findings = await preflight({ talosctl: commandResult(exitCode, "panic: …") });
-      assert.deepEqual(findings, ["blocker not-rehearsed", ...usualNotes]);
+      assert.deepEqual(findings, ["blocker not-rehearsed"]);
     }
   });
 
@@ -158,11 +156,7 @@ describe("preflightUpgrade", () => {
     const missing = sampleError("TALOSCTL_MISSING", { values: { looked: "PATH" } });
     const cluster = planned({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const findings = await preflight({ cluster, talosctl: missing });
-    assert.deepEqual(findings, [
-      "blocker role-too-weak",
-      "warning talosctl-unusable",
-      ...usualNotes,
-    ]);
+    assert.deepEqual(findings, ["blocker role-too-weak", "warning talosctl-unusable"]);
   });
 });
 

@@ -89,6 +89,7 @@ export async function fakeEnvironment(): Promise<FakeEnvironment> {
         talos: Object.create(unusedPort(), {
           nodeId: { value: () => Promise.resolve("") },
           serviceLog: { value: () => Promise.resolve("") },
+          kernelLog: { value: () => Promise.resolve("") },
         }) as never,
         kubernetes: Object.create(unusedPort(), {
           clusterUid: { value: () => Promise.resolve(sim.snapshot.clusterUid) },

@@ -81,16 +81,14 @@ describe("rule pinned-etcd", () => {
     assert.deepEqual(found(etcd("v3.7.1"), "1.13.0"), blocked);
   });
 
-  for (const [staged, first, expected] of [
-    ["v3.5.21", "talos", "etcd-image-too-far"],
-    ["v3.5.21", "kubernetes", undefined],
-  ] as const)
-    it(`reports ${expected ?? "nothing"} for a staged ${staged} if ${first} goes first`, () => {
-      const snapshot = withNode(buildSnapshot(), node, { stagedEtcd: { image: etcd(staged) } });
+  for (const first of ["talos", "kubernetes"])
+    it(`blocks a staged image that is too old if ${first} goes first`, () => {
+      const snapshot = withNode(buildSnapshot(), node, { stagedEtcd: { image: etcd("v3.5.21") } });
       const facts = buildFacts({ snapshot });
       const reboots = nodeMoves(facts.plan).map((change) => ({ ...change, to: "1.14.0" }));
       const changes = [...(first === "kubernetes" ? kubernetesMoves(facts.plan) : []), ...reboots];
-      assert.equal(pinnedEtcd({ ...facts, plan: { ...facts.plan, changes } })[0]?.code, expected);
+      const findings = pinnedEtcd({ ...facts, plan: { ...facts.plan, changes } });
+      assert.equal(findings[0]?.code, "etcd-image-too-far");
     });
 
   it("accepts the minor that the release data lists for that Talos", () => {

@@ -17,6 +17,7 @@ import { healthyCluster, inputOf, now } from "../../../../support/preflight-clus
 import { buildRequest, allowing } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { readFacts } from "../../../../../provider/preflight/read-facts";
+import { kubernetesMoves } from "../../../../../provider/preflight/facts";
 
 const names = buildSnapshot().nodes.map(({ name }) => name);
 
@@ -32,16 +33,18 @@ function found(agoMs: number, othersAgoMs = 3_000, tookMs = 0) {
 }
 
 describe("rule staged-configurations", () => {
-  it("says whether a reboot activates them or an earlier Kubernetes upgrade discards them", () => {
+  it("warns of one that a reboot activates, also after a Kubernetes hop", () => {
     const { plan } = buildFacts();
     const staged = { fields: ["machine.env"], images: {}, settings: [], digest: "" };
     const snapshot = withNode(buildSnapshot(), "demo-worker-1", { staged });
     const summarize = ({ changes }: Pick<Plan, "changes">) =>
       stagedConfigurations(buildFacts({ snapshot, plan: { ...plan, changes } }));
-    assert.match(summarize(plan)[0]?.message ?? "", /Kubernetes upgrade discards/);
-    const [landing] = summarize({ changes: plan.changes.toReversed() });
-    assert.match(landing?.message ?? "", /the reboot activates it\. It changes machine\.env\.$/);
-    assert.equal(landing?.node, "demo-worker-1");
+    for (const changes of [plan.changes, plan.changes.toReversed()])
+      assertLike(
+        summarize({ changes }).map(({ severity, node, message }) => [severity, node, message]),
+        [["warning", "demo-worker-1", "… machine.env."]],
+      );
+    assert.deepEqual(summarize({ changes: kubernetesMoves(plan) }), []);
   });
 });
 
