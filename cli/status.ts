@@ -18,6 +18,8 @@ import {
 import { describeFailures } from "./backup/list-backups";
 import { findBackups } from "../provider/backup/archive/find-backups";
 import { oldBackupFindings } from "../provider/backup/archive/old-backups";
+import type { UnknownRecord } from "../provider/state/read-lease";
+import { refuse } from "../provider/plan/refusal";
 import { readState, type UpgradeState } from "../provider/state/read-state";
 import { choosePatches, type PatchDependencies } from "../provider/lifecycle/engine/choose-patches";
 import { pendingLines } from "../provider/state/unresolved";
@@ -110,16 +112,16 @@ function failureText({ lastFailure }: Status): Message {
 
 function pendingText(status: Status, now: number): Message {
   const { planned } = status;
-  if (planned === undefined)
+  if (planned === undefined && status.unknownRecord === undefined)
     return "Pending: unknown without the requested versions. Pass --stack, or --talos and --kubernetes.\n";
-  if (planned.kind === "refused" && verdictOf(status, now) === "pending")
+  if (planned?.kind === "refused" && verdictOf(status, now) === "pending")
     return "Pending: cannot be planned while an upgrade is running.\n";
   const reasons = refusalsOf(status).map(({ message }) => message);
   const refused =
     reasons.length === 0
       ? ""
       : msg`Refused: ${mapText(joinMessages(reasons, " "), indentContinuation)}\n`;
-  if (planned.kind === "refused") return refused;
+  if (planned?.kind !== "plan") return refused;
   const [summary] = status.pending;
   if (summary !== undefined) return msg`Pending: ${summary}.\n${refused}`;
   return status.held.length === 0
@@ -128,7 +130,13 @@ function pendingText(status: Status, now: number): Message {
 }
 
 /** The planner's refusals, or else the blockers of the preflight checks. */
-function refusalsOf({ planned, blockers }: Status): readonly Pick<Refusal, "code" | "message">[] {
+function refusalsOf({
+  planned,
+  blockers,
+  unknownRecord,
+}: Status): readonly Pick<Refusal, "code" | "message">[] {
+  // It is also reported without the requested versions, when there is no plan.
+  if (unknownRecord) return [refuse({ code: "RUN_RECORD_UNSUPPORTED", values: unknownRecord })];
   if (planned?.kind === "refused") return planned.refusals;
   return blockers.map(({ code, message, remedy }) => ({
     code,
@@ -219,9 +227,10 @@ export function statusAsJson(status: Status, now: number): object {
 
 /** `unknown` without the requested versions. A live run takes nodes and etcd members down, which is no refusal. */
 export function verdictOf(
-  { planned, pending, lease, blockers }: Status,
+  { planned, pending, lease, blockers, unknownRecord }: Status,
   now: number,
 ): "nothing" | "pending" | "refused" | "unknown" {
+  if (unknownRecord !== undefined) return "refused";
   if (planned === undefined) return "unknown";
   if (blockers.length > 0) return "refused";
   if (planned.kind !== "refused") return pending.length === 0 ? "nothing" : "pending";
@@ -236,6 +245,7 @@ export interface Status {
   readonly lease: LeaseFacts | undefined;
   /** Runs that are at work or did not end well. */
   readonly unfinished: readonly LeaseRecord[];
+  readonly unknownRecord?: UnknownRecord | undefined;
   /** Undefined where the wanted versions are not given. */
   readonly planned: Planned | undefined;
   /** What `pulumi up` would do, summary first. */
@@ -296,6 +306,7 @@ export async function readStatus(
       lastFailure: isRunning ? undefined : await readLastFailure(job, kubernetes),
       lease: isHeld(lease) ? lease : undefined,
       unfinished: state.unfinished,
+      unknownRecord: state.unknownRecord,
       planned,
       pending: planned ? pendingLines(planned.plan, unresolved.isUnverified && !isActive) : [],
       blockers: [],

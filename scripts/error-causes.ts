@@ -249,6 +249,12 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   LEASE_TAKEOVER_UNSAFE: [
     "The previous run did not release the Lease, and a node is still upgrading, booting or down.",
   ],
+  RUN_RECORD_UNSUPPORTED: [
+    [
+      "A newer release has written the run record on the Lease. The record may describe an unfinished upgrade or a hold, so it is never overwritten.",
+      { namespace: "kube-system", name: "pulumi-talos-upgrade" },
+    ],
+  ],
   CONNECTION_LOST: [
     "This machine has lost its network or its VPN, or the only node through which it reaches the cluster has not come back.",
   ],

@@ -5,6 +5,7 @@ import { awaitTurn, type LeasePorts, type LeaseWait } from "./await-turn";
 import { hasHolderEnded, inFlightOn, withoutHolder } from "./lease";
 import { releaseLease } from "./hold-lease";
 import { type Holder, holderIdentity, holderOf } from "../model/holder";
+import { unknownRecordOn } from "../state/read-lease";
 
 export interface Claim extends LeaseWait {
   readonly holder: Holder;
@@ -13,8 +14,8 @@ export interface Claim extends LeaseWait {
 /**
  * Acquires the Lease as soon as `awaitTurn` allows it. A free Lease is acquired immediately.
  *
- * @throws UpgradeError LEASE_HELD, LEASE_FORBIDDEN, LEASE_TAKEOVER_UNSAFE or the interruption's error; PortError if the
- * lease cannot be read.
+ * @throws UpgradeError LEASE_HELD, LEASE_FORBIDDEN, LEASE_TAKEOVER_UNSAFE, RUN_RECORD_UNSUPPORTED or the interruption's
+ * error; PortError if the lease cannot be read.
  */
 export async function claimLease(ports: LeasePorts, claim: Claim): Promise<LeaseFacts> {
   const { leases } = ports;
@@ -26,6 +27,9 @@ export async function claimLease(ports: LeasePorts, claim: Claim): Promise<Lease
         hasWritten = true;
         return leases.create({ ...claim.request, ...contentFor(ports, claim) });
       }
+      const unknown = unknownRecordOn(found);
+      if (unknown !== undefined)
+        throw new UpgradeError("RUN_RECORD_UNSUPPORTED", { values: unknown });
       if (found.holder === holderIdentity(claim.holder)) return found;
       if (!(await mayBeTaken(found))) return undefined;
       hasWritten = true;

@@ -23,6 +23,7 @@ import {
   withoutHolder,
 } from "./lease";
 import { readPause } from "../state/pause";
+import { unknownRecordOn } from "../state/read-lease";
 import { holderOf } from "../model/holder";
 import { createQueue } from "../ports/waiting";
 import type { Stopping } from "../ports/external";
@@ -258,6 +259,8 @@ async function readAgain(held: Held): Promise<void> {
   if (found === undefined) lose(held, `${name} was deleted`);
   else if (found.holder === "") lose(held, `${name} was released by someone else`);
   else if (found.holder !== held.holder) lose(held, `${name} was taken by ${holderOf(found)}`);
+  else if (unknownRecordOn(found))
+    lose(held, `${name} was given a run record of an unknown version`);
   else {
     held.live = found;
     reportStopRequest(held);
@@ -289,7 +292,7 @@ async function leave(held: Held): Promise<string> {
   const isIdle = unconfirmed.size === 0;
   try {
     await replaceWhileHeld(held.ports.leases, live, (lease) => {
-      const annotated = withAnnotations(lease, annotations);
+      const annotated = withFinalAnnotations(lease, annotations);
       return isIdle ? withoutHolder(annotated) : withHolderEnded(annotated);
     });
     return isIdle
@@ -299,6 +302,15 @@ async function leave(held: Held): Promise<string> {
     const reason = messageOf(error);
     return `${prefix} expires ${describeDuration(held.durationMs)} after its last renewal (${reason}).`;
   }
+}
+
+/** Keeps a record of an unknown version that was written since the last renewal. */
+function withFinalAnnotations(
+  lease: LeaseFacts,
+  annotations: Readonly<Record<string, string>>,
+): LeaseFacts {
+  const { [recordAnnotation]: _record, ...others } = annotations;
+  return withAnnotations(lease, unknownRecordOn(lease) ? others : annotations);
 }
 
 const releaseAttempts = 6;
@@ -318,7 +330,7 @@ export async function releaseLease(
     if (attempt > 0) await clock.sleep(releasePauseMs);
     try {
       await replaceWhileHeld(leases, held, (lease) =>
-        withoutHolder(withAnnotations(lease, annotations)),
+        withoutHolder(withFinalAnnotations(lease, annotations)),
       );
       return;
     } catch (error) {

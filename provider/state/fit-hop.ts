@@ -30,8 +30,7 @@ const lists = [
   "kubernetes",
 ];
 
-interface StoredHop extends Partial<Omit<BegunHop, "failure">> {
-  readonly failure?: NonNullable<BegunHop["failure"]> | null;
+interface StoredHop extends Partial<BegunHop> {
   /** The fields in `lists`, compressed. */
   readonly packed?: string;
 }
@@ -63,10 +62,9 @@ function byUrgency(entries: readonly ChangedNode[]): readonly ChangedNode[] {
 
 /** Undefined if it is too long. */
 function toStored(hop: BegunHop): StoredHop | undefined {
-  const plain = { ...hop, failure: hop.failure ?? null };
-  if (JSON.stringify(plain).length <= maxPlainLength) return plain;
+  if (JSON.stringify(hop).length <= maxPlainLength) return hop;
 
-  const entries = Object.entries(plain);
+  const entries = Object.entries(hop);
   const text = JSON.stringify(Object.fromEntries(entries.filter(([key]) => lists.includes(key))));
   if (Buffer.byteLength(text) > maxUnpackedBytes) return undefined;
   const packed = {
@@ -140,7 +138,7 @@ function withFewerNodes(hop: BegunHop): StoredHop {
     const stored = toStored({ ...hop, nodes: hop.nodes.filter((each) => kept.has(each)) });
     if (stored !== undefined) return stored;
   }
-  const { kind, to, from, isUpgrade, isRepair, goal, failure = null } = hop;
+  const { kind, to, from, isUpgrade, isRepair, goal, failure } = hop;
   const essentials: StoredHop = {
     kind,
     to,

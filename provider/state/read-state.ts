@@ -33,6 +33,7 @@ import {
 } from "./legacy-journal";
 import { readLoggedInstallations } from "./logged-installations";
 import { readPause } from "./pause";
+import { type UnknownRecord, unknownRecordOn } from "./read-lease";
 import { withEntriesOfNodes } from "./recorded-nodes";
 import { findRejections } from "./rejections";
 import { openRollbacks } from "./rollbacks";
@@ -49,6 +50,7 @@ export interface EarlierRuns {
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   /** One clause for each record that was unreadable, now or when one of these runs overwrote it. */
   readonly unread: readonly string[];
+  readonly unknownRecord?: UnknownRecord | undefined;
   /** Each deletes a record in the format of an earlier release, and throws if that fails. */
   readonly removals: readonly (() => Promise<void>)[];
   readonly pause: Pause | undefined;
@@ -207,15 +209,18 @@ export function readRecords({ request, cluster, files }: RecordSources): Pick<
       record?.clusterUid === clusterUid ? record : [],
     );
     const unfinished = records.filter(({ hasSucceeded }) => !hasSucceeded);
+    // If the Lease cannot be read now, a run finds its pause or unknown record when it acquires it.
+    const facts = await lease.catch(() => undefined);
+    const unknownRecord = unknownRecordOn(facts);
     return {
       unfinished,
+      ...(unknownRecord && { unknownRecord }),
       annotated: mergeByNode(records.flatMap(({ nodes }) => nodes)),
       rejected: records.flatMap(({ rejected = [] }) => rejected),
       rollouts: records.flatMap(({ rollouts = [] }) => rollouts),
       unread: [...new Set([...found, ...unfinished].flatMap(({ unread }) => unread))],
       removals: found.flatMap(({ remove }) => remove ?? []),
-      // If the Lease cannot be read now, a run finds the pause when it acquires it.
-      pause: await lease.then((facts) => facts && readPause(facts)).catch(() => undefined),
+      pause: facts && readPause(facts),
     };
   };
   return { lease, runsOn };

@@ -5,7 +5,7 @@ import { type BegunHop, ipFamilies } from "../model/unresolved";
 import { unpackHop } from "./fit-hop";
 import { flag, names, orAbsent, template, validItems, version, word } from "./lenient-schemas";
 import { entrySchema, patchedNodeSchema } from "./recorded-nodes";
-import { convertVerdicts, regressionsSchema } from "./recorded-regressions";
+import { regressionsSchema } from "./recorded-regressions";
 import { workloadRolloutsSchema } from "./recorded-rollouts";
 
 const maxNodes = 1_000;
@@ -16,18 +16,6 @@ export const targetSchema = z.object({ talos: orAbsent(version), kubernetes: orA
 const checks = validItems(z.union([z.string().max(64), z.number()]));
 
 const upgrade = z.object({ kind: z.enum(components), from: version, to: version });
-
-/** The failed hop that a rollback of release 0.6.0 undoes. */
-const revertedHop = z.object({
-  kind: z.enum(components),
-  failed: version,
-  from: orAbsent(version),
-  nodes: validItems(
-    z.object({ node: word, from: version, systemUuid: orAbsent(word), nodeId: orAbsent(word) }),
-  ),
-});
-
-export type RevertedHop = z.infer<typeof revertedHop>;
 
 const dataPath = z.object({
   unsynced: validItems(z.enum(ipFamilies)),
@@ -61,14 +49,12 @@ const declaredRepair = z.object({
   workloads: validItems(template),
 });
 
-/** `failure` is null if there was none, and absent in the records of earlier releases. */
 const unpackedHop = z.object({
   kind: z.enum([...components, "reboot"]),
   to: version,
   from: orAbsent(version),
   stack: orAbsent(z.string().max(512)),
   upgrades: orAbsent(z.array(upgrade).transform((all) => all.slice(0, maxUpgrades))),
-  reverts: orAbsent(revertedHop),
   upgradeBeganAt: orAbsent(z.int()),
   isUpgrade: flag,
   goal: targetSchema.catch({}),
@@ -79,7 +65,7 @@ const unpackedHop = z.object({
   plannedTalos: orAbsent(version),
   tolerated: checks,
   earlierFailures: orAbsent(earlierFailures),
-  failure: orAbsent(z.object({ checks: checks.optional() }).nullable()),
+  failure: orAbsent(z.object({ checks: checks.optional() })),
   nodes: validItems(entrySchema).transform((nodes) => nodes.slice(-maxNodes)),
   onNodes: orAbsent(z.array(z.string().max(64)).max(4 * maxNodes)),
   isIncomplete: orAbsent(z.literal(true)),
@@ -103,49 +89,9 @@ const unpackedHop = z.object({
   needsSoakWithPods: orAbsent(z.literal(true)),
   wasCleared: orAbsent(z.literal(true)),
   isControlPlaneVerified: orAbsent(z.literal(true)),
-  /** Where releases up to 0.10.0 stored `nodes`, if they were patched. */
-  patchedNodes: validItems(patchedNodeSchema).optional(),
   kubernetes: orAbsent(kubernetesChange),
   afterKubernetes: orAbsent(version),
   soak: orAbsent(z.object({ node: word, since: orAbsent(z.int()) })),
 });
 
-export const hopSchema = z.preprocess(unpackHop, unpackedHop);
-
-/** Earlier releases recorded only that the run failed, which then counts for its hop. */
-export function readHop(
-  { failure, reverts, patchedNodes, ...stored }: z.infer<typeof hopSchema>,
-  hasRunFailed: boolean,
-): BegunHop {
-  const converted = stored.nodes.flatMap(convertVerdicts);
-  const changed = patchedNodes?.slice(-maxNodes) ?? stored.nodes;
-  const nodes = changed.map(({ fault: _fault, loss: _loss, ...node }) => node);
-  const hop = separateControlPlane({
-    ...stored,
-    nodes,
-    ...(converted.length > 0 && { regressions: converted }),
-  });
-  if (reverts !== undefined)
-    return { ...hop, upgrades: revertedUpgrades(reverts), failure: failure ?? { checks: [] } };
-  const known = failure === undefined && hasRunFailed ? {} : failure;
-  return known ? { ...hop, failure: known } : hop;
-}
-
-function revertedUpgrades(hop: RevertedHop): BegunHop["upgrades"] {
-  const starts = new Set([hop, ...hop.nodes].flatMap(({ from }) => from ?? []));
-  return [...starts].map((from) => ({ kind: hop.kind, from, to: hop.failed }));
-}
-
-/** Version 0.6.0 listed the patches of the control plane among the nodes, until the first kubelet changed. */
-function separateControlPlane(hop: BegunHop): BegunHop {
-  const first = hop.nodes.find(({ patched }) => patched !== undefined);
-  if (first === undefined || hop.kubernetes !== undefined) return hop;
-  const controlPlane = hop.nodes.filter(({ patched }) => patched?.kind === "control-plane");
-  const nodes = hop.nodes.filter((each) => !controlPlane.includes(each));
-  const kubernetes = { from: first.from, to: hop.to, controlPlane, rollouts: [] };
-  return {
-    ...hop,
-    nodes,
-    kubernetes: { ...kubernetes, ...(hop.wasCleared && { wasRetried: true }) },
-  };
-}
+export const hopSchema: z.ZodType<BegunHop> = z.preprocess(unpackHop, unpackedHop);

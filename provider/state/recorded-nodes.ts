@@ -6,7 +6,6 @@ import { parseJson } from "../model/fields";
 import { getOrCreate } from "../model/memoize";
 import { controlPlaneNames, type Node } from "../model/node";
 import { pressureConditions } from "../model/pressure";
-import { lossSignals } from "../model/regression";
 import { type BegunHop, type ChangedNode, endpointNames } from "../model/unresolved";
 import { inventorySchema } from "./inventory-schema";
 import { flag, names, orAbsent, template, validItems, version, word } from "./lenient-schemas";
@@ -46,9 +45,7 @@ const changedNodeSchema = z.object({
   verified: orAbsent(
     z.object({ bootId: word, systemUuid: z.string().max(256), unhealthy: validItems(template) }),
   ),
-  fault: orAbsent(z.object({ template, isNodeBound: flag })),
   before: orAbsent(baseline),
-  loss: orAbsent(z.object({ signal: z.enum(lossSignals), isGuilty: flag })),
   copy: orAbsent(z.string().max(64)),
   reversibleWith: orAbsent(z.string().max(256)),
   rollback: orAbsent(

@@ -1,9 +1,7 @@
 import { z } from "zod";
 import { redact } from "../errors/redact";
 import {
-  type Evidence,
   impacts,
-  type LossSignal,
   type Regression,
   resultsWithChange,
   resultsWithoutChange,
@@ -57,35 +55,4 @@ export function fitRegressions(regressions: readonly Regression[]): readonly Reg
 
 function weightOf({ evidence: { withChange, withoutChange } }: Regression): number {
   return resultsWithChange.indexOf(withChange) + Number(withoutChange === "works");
-}
-
-/** What version 0.5.0 stored on a changed node. */
-export interface LegacyVerdicts {
-  readonly node: string;
-  readonly fault?: { readonly template: string; readonly isNodeBound: boolean } | undefined;
-  readonly loss?: { readonly signal: LossSignal; readonly isGuilty: boolean } | undefined;
-}
-
-export function convertVerdicts({ node, fault, loss }: LegacyVerdicts): readonly Regression[] {
-  const guilty: Evidence = { withChange: "keeps-failing", withoutChange: "works" };
-  const regressions: Regression[] = [];
-  if (fault !== undefined)
-    regressions.push({
-      signal: "pods",
-      subject: fault.template,
-      nodes: [node],
-      symptom: `a pod of ${fault.template} has failed`,
-      impact: fault.isNodeBound ? "node" : "workload",
-      evidence: guilty,
-    });
-  if (loss !== undefined)
-    regressions.push({
-      signal: loss.signal,
-      subject: node,
-      nodes: [node],
-      symptom: `the node has lost its ${loss.signal}`,
-      impact: "node",
-      evidence: loss.isGuilty ? guilty : { ...guilty, withoutChange: "untested" },
-    });
-  return regressions;
 }

@@ -3,7 +3,7 @@ import { withoutSecretValues } from "../errors/redact";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { type Diagnosis, maxCauseLength } from "../model/diagnosis";
 import type { Rejection } from "../model/fallback";
-import { parseJson } from "../model/fields";
+import { fieldsOf, parseJson } from "../model/fields";
 import type { TargetVersions } from "../model/gate";
 import type { Holder } from "../model/holder";
 import { boundedLine } from "../model/text";
@@ -12,7 +12,8 @@ import type { Version } from "../model/version";
 import type { AnnotatedNode } from "./fallbacks";
 import { fitHop } from "./fit-hop";
 import { flag, orAbsent, validItems, version } from "./lenient-schemas";
-import { hopSchema, readHop, targetSchema } from "./recorded-hop";
+import { migrateFromVersion1 } from "./migrate-record";
+import { hopSchema, targetSchema } from "./recorded-hop";
 import { fitRejections, rejectionsSchema } from "./rejections";
 import { fitRollouts, rolloutsSchema } from "./rollouts";
 
@@ -21,6 +22,11 @@ import { fitRollouts, rolloutsSchema } from "./rollouts";
  * ValidateAnnotationsSize).
  */
 export const maxRecordLength = 65_536;
+
+/** Raise it, and add a migration, when the last release would misread the record or drop a field that it must not. */
+const currentVersion = 2;
+const knownVersions = [1, currentVersion];
+const maxVersionLength = 16;
 
 const maxNodes = 64;
 const maxNameLength = 253;
@@ -123,7 +129,7 @@ function upTo<Item>(max: number, item: z.ZodType<Item>): z.ZodType<Item[]> {
 }
 
 const recordSchema = z.object({
-  version: z.literal(1),
+  version: z.literal(knownVersions),
   clusterUid: name,
   run: holder.catch(holder.parse({})),
   startedAt: time,
@@ -164,10 +170,11 @@ const recordSchema = z.object({
 /** Parses the output of `recordText`, skipping malformed parts. Undefined if it is unusable. Never throws. */
 export function parseRecord(text: string | undefined): LeaseRecord | undefined {
   if (text === undefined || text.length > maxRecordLength) return undefined;
-  const { data } = recordSchema.safeParse(parseJson(text));
+  const stored = fieldsOf(parseJson(text));
+  const { data } = recordSchema.safeParse(stored);
   if (data === undefined) return undefined;
-  const { version: _, ended, step, backup, hop, nodes, ...others } = data;
-  return {
+  const { version: storedVersion, ended, step, backup, hop, nodes, ...others } = data;
+  const record: LeaseRecord = {
     ...others,
     hasSucceeded: ended === "well",
     step,
@@ -176,8 +183,16 @@ export function parseRecord(text: string | undefined): LeaseRecord | undefined {
     nodes: nodes
       .filter(({ node }, index) => nodes.findIndex((each) => each.node === node) === index)
       .map(fitNode),
-    ...(hop && { hop: readHop(hop, data.failure !== undefined) }),
+    ...(hop && { hop }),
   };
+  return storedVersion === 1 ? migrateFromVersion1(record, stored) : record;
+}
+
+/** The version of a record that this release cannot read, printable. A text without a version is merely corrupt. */
+export function unknownVersionOf(text: string | undefined): string | undefined {
+  const { version: stored } = fieldsOf(parseJson(text ?? ""));
+  if (typeof stored === "string") return boundedLine(JSON.stringify(stored), maxVersionLength);
+  return typeof stored === "number" && !knownVersions.includes(stored) ? String(stored) : undefined;
 }
 
 function render(record: LeaseRecord): string {
@@ -187,7 +202,7 @@ function render(record: LeaseRecord): string {
   const { who, host, stack, processId, runId } = run;
   const cut = (text: string): string => text.slice(0, maxNameLength);
   const fields = {
-    version: 1,
+    version: currentVersion,
     clusterUid: cut(clusterUid),
     run: { who: cut(who), host: cut(host), stack: cut(stack), processId, runId: cut(runId) },
     startedAt: timeText(startedAt),

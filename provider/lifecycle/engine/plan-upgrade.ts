@@ -7,6 +7,7 @@ import { withAllowScope } from "../../plan/allow-scope";
 import { makePlan } from "../../plan/make-plan";
 import { isOnlyOutage } from "../../plan/outage";
 import { withRecoveryFirst } from "../../plan/recovery";
+import { refuse } from "../../plan/refusal";
 import { withCurrentDowngrades } from "../../plan/unused-allow";
 import type { Files } from "../../ports";
 import type { UpgradeState } from "../../state/read-state";
@@ -22,7 +23,14 @@ interface LiveCluster {
   readonly request: Request;
   readonly state: Pick<
     UpgradeState,
-    "fallbacks" | "rejected" | "installations" | "rollouts" | "rollbacks" | "lastHop" | "unresolved"
+    | "fallbacks"
+    | "rejected"
+    | "installations"
+    | "rollouts"
+    | "rollbacks"
+    | "lastHop"
+    | "unresolved"
+    | "unknownRecord"
   >;
   /** The release data, with the patches that `choosePatches` chose. */
   readonly matrix: SupportMatrix;
@@ -51,6 +59,11 @@ export async function planUpgrade(
     areHooksPending: state.unresolved.areHooksPending,
     begunKubernetes: hop?.kind === "kubernetes" ? hop.to : undefined,
   });
+  // Other refusals were made without the record, so their advice may be wrong.
+  if (state.unknownRecord !== undefined) {
+    const refusal = refuse({ code: "RUN_RECORD_UNSUPPORTED", values: state.unknownRecord });
+    return { kind: "refused", refusals: [refusal], plan: planned.plan };
+  }
   const isSettled = !state.unresolved.isUnverified && !state.fallbacks.some(isLostInUpgrade);
   const isRefusedForNothing = isSettled && isOnlyOutage(planned, snapshot, request);
   if (isRefusedForNothing) return { kind: "plan", plan: planned.plan };

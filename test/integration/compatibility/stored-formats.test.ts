@@ -76,7 +76,7 @@ describe("data stored by the first release", () => {
     assert.ok(journal);
     // `isShared` described the journal file, which is no longer written.
     const { isShared: _isShared, ...written } = JSON.parse(text) as Fields;
-    assertKept(written, JSON.parse(recordText(journal)));
+    assertKept({ ...written, version: 2 }, JSON.parse(recordText(journal)));
   });
 
   it("keeps the Lease, its holder and the stop request", () => {
@@ -126,7 +126,10 @@ describe("data stored by release 0.2.0", () => {
   it("keeps the run record on the Lease", () => {
     const record = parseRecord(annotation("run"));
     assert.ok(record);
-    assertKept(JSON.parse(annotation("run")), JSON.parse(recordText(record)));
+    assertKept(
+      { ...(JSON.parse(annotation("run")) as Fields), version: 2 },
+      JSON.parse(recordText(record)),
+    );
   });
 
   it("keeps the progress on the Lease", () => {
@@ -200,7 +203,7 @@ describe("data stored by the package of commit ce5ae69", () => {
     const text = annotations["talos-upgrade.pulumi.com/run"] ?? "";
     const record = parseRecord(text);
     assert.ok(record);
-    assertKept(JSON.parse(text), JSON.parse(recordText(record)));
+    assertKept({ ...(JSON.parse(text) as Fields), version: 2 }, JSON.parse(recordText(record)));
   });
 
   it("recognizes its taint", () => {

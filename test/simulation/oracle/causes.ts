@@ -305,5 +305,6 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
     "a worker whose Node is deleted is dropped from the rollout, and no scenario deletes a control-plane node",
   PROFILE_NOT_UPDATED: "nothing else writes the profile",
   LEASE_FORBIDDEN: "a kubeconfig with fewer permissions",
+  RUN_RECORD_UNSUPPORTED: "a run of a newer release",
   PLAN_REFUSED: "each of its refusals is checked under its own code",
 };

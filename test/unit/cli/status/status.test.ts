@@ -58,6 +58,18 @@ describe("status", () => {
   const render = async (...given: Parameters<typeof read>): Promise<string> =>
     describeStatus(await read(...given), sim.now);
 
+  for (const hasVersions of [true, false])
+    it(`reports a run record of an unknown version ${hasVersions ? "with" : "without"} requested versions`, async () => {
+      await sim.leases.create(freeLease('{"version":3}'));
+      const json = statusAsJson(await read(hasVersions), sim.now);
+      const { verdict, refusals } = json as { verdict: string; refusals: { code: string }[] };
+      assert.deepEqual(
+        [verdict, refusals.map(({ code }) => code)],
+        ["refused", ["RUN_RECORD_UNSUPPORTED"]],
+      );
+      assert.match(await render(hasVersions), /version 3/);
+    });
+
   it("matches the golden output: running versions, no upgrade in progress, pending changes", async () => {
     const lines = (await render()).split("\n");
     assert.match(lines[0] ?? "", /^Running: Talos 1\.12\.0, Kubernetes 1\.34\.1 on \d+ nodes\.$/);

@@ -51,6 +51,19 @@ describe("holdLease", () => {
     await assert.rejects(fixture.settle(heldLease.verify(0)), { code: "LEASE_LOST" });
   });
 
+  for (const action of ["renewal", "release", "exit"] as const)
+    it(`keeps a record of an unknown version that appears before its ${action}`, async () => {
+      const { claimed, heldLease } = await fixture.holder("1");
+      const annotations = { [recordAnnotation]: '{"version":3}' };
+      await fixture.settle(fixture.ports.leases.replace({ ...claimed, annotations }));
+      heldLease.setRecord("own");
+      if (action === "renewal")
+        await assert.rejects(fixture.settle(heldLease.verify(0)), { code: "LEASE_LOST" });
+      if (action === "exit") await fixture.settle(heldLease.leave("SIGTERM"));
+      await fixture.settle(heldLease.release());
+      assert.equal(await recordOn(), '{"version":3}');
+    });
+
   it("writes a new record before the next mutation, even if the Lease is fresh", async () => {
     const { heldLease } = await fixture.holder("1", { leases });
     heldLease.setRecord("one");

@@ -6,7 +6,7 @@ import type { BegunHop, ChangedNode } from "../../../../provider/model/unresolve
 import { kubeletForNewNodes } from "../../../../provider/plan/running-versions";
 import { fitHop } from "../../../../provider/state/fit-hop";
 import { findOperatorRejection } from "../../../../provider/state/held-kubernetes";
-import { hopSchema, readHop } from "../../../../provider/state/recorded-hop";
+import { hopSchema } from "../../../../provider/state/recorded-hop";
 import { findRejections } from "../../../../provider/state/rejections";
 import { rowsOf } from "../../../support/rows-of";
 import { buildNode, snapshotOf } from "../../../support/snapshot-builder";
@@ -73,7 +73,7 @@ describe("a kubelet that a hop has changed from 1.34.1 to 1.34.2", () => {
 
   it("is stored with its previous tags", () => {
     const stored = fitHop(hopWith({ patched }));
-    const read = readHop(hopSchema.parse(JSON.parse(JSON.stringify(stored))), false);
+    const read = hopSchema.parse(JSON.parse(JSON.stringify(stored)));
     assert.deepEqual(read.nodes[0]?.patched?.previousTags, patched.previousTags);
   });
 

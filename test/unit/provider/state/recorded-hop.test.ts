@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { BegunHop } from "../../../../provider/model/unresolved";
 import { parseRecord, recordText } from "../../../../provider/state/run-record";
-import { findWayBack } from "../../../../provider/state/way-back";
 import { buildRecord } from "./build-record";
 
 const node = {
@@ -27,9 +26,9 @@ const hop: BegunHop = {
   soak: { node: "worker-2", since: 1_000 },
 };
 
-/** Parses a record with this hop, as any release or client may have written it. */
-function read(stored: object, failure?: string): BegunHop | undefined {
-  const record = JSON.parse(recordText(buildRecord({ failure }))) as object;
+/** Parses a record with this hop, as any client may have written it. */
+function read(stored: object): BegunHop | undefined {
+  const record = JSON.parse(recordText(buildRecord())) as object;
   return parseRecord(JSON.stringify({ ...record, hop: stored }))?.hop;
 }
 
@@ -46,23 +45,7 @@ describe("the hop in a run record", () => {
     assert.deepEqual(parseRecord(recordText(record)), record);
   });
 
-  it("keeps the way back of a rollback that 0.6.0 has begun", () => {
-    const nodes = [{ node: "worker-1", from: "1.13.2", systemUuid: "ab" }];
-    const reverts = { kind: "talos", failed: "1.13.9", from: "1.13.4", nodes };
-    const stored = { ...hop, to: "1.13.4", isUpgrade: false, failure: null, reverts };
-    assert.deepEqual(findWayBack(read(stored), { urn: undefined })?.upgrades, [
-      { kind: "talos", from: "1.13.4", to: "1.13.9" },
-      { kind: "talos", from: "1.13.2", to: "1.13.9" },
-    ]);
-  });
-
   const { failure: _, ...withoutFailure } = hop;
-
-  it("keeps the indexes of an earlier release, and takes its run's failure for the hop's", () => {
-    const legacy = { ...withoutFailure, tolerated: [0, 2] };
-    assert.deepEqual(read(legacy), legacy);
-    assert.deepEqual(read(legacy, "SOAK_FAILED"), { ...legacy, failure: {} });
-  });
 
   it("does not get a failure that did not count for it", () => {
     const record = buildRecord({ hop: withoutFailure, failure: "HEALTH_CHECK_CLOSED" });

@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
 import { type Regression, withoutEvidence } from "../../../../provider/model/regression";
-import { judge } from "../../../../provider/run/owners/judge";
 import {
-  convertVerdicts,
   fitRegressions,
   regressionsSchema,
   storableRegression,
@@ -25,18 +23,4 @@ describe("the regressions in a run record", () => {
     assert.ok(text.length < 6_200);
     assert.equal(regressionsSchema.parse(JSON.parse(text))[0]?.subject, "last");
   });
-
-  for (const [verdicts, state, contained] of [
-    [{ fault: { template: "web", isNodeBound: false } }, "confirmed", []],
-    [{ fault: { template: "agent", isNodeBound: true } }, "confirmed", ["w"]],
-    [{ loss: { signal: "link", isGuilty: true } }, "confirmed", ["w"]],
-    [{ loss: { signal: "link", isGuilty: false } }, "open", []],
-  ] as const)
-    it(`are ${state} if 0.5.0 stored ${JSON.stringify(verdicts)}`, () => {
-      const judged = convertVerdicts({ node: "w", ...verdicts }).map(judge);
-      assert.deepEqual(
-        judged.map((each) => [each.state, each.contained]),
-        [[state, contained]],
-      );
-    });
 });

@@ -100,7 +100,7 @@ describe("parseRecord", () => {
       "",
       text.slice(0, -3),
       " ".repeat(maxRecordLength) + text,
-      other({ version: 2 }),
+      other({ version: 3 }),
       other({ clusterUid: 5 }),
       other({ startedAt: "yesterday" }),
       "[]",
