@@ -48,11 +48,10 @@ export async function backUpUnlessRetry(run: RunState): Promise<void> {
 /** Renews before the cordon, which the backup would contain, unless the retry will probably fail in the drain again. */
 export async function renewBackupBeforeDrain(run: RunState, node?: Node): Promise<void> {
   const renewal = run.progress.backupRenewal;
-  // A configuration that was staged after the backup replaces one that the backup may lack.
-  if (
-    node?.staged &&
-    !renewal.subject?.nodes.some(({ name, staged }) => staged && name === node.name)
-  )
+  // A staged configuration replaces the active one. The backup lacks that if it was staged later, or if a Kubernetes
+  // hop has changed its images.
+  const saved = renewal.subject?.nodes.find(({ name, staged }) => staged && name === node?.name);
+  if (node?.staged && saved?.configurationDigest !== node.configurationDigest)
     Object.assign(renewal, { isDue: true, done: undefined, subject: run.snapshot });
   if (!/^(DRAIN_|GUARDED_POD_LEFT)/.test(run.unresolved.failure ?? "")) await renewBackup(run);
 }

@@ -103,10 +103,10 @@ describe("staged configurations in an upgrade of both components", () => {
     assert.deepEqual(activeOn(stack), last);
   });
 
-  it("get the checks of a Talos upgrade", async () => {
+  it("get the new images, even if they name other ones", async () => {
     const stack = await existingStack();
     stack.stage([member], ["machine", "kubelet", "image"], "ghcr.io/siderolabs/kubelet:v1.35.2");
-    assert.equal((await stack.up(both)).code, "STAGED_KUBERNETES_VERSION");
-    assert.deepEqual(stack.logged("down"), []);
+    assert.equal((await stack.up(both)).code, "done");
+    assert.ok(stack.node(member).kubelet.image.endsWith(both.kubernetesVersion));
   });
 });

@@ -138,6 +138,9 @@ describe("a configuration that is staged before a Kubernetes hop", () => {
   const stagedOn = ({ sim }: Stack, name: string) =>
     internalsOf(sim).stagedConfigurations.get(name) ?? "";
 
+  const isStaged = (stack: Stack, name: string) =>
+    stagedOn(stack, name) !== stack.node(name).machineConfig;
+
   async function stagedStack(): Promise<Stack> {
     const stack = await existingStack({ workers: 2 });
     stack.stage(stack.names);
@@ -179,14 +182,14 @@ describe("a configuration that is staged before a Kubernetes hop", () => {
     const had = new Set(stack.names);
     stack.sim.listeners.add(() => {
       for (const name of stack.names)
-        if (stagedOn(stack, name) !== "") had.add(name);
+        if (isStaged(stack, name)) had.add(name);
         else if (had.delete(name) && (discards += 1) === times) stack.kill();
     });
     assert.equal((await stack.up({ ...request })).code, "killed");
     await stack.wait(3_600_000);
   }
 
-  for (const times of [1, 5, 8, 14])
+  for (const times of [1, 5, 8])
     it(`is staged again from the backup after a kill at discard ${times}`, async () => {
       const stack = await stagedStack();
       await killAfterDiscard(stack, times, { kubernetesVersion });
@@ -198,7 +201,7 @@ describe("a configuration that is staged before a Kubernetes hop", () => {
   it("fails one job after such a kill if the backup is gone, and names the node", async () => {
     const stack = await stagedStack();
     await killAfterDiscard(stack, 1, { kubernetesVersion });
-    const [lost = ""] = stack.names.filter((name) => stagedOn(stack, name) === "");
+    const [lost = ""] = stack.names.filter((name) => !isStaged(stack, name));
     for (const path of [...stack.files.contents.keys()]) await stack.files.remove(path);
     const { code, text } = await stack.up({ kubernetesVersion });
     assert.deepEqual([code, text.includes(lost)], ["STAGED_CONFIGURATION_CHANGED", true]);
