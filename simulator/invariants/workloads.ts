@@ -25,6 +25,7 @@ import {
   upgradeActions,
   type InvariantOptions,
 } from "./invariant";
+import { workloadNodes } from "../cluster/add-ons/stateful-operators";
 
 /**
  * No pod is deleted or shut down with its node in violation of a PodDisruptionBudget, unless the options allow it.
@@ -194,6 +195,8 @@ export const lastVolumeReplicaStays: Invariant = {
       failedAt !== "" && sim.clock.now() - (Date.parse(failedAt) % simulationEpoch) > graceMs;
     const check = (node: string): void => {
       const replicas = volumeReplicas(sim);
+      // Otherwise no wait can yield a second replica, and the preview refuses the drain.
+      const hasOtherHost = workloadNodes(sim).some(({ name }) => name !== node);
       const here = replicas.filter(
         ({ nodeID, failedAt, wanted }) => nodeID === node && failedAt === "" && wanted > 1,
       );
@@ -205,7 +208,7 @@ export const lastVolumeReplicaStays: Invariant = {
           report(
             `${node} is drained together with another node that has a replica of volume ${volumeName}`,
           );
-        else if (volumesWait && others.every(({ failedAt }) => isGone(failedAt)))
+        else if (volumesWait && hasOtherHost && others.every(({ failedAt }) => isGone(failedAt)))
           report(`${node} is drained with the last healthy replica of volume ${volumeName}`);
       }
     };

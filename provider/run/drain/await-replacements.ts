@@ -7,7 +7,7 @@ import { longestDrainMs } from "../../model/request";
 import { describeDuration, listed, singleLine } from "../../model/text";
 import { PortError, unlessPortError } from "../../ports";
 import { asWaiting, type PollResult, waitFor } from "../../verify/wait-for";
-import { stallReason } from "../../workloads/failing-pods";
+import { stallReason, isPullFailing } from "../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
 import type { RunState } from "../job/run-state";
@@ -15,6 +15,7 @@ import { beforeDown, stopError } from "../job/stopping";
 import { type DrainTask, othersInFlight } from "./drain";
 import { type EarlyEviction, evictReplaced } from "./evict-replaced";
 import { overruledError } from "./obstacles";
+import { isPulling } from "../images/is-pulling";
 
 const intervalMs = 2_000;
 /** Gives proxies time to learn the new endpoint before they lose the old one. */
@@ -81,7 +82,10 @@ export async function detachAndAwaitReplacements(
     const delayed = [...earlier, ...delays].map(({ pod }) => pod);
     const replaced = pending.map(({ pod }) => pod).filter((pod) => !delayed.includes(pod));
     await unlessPortError(evictReplaced(ports, task, replaced));
-    const overdue = delays.filter((delay) => waitedMs >= deadlineMsOf(run, delay));
+    const overdue: Delay[] = [];
+    for (const delay of delays)
+      if (waitedMs >= deadlineMsOf(run, delay) && !(await awaitsImage(run, delay)))
+        overdue.push(delay);
     const failed = overdue.filter(({ lacksRoom }) => !lacksRoom);
     if (failed.length > 0)
       return { kind: "failed", error: failure(describeDelays(failed), failed) };
@@ -116,6 +120,14 @@ function deadlineMsOf(
   const tookMs = (pod.readyChangedAt ?? 0) - (pod.createdAt ?? Infinity);
   const isComparable = !lacksRoom && !isDenied && tookMs <= drain.waitMs;
   return Math.max(startMs, drain.timeoutMs, isComparable ? 1.5 * tookMs : 0);
+}
+
+/** The old pod serves meanwhile, and a new attempt would begin the pull again. Throws PortError. */
+async function awaitsImage(run: RunState, { pod }: Delay): Promise<boolean> {
+  const replacements = lastSeenReplacements(run).filter(
+    (each) => workloadName(each) === workloadName(pod) && !isPullFailing(each),
+  );
+  return (await Promise.all(replacements.map((each) => isPulling(run, each)))).includes(true);
 }
 
 /** Returns a function that detaches each pod once, and gives the reasons to keep waiting. */

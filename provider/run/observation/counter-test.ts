@@ -22,10 +22,11 @@ import { clusterNow } from "../job/cluster-time";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
 import { expectedStartMs } from "../workloads/start-times";
-import { isPulling, maxBackoffMs } from "./lasting-faults";
+import { maxBackoffMs } from "./lasting-faults";
 import { type Placement, setTaints, steerPodsAway } from "./move-pods";
 import { isOnItsWay, isTestedByRevert, type PodFault, usualStartMs } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
+import { isPulling } from "../images/is-pulling";
 
 const intervalMs = 2_000;
 

@@ -1,7 +1,6 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { getOrCreate } from "../../model/memoize";
 import { listed } from "../../model/text";
-import { unlessPortError } from "../../ports";
 import { callFailedError, type PollResult, retryTimeoutMs, waitFor } from "../../verify/wait-for";
 import { isStalled } from "../../workloads/failing-pods";
 import { type PodFacts, restartCount } from "../../workloads/pod";
@@ -21,6 +20,7 @@ import {
 import { historyOf, unchangedMs } from "./pod-history";
 import { pollPods } from "./pod-regressions";
 import type { Selection } from "./signal";
+import { isPulling } from "../images/is-pulling";
 
 const intervalMs = 2_000;
 /** Just over the kubelet's longest backoff. A pod that was waiting for another has been started again by then. */
@@ -61,6 +61,7 @@ export async function awaitLastingFaults(run: RunState, wait: FaultWait): Promis
     const lasting: PodFault[] = [];
     for (const fault of faults) {
       const isDue = isUrgent(fault) || isLasting(fault, starting);
+      // A node that has the image would start the pod at once, which would look like evidence against the change.
       if (isDue && !(await isPulling(run, fault.pod))) lasting.push(fault);
     }
     if (!hasFaults || lasting.length > 0)
@@ -123,15 +124,4 @@ function startingPods(run: KnownFacts, { pods, faults }: PodObservation): readon
     if (isStalled(pod, run.request.brokenPods)) return false;
     return historyOf(run, pod).wasReadyMs === undefined && unchangedMs(run, pod) < recoveryMs;
   });
-}
-
-/** A node that has the image would start the pod at once, which would look like evidence against the change. */
-export async function isPulling({ ports }: RunState, pod: PodFacts): Promise<boolean> {
-  if (pod.phase !== "Pending") return false;
-  const { namespace, name } = pod;
-  const selection = { apiVersion: "v1", kind: "Event", namespace, involvedName: name };
-  const events = await unlessPortError(ports.kubernetes.objects(selection), "not-permitted");
-  const count = (reason: string): number =>
-    (events ?? []).filter((event) => event["reason"] === reason).length;
-  return count("Pulling") > count("Pulled");
 }

@@ -195,7 +195,7 @@ describe("a contained node that is healthy again", () => {
     injectDefect(stack.sim, { kind: "budget-without-disruptions", node: "demo-worker-2" });
 
     assert.equal(
-      await nextJob(stack, { ...upgrade, __run: { isPreview: false } }),
+      await nextJob(stack, { ...upgrade, drain: { surge: false }, __run: { isPreview: false } }),
       "drain-blocked-by-budget",
     );
 

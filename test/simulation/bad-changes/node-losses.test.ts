@@ -118,13 +118,12 @@ describe("a release that takes something from a node whose pods stay ready", () 
     assert.deepEqual(stack.boots(), [0, 1, 2, 2]);
   });
 
-  it("stops at the only control-plane node, if all pods to probe ran there before its drain", async () => {
+  it("rolls the only control-plane node back, if all pods to probe ran there before its drain", async () => {
     const more = { rollbackOnFailure: true, nodes: undefined };
     const { stack, request } = await arrange(moveCoreDnsToControlPlane, more);
     breakNetwork(stack);
-    // Either end of a single path may be at fault.
-    await assertEnds(stack, request, "CHANGED_NODE_DEGRADED");
-    assert.deepEqual(stack.boots(), [1, 0, 0, 0]);
+    await assertEnds(stack, request, "ROLLED_BACK");
+    assert.deepEqual(stack.boots(), [2, 0, 0, 0]);
   });
 
   it("moves the pods away, and holds the empty node and the hop until the loss is accepted", async () => {
@@ -188,14 +187,11 @@ describe("a release that takes something from a node whose pods stay ready", () 
     await assertEnds(stack, request, "done");
   });
 
-  for (const [nodes, code] of [
-    [undefined, "CHANGED_NODE_DEGRADED"],
-    [workers, "ROLLED_BACK"],
-  ] as const)
-    it(`ends with ${code} if the API servers are behind a load balancer`, async () => {
+  for (const nodes of [undefined, workers])
+    it(`rolls ${nodes ? "a worker" : "a control-plane node"} back if the API servers are behind a load balancer`, async () => {
       const { stack, request } = await arrange(withAgent, { nodes, rollbackOnFailure: true }, 3);
       injectDefect(stack.sim, { kind: "private-api-servers" });
-      await assertEnds(stack, request, code);
+      await assertEnds(stack, request, "ROLLED_BACK");
       assert.deepEqual(
         workers.filter((name) => changedNodes(stack).includes(name)),
         [],
@@ -301,15 +297,19 @@ describe("what only looks like a loss", () => {
 });
 
 describe("the line that names what was not compared", () => {
+  function forbidProbePods({ sim }: Stack): undefined {
+    injectDefect(sim, { kind: "missing-permission", verb: "create", resource: "pods" });
+  }
+
   for (const [change, count] of [
     [addAgent, 0],
-    [innocentLosses["a NetworkPolicy blocks the probes"], 1],
+    [forbidProbePods, 1],
   ] as const)
     it(`is printed ${count} times: ${change.name}`, async () => {
       const { stack, request } = await arrange(change);
       await assertEnds(stack, request, "done");
       assert.equal(
-        stack.lines.filter((line) => /Not checked.*demo-worker-1/.test(line)).length,
+        stack.lines.filter((line) => /Not checked.*demo-worker-3/.test(line)).length,
         count,
       );
     });

@@ -52,8 +52,12 @@ export const guiltyLosses = {
   ...inventoryLosses(harmfulLosses),
 } satisfies Record<string, Arrange>;
 
-export function denyIngress({ sim }: Stack, podSelector: object = {}): void {
-  const policies = ["default", "kube-system"].map((namespace) => ({
+export function denyIngress(
+  { sim }: Stack,
+  podSelector: object = {},
+  namespaces = ["default", "kube-system"],
+): void {
+  const policies = namespaces.map((namespace) => ({
     apiVersion: "networking.k8s.io/v1",
     kind: "NetworkPolicy",
     metadata: { namespace, name: "deny" },
@@ -66,7 +70,7 @@ export function denyIngress({ sim }: Stack, podSelector: object = {}): void {
 export const innocentLosses = {
   "a NetworkPolicy blocks the probes": (stack) => {
     addAgent(stack);
-    denyIngress(stack);
+    denyIngress(stack, {}, ["default"]);
   },
   "a NetworkPolicy is added during a reboot": (stack) => {
     addAgent(stack);

@@ -22,7 +22,8 @@ import { removeWorker } from "./operator";
 const rollback = { rollbackOnFailure: true };
 
 async function assertJob(stack: ApplicationStack, expected: string, more?: Properties) {
-  const { code, text } = await stack.nextJob({ rollbackOnFailure: false, ...more });
+  const { rollbackOnFailure = false } = stack.request as Properties;
+  const { code, text } = await stack.nextJob({ rollbackOnFailure, ...more });
   assert.equal(code, expected, text);
   return text;
 }

@@ -190,6 +190,8 @@ export const causesOf = {
     anywhere: ["image-missing", ...talosctl, ...connectivity],
     onNode: ["pull-fails", "pull-stalls", ...boot, ...others],
   },
+  // The pulls that fail are those of the other nodes.
+  POD_CANNOT_RESTART: { anywhere: ["pull-fails", "pull-stalls"], onNode: [] },
   DRAIN_TIMED_OUT: {
     anywhere: kubernetesApi,
     onNode: ["eviction-refused", "pod-stuck-terminating", ...boot],
@@ -271,7 +273,6 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   MANIFEST_EDITS_AT_RISK: "an edit of Talos' manifests that cannot be saved or restored",
   MANIFEST_IMAGE_UNUSABLE: "an add-on without an image for the nodes: test/simulation/cases",
   CONFIGURATION_DAMAGED: "a talosctl whose patch drops documents: guarded-patch.test.ts",
-  POD_CANNOT_RESTART: "a deleted image or dependency, which no scenario has",
   NODE_SHUTDOWN_HANGS: "a shutdown of an hour: test/simulation/bad-changes",
   // The user's own programs: test/unit/provider/run/hooks.test.ts covers them.
   HOOK_FAILED: "a hook that fails",

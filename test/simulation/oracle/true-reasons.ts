@@ -133,6 +133,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
     otherSchedulableNodes(seen.sim, namedNodes(reason), tolerationsOf(seen.sim, reason)) === 0,
   DRAIN_HAS_MANY_BUDGETS: (seen) => seen.actions.has("budget"),
   DRAIN_TIMED_OUT: isCaused,
+  POD_CANNOT_RESTART: isCaused,
   REPLACEMENT_NOT_READY: isCaused,
   DRAIN_OVERRULED: isCaused,
   GUARDED_POD_LEFT: isCaused,
@@ -140,6 +141,10 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   NODE_HAS_LESS: isCaused,
   SOAK_FAILED: isCaused,
   CHANGED_NODE_REBOOTED: isCaused,
+  ROLLED_BACK: isRollbackJustified,
+  ROLLBACK_DID_NOT_HELP: isRollbackJustified,
+  ROLLBACK_UNFINISHED: isRollbackJustified,
+  ROLLBACK_CANCELLED: isRollbackJustified,
   // Backup and files.
   BACKUP_FAILED: wasUnhealthyOrCaused,
   BACKUP_UNPROVEN: isCaused,
@@ -317,6 +322,10 @@ function isAnyLocked({ actions, scenario }: GroundTruth): boolean {
 /** A preflight read fails for the same causes as a request of the run. */
 function hasReadFailed(seen: GroundTruth, reason: Reason): boolean {
   return wasUnhealthyOrCaused(seen, { ...reason, code: "CLUSTER_CALL_FAILED" });
+}
+
+function isRollbackJustified(seen: GroundTruth, reason: Reason): boolean {
+  return seen.request["rollbackOnFailure"] !== false && isCaused(seen, reason);
 }
 
 function wasUnhealthyOrCaused(seen: GroundTruth, reason: Reason): boolean {

@@ -99,7 +99,7 @@ function checkIdleJob(ring: RingTruth, job: Job): Finding | undefined {
   return { invariant: "outage-is-a-warning", detail: `an idle job ${describeEnd(job)}` };
 }
 
-/** Runs roll back only for a health check here, which leaves the version one more try. An operator's rollback does not. */
+/** A run's rollback may leave the version one more try. An operator's rollback does not. */
 function hasSecondTry({ jobs, changes, interventions }: RingTruth, job: Job, to: string): boolean {
   if (interventions.some(({ at, action }) => action === "roll back" && at <= job.start))
     return false;
@@ -120,6 +120,17 @@ function isRejected(ring: RingTruth, job: Job, { component, to }: Change): boole
   if (job.request["rollbackOnFailure"] === false && interventions.length === 0) return false;
   return rollbacks.some(
     (each) => each.component === component && each.from === to && each.at <= job.start,
+  );
+}
+
+/** Whether a run has rolled this version back for a fault of the release other than a failing health check. */
+function hasBrokenNode(ring: RingTruth, job: Job, { to }: Change): boolean {
+  return ring.jobs.some(
+    (each) =>
+      each.end <= job.start &&
+      each.codes.includes("ROLLED_BACK") &&
+      during(ring.changes, each).some((change) => change.to === to) &&
+      touching(ring, each).some(({ kind, isRegression }) => isRegression && kind !== "check"),
   );
 }
 
@@ -171,7 +182,8 @@ export function goalOf(truth: FleetTruth, ring: RingTruth, job: Job): Goal | und
   if (isWindowClosed(job) || periods.some((each) => !each.isRegression || leavesTraces(each)))
     return undefined;
   const pending = pendingAt(ring, job.request, job.start);
-  if (pending.some((change) => isRejected(ring, job, change))) return undefined;
+  if (pending.some((change) => isRejected(ring, job, change) || hasBrokenNode(ring, job, change)))
+    return undefined;
   const rollbacks = pending.filter((change) => !isUpgrade(change));
   if (rollbacks.length > 0) return { invariant: "rollback-gets-through", required: rollbacks };
   const isOpen =
