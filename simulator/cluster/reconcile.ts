@@ -12,6 +12,7 @@ import { updateMachineStatus, setService } from "./node/services";
 import { runOnNode, type Procedure } from "./procedure";
 import { notifyListeners } from "./record";
 import type { SimulatedCluster, SimulatedNode } from "./types";
+import { areControllersBusy } from "./defects/slow-controllers";
 
 /**
  * Lets a node whose etcd has no data join as a learner, one at a time (etcd v3.6.8
@@ -76,8 +77,10 @@ export function reconcile(sim: SimulatedCluster): void {
     reconcileStaticPods(sim);
     runIfChanged(sim, reconcileOrphans, internalsOf(sim).changes.orphaning());
     runIfChanged(sim, reconcileDaemonSets);
-    runIfChanged(sim, reconcileDeployments);
-    runIfChanged(sim, reconcileStatefulSets);
+    if (!areControllersBusy(sim)) {
+      runIfChanged(sim, reconcileDeployments);
+      runIfChanged(sim, reconcileStatefulSets);
+    }
     runIfChanged(sim, reconcileJobs);
     runIfChanged(sim, reconcileScheduling);
     reconcilePods(sim);

@@ -4,6 +4,7 @@ import { requireQuorum } from "../cluster/kubernetes/recording-store";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster } from "../cluster/types";
 import { type LeaseSetting, leasesFor } from "./kubelet-leases";
+import { withNodeClock } from "./node-clocks";
 
 /** Read access to objects, without copying. */
 export interface ReadableObjects {
@@ -16,6 +17,8 @@ export interface ReadableObjects {
 export function readableObjects(setting: LeaseSetting): ReadableObjects {
   const { store } = internalsOf(setting.sim);
   requireQuorum(setting.sim);
+  const asRead = (object: KubernetesObject): KubernetesObject =>
+    withNodeClock(setting.sim, object.kind === "Node" ? withHeartbeat(setting.sim, object) : object);
   return {
     resourceVersion: store.resourceVersion,
     get: (kind, within, name) => {
@@ -24,11 +27,11 @@ export function readableObjects(setting: LeaseSetting): ReadableObjects {
         return computedObjects(setting, kind, within).find(
           ({ metadata }) => metadata.name === name,
         );
-      return kind === "Node" ? withHeartbeat(setting.sim, stored) : stored;
+      return asRead(stored);
     },
     list: (kind, within) => {
-      if (kind === "Node")
-        return store.peekAll(kind).map((node) => withHeartbeat(setting.sim, node));
+      if (kind === "Node") return store.peekAll(kind).map(asRead);
+      if (kind === "Pod") return store.peekAll(kind, within).map(asRead);
       const computed = computedObjects(setting, kind, within);
       const stored = store.peekAll(kind, within);
       return computed.length === 0 ? stored : [...stored, ...computed];

@@ -8,6 +8,7 @@ import type { LeaseSetting } from "./kubelet-leases";
 import { readableObjects } from "./readable-objects";
 import type { ObjectRequest } from "./request";
 import { type EventHistory, watchObjects } from "./verbs/read-objects";
+import { withNodeClock } from "./node-clocks";
 
 interface WatchSetting extends LeaseSetting {
   readonly history: EventHistory;
@@ -38,7 +39,12 @@ export function serveWatch(
   requirePermission(sim, { verb: "watch", resource: resource.plural });
   const { send, end } = withFaults(sim, stream);
   try {
-    const stop = watchObjects({ store: readableObjects(setting), history }, target, send);
+    // The first events come from the readable objects, and the later ones from the store.
+    let isListing = (query.get("resourceVersion") ?? "0") === "0";
+    const stop = watchObjects({ store: readableObjects(setting), history }, target, (line) =>
+      send(isListing ? line : { ...line, object: withNodeClock(sim, line.object) }),
+    );
+    isListing = false;
     const seconds = Number(query.get("timeoutSeconds") ?? "0");
     const finish = (): void => {
       stop();

@@ -93,6 +93,8 @@ export type Defect =
   | { readonly kind: "human-cordon"; readonly node: string }
   /** The node's clock is ahead by `skewMs`, or behind if it is negative. */
   | { readonly kind: "clock-skew"; readonly node: string; readonly skewMs: number }
+  /** Whenever one of their pods is deleted, the controllers of Deployments and StatefulSets pause for `delayMs`. */
+  | { readonly kind: "slow-controllers"; readonly delayMs: number }
   /** A client requests an API version that a later Kubernetes release removes. */
   | ({ readonly kind: "deprecated-api-in-use" } & DeprecatedApi)
   /** An object of a resource that a later Kubernetes release removes. Clients also request it. */

@@ -34,6 +34,7 @@ import {
   injectDataOnNode,
 } from "./workload-defects";
 import { trackEndpoints } from "../kubernetes/kube-proxy";
+import { injectSlowControllers } from "./slow-controllers";
 
 type Injector<Kind extends Defect["kind"]> = (
   sim: SimulatedCluster,
@@ -74,6 +75,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "missing-member": injectMissingMember,
   "human-cordon": injectCordon,
   "clock-skew": passive,
+  "slow-controllers": injectSlowControllers,
   "deprecated-api-in-use": passive,
   "removed-resource-in-use": injectRemovedResource,
   "overridden-kubelet-image": injectKubeletImage,

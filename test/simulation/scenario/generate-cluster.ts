@@ -149,7 +149,7 @@ export function drawDefects(random: Random, sim: SimulatedCluster): readonly Def
     case "long-grace-period":
       return [{ kind, node, seconds: 60 + random.integer(120) }];
     case "clock-skew":
-      return [{ kind, node, skewMs: 5_000 }];
+      return [{ kind, node, skewMs: node.endsWith("1") ? -7_200_000 : 900_000 }];
     case "etcd-alarm":
     case "etcd-learner":
     case "differing-member-list":

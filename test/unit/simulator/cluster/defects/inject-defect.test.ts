@@ -46,6 +46,7 @@ async function driftOf(view: View, name: string, field: string): Promise<readonl
 /** These defects depend on time, or are not visible through the inspection ports. */
 const seenElsewhere = [
   "clock-skew",
+  "slow-controllers",
   "daemon-set-backoff",
   "direct-cable",
   "endpoint-skips-nodes",
