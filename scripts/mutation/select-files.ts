@@ -10,6 +10,7 @@ export const safetyModules: readonly string[] = [
   "provider/run/owners/excuse.ts",
   "provider/run/owners/judge.ts",
   "provider/run/manifests/rollout-status.ts",
+  "provider/run/workloads/excuses.ts",
   "provider/state",
   "provider/workloads",
 ];

@@ -166,6 +166,16 @@ describe("an installation that no boot has followed", () => {
     assert.deepEqual(slots(stack), ["1.13.4", "1.13.0"]);
   });
 
+  it("is not repeated while another node has become unhealthy during that reboot", async () => {
+    const stack = await existingStack();
+    const repair = armFault(stack.sim, { kind: "installer-fails", node: worker });
+    await killDuringInstallation(stack);
+    repair();
+    stack.at("down", 1, () => void armFault(stack.sim, { kind: "kubelet-not-ready", node: member }));
+    assert.equal((await stack.up(upgrade)).code, "CHECKS_FAILED");
+    assert.equal(steps(stack), "down");
+  });
+
   it("counts as a fallback once a confirmed one does not boot either", async () => {
     const stack = await existingStack();
     armFault(stack.sim, { kind: "boot-fallback", node: worker });
