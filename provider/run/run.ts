@@ -67,6 +67,7 @@ import { requireEarlierDataPath } from "./steps/finish";
 import { verifyBeforeStop } from "./steps/verify-before-stop";
 import { removeProbePods } from "./observation/probe-pods";
 import { recoverStaged } from "./kubernetes/recover-staged";
+import { inClusterTime } from "./job/node-clocks";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -110,7 +111,7 @@ async function upgradeOrRollBack(
   try {
     await measureClusterTime(run);
     announceOverruled(run);
-    await announceLostFacts(run);
+    announceLostFacts(run);
     await rememberStart(run);
     await finishRollbacks(run);
     await restoreEdits(run);
@@ -144,9 +145,9 @@ async function upgradeOrRollBack(
 }
 
 async function begin(upgrade: UpgradeRun): Promise<RunState> {
-  const { kubernetes } = upgrade.ports;
   const state = newJobState(upgrade);
   const { progress } = state;
+  const kubernetes = inClusterTime(upgrade.ports.kubernetes, () => progress.nodeClocks);
   const observe = sharedObservations(watchOtherWriters(upgrade, progress));
   const before = await observe();
   const planned = await upgrade.plan(before);

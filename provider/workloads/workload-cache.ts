@@ -17,6 +17,7 @@ import {
   isReplicated,
   parseWorkloadKey,
   workloadKey,
+  workloadName,
   workloadOf,
   type WorkloadRef,
 } from "./workload";
@@ -46,6 +47,10 @@ export class WorkloadCache {
   readonly #podLists = memoize(Infinity, (selection) =>
     this.kubernetes.listPods(JSON.parse(selection) as PodSelection),
   );
+  readonly #watchedPods = memoize(Infinity, async (namespace) => {
+    const pods = await this.kubernetes.listPods({ namespace }, "watch");
+    return groupBy(pods.filter(isServing), workloadName);
+  });
   readonly #podsByNamespace = new WeakMap<object, ReadonlyMap<string, readonly PodFacts[]>>();
   readonly #objectsByKind = new Map<string, Promise<ReadonlyMap<string, readonly Fields[]>>>();
   readonly #objectsByName = memoize(Infinity, (key) => this.#readObjects(parseWorkloadKey(key)));
@@ -94,6 +99,16 @@ export class WorkloadCache {
   /** The desired and the ready replicas. Undefined if a built-in workload does not exist. */
   replicas(workload: WorkloadRef): Promise<Replicas | undefined> {
     return this.#replicas(workloadKey(workload));
+  }
+
+  /**
+   * How many of the `reported` ready replicas exist. A controller that lags still reports pods that were evicted. While the
+   * watch agrees, this costs no request.
+   */
+  async confirmReady(workload: WorkloadRef, reported: number): Promise<number> {
+    const watched = (await this.#watchedPods(workload.namespace)).get(describeWorkload(workload));
+    if ((watched?.length ?? 0) >= reported) return reported;
+    return Math.min(reported, (await this.podsOf(workload)).filter(isServing).length);
   }
 
   /** Follows a ReplicaSet up to its controller, for one that `workloadOf` cannot name. Other workloads stay as they are. */

@@ -75,10 +75,11 @@ export async function pullReplicaImages(
   await retryFailedPulls(run, needed, deadline);
   reportSkipped(run, node, needed);
   const obstacles: StartObstacle[] = [];
+  const slowUntil = clock.now() + run.request.timeouts.nodeMs;
   for (const each of needed) {
     const { pod, image } = each;
     if (isSelected(run.request.brokenPods, pod.labels)) continue;
-    if (!(await isUnobtainable(run, each)) || !(await findsOwnCopy(run, each))) continue;
+    if (!(await isUnobtainable(run, each, slowUntil)) || !(await findsOwnCopy(run, each))) continue;
     const isMissing = each.pulls.some((pull) => failureOf(run, pull) === "not-found");
     const cause = isMissing ? missingImageCause(image) : failedPullCause(image);
     obstacles.push({ ...cause, node, workload: workloadOf(pod) });
@@ -242,11 +243,12 @@ function untriedPulls(
 }
 
 /** A node that has a copy reports success without asking the registry (Talos v1.13.0 internal/app/images/images.go). */
-async function isUnobtainable(run: RunState, { pod, image, pulls }: NeededImage): Promise<boolean> {
+async function isUnobtainable(run: RunState, { pod, image, pulls }: NeededImage, slowUntil: number): Promise<boolean> {
   const [first] = pulls;
-  // A large image may only be slow.
+  // A large image may only be slow, above all beside the pull of the installer, which gets as long.
+  const deadlineMs = Math.max(run.request.timeouts.recoveryMs, slowUntil - run.ports.clock.now());
   if (first !== undefined && pulls.every((pull) => failureOf(run, pull) === "transient"))
-    await attemptPull(run, first, run.request.timeouts.recoveryMs);
+    await attemptPull(run, first, deadlineMs);
   const failed = pulls.filter((pull) => failureOf(run, pull) !== undefined);
   if (failed.length === 0) return false;
   if (failed.length === pulls.length) return true;

@@ -5,9 +5,8 @@ import { type NodeChange, recordedParts } from "../../model/changes/parts";
 import { isSameMachine, type Node } from "../../model/node";
 import { type Hop, rebootedNames } from "../../model/plan";
 import { listed } from "../../model/text";
-import { type ChangedNode, ifSameHop, type Verified } from "../../model/unresolved";
+import { type BegunHop, type ChangedNode, ifSameHop, type Verified } from "../../model/unresolved";
 import { isOlder } from "../../model/version";
-import { unlessPortError } from "../../ports";
 import { isRollback } from "../../state/repair";
 import { pendingHop, pendingNodeNames } from "../job/progress";
 import { isReverting, isRolledBack, type KnownFacts, type RunState } from "../job/run-state";
@@ -25,9 +24,7 @@ export type HopStage = "under-way" | "ending";
 /** The nodes that stay under observation until their hop ends, also in a repair: the next release may be bad too. */
 export function observedNodes(run: KnownFacts, stage: HopStage): readonly ObservedNode[] {
   const { hopRecord, progress, snapshot } = run;
-  // The plan has no hop left while the last of several parallel workers is verified.
-  const current = continuedHop(run) ?? ifSameHop(hopRecord.current, run.plannedHop);
-  const hop = stage === "ending" ? hopRecord.current : current;
+  const hop = stage === "ending" ? hopRecord.current : hopUnderWay(run);
   if (hop === undefined || isReverting(run)) return [];
   const versions = new Map(snapshot.nodes.map((node) => [node.name, node.talosVersion]));
   return hop.nodes.filter((changed): changed is ObservedNode => {
@@ -41,6 +38,11 @@ export function observedNodes(run: KnownFacts, stage: HopStage): readonly Observ
     if (progress.upgraded.has(node)) return true;
     return versions.get(node) === hop.to && !pendingNames(run).has(node);
   });
+}
+
+function hopUnderWay(run: KnownFacts): BegunHop | undefined {
+  // The plan has no hop left while the last of several parallel workers is verified.
+  return continuedHop(run) ?? ifSameHop(run.hopRecord.current, run.plannedHop);
 }
 
 /**
@@ -147,7 +149,8 @@ export function unobservedNodes(
 export function unchangedNodes(run: KnownFacts): readonly string[] {
   const hop = run.hopRecord.current;
   const begun = new Set(hop?.nodes.map(({ node }) => node));
-  const pending = pendingNames(run);
+  // Without a record, the plan still says which nodes lack the change.
+  const pending = hop === undefined ? pendingNodeNames(run) : pendingNames(run);
   const isUnchanged = ({ name, talosVersion, kubeletVersion }: Node): boolean => {
     if (isRolledBack(run, name)) return true;
     const version = hop?.kind === "kubernetes" ? kubeletVersion : talosVersion;
@@ -174,18 +177,19 @@ function partsOf({ hopRecord }: Pick<RunState, "hopRecord">, changed: ChangedNod
 
 /** The nodes that run what the current hop installs, whether or not a run has recorded that. None is a control. */
 export function nodesRunningChange(run: KnownFacts): ReadonlySet<string> {
-  const recordedHop = run.hopRecord.current;
-  const next = pendingHop(run.planned.plan);
-  const hop = recordedHop ?? (next && describePending(next));
-  // The version that a downgrade returns to has worked.
-  const isWayBack = recordedHop
-    ? isOlder(recordedHop.to, recordedHop.from ?? recordedHop.to)
-    : isRollback(next);
+  const hop = upgradingHop(run, run.hopRecord.current);
   const derived = run.snapshot.nodes.filter(
-    (node) =>
-      hop !== undefined && !isWayBack && !isRolledBack(run, node.name) && hasChangeOf(hop, node),
+    (node) => hop !== undefined && !isRolledBack(run, node.name) && hasChangeOf(hop, node),
   );
   return new Set([...nodesWithChange(run), ...derived.map(({ name }) => name)]);
+}
+
+/** The recorded hop, or else the pending one. Undefined for a downgrade: the version that it returns to has worked. */
+function upgradingHop(run: KnownFacts, recorded: BegunHop | undefined): HopChange | undefined {
+  if (recorded !== undefined)
+    return isOlder(recorded.to, recorded.from ?? recorded.to) ? undefined : recorded;
+  const next = pendingHop(run.planned.plan);
+  return next === undefined || isRollback(next) ? undefined : describePending(next);
 }
 
 function describePending({ kind, to, changes }: Hop): HopChange {
@@ -199,39 +203,40 @@ function describePending({ kind, to, changes }: Hop): HopChange {
 }
 
 /**
- * The nodes that have got this hop's Talos during the upgrade, and whose entry is lost. Their pods are observed, but no
- * run can roll them back. Throws PortError.
+ * The nodes that had the hop's change when this job began, and have no entry: that is lost, or someone else has changed
+ * them. They are observed, but no run can roll them back.
  */
-export async function unrecordedNodes(run: RunState): Promise<readonly string[]> {
-  const hop = run.hopRecord.current;
-  if (hop?.kind !== "talos" || hop.upgradeBeganAt === undefined || isReverting(run)) return [];
-  const { upgradeBeganAt } = hop;
-  const recorded = new Set(hop.nodes.map(({ node }) => node));
-  // A machine that joins during this run has the version without having been upgraded.
-  const names = run.before.nodes
-    .filter((node) => !recorded.has(node.name) && hasChangeOf(hop, node))
-    .map(({ name }) => name);
-  if (names.length === 0 || ifSameHop(run.unresolved.hopAtStart, hop) === undefined) return [];
-  return (await run.ports.kubernetes.nodes(undefined, "watch"))
-    .filter(
-      ({ name, times }) => names.includes(name) && (times?.readyChanged ?? 0) > upgradeBeganAt,
-    )
-    .map(({ name }) => name);
+export function unrecordedNodes(run: KnownFacts & Pick<RunState, "before">): readonly string[] {
+  const current = hopUnderWay(run);
+  const hop = upgradingHop(run, current);
+  if (hop === undefined || isReverting(run)) return [];
+  const recorded = new Set(current?.nodes.map(({ node }) => node));
+  const running = (nodes: readonly Node[]): readonly string[] =>
+    nodes.filter((node) => hasChangeOf(hop, node)).map(({ name }) => name);
+  const earlier = new Set(running(run.before.nodes));
+  return running(run.snapshot.nodes).filter(
+    (name) =>
+      earlier.has(name) && !recorded.has(name) && run.progress.nodes.statusOf(name) === "in-service",
+  );
+}
+
+/** The names of all nodes whose pods are observed while the hop is under way. */
+export function hostsOfChange(run: KnownFacts & Pick<RunState, "before">): readonly string[] {
+  return [...observedNodes(run, "under-way").map(({ node }) => node), ...unrecordedNodes(run)];
 }
 
 /** Says what this run cannot do, because the record of the upgrade lacks something. */
-export async function announceLostFacts(run: RunState): Promise<void> {
+export function announceLostFacts(run: RunState): void {
   const { reporter } = run.ports;
   const hop = continuedHop(run);
   if (hop === undefined) return;
-  const nodes = (await unlessPortError(unrecordedNodes(run))) ?? [];
   const withoutBaseline = hop.nodes.filter(
     ({ image, before }) => image !== "" && before === undefined,
   );
-  const names = [...nodes, ...withoutBaseline.map(({ node }) => node)];
-  if (names.length > 0)
+  const names = [...unrecordedNodes(run), ...withoutBaseline.map(({ node }) => node)];
+  if (names.length > 0 && hop.kind === "talos")
     reporter.warn(
-      `No record says what these nodes had before Talos ${hop.to}: ${listed(names)}. A failing pod on one of them stops the upgrade, but the run cannot compare its network or roll it back.`,
+      `No record says what these nodes had before Talos ${hop.to}: ${listed(names)}. A failing pod or pod network on one of them stops the upgrade, but the run cannot roll it back.`,
     );
   if (hop.isIncomplete)
     reporter.warn(

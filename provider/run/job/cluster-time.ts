@@ -1,7 +1,8 @@
-import { fieldsOf } from "../../model/fields";
+import { type Fields, fieldsOf } from "../../model/fields";
 import { timeOfDay, unlessPortError } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import type { KnownFacts, RunState } from "./run-state";
+import { findWrongClocks } from "./node-clocks";
 
 /** A kubelet renews its Lease every 10 s. The rest is for a slow write, and for clocks that are almost right. */
 const maxRenewalAgeMs = 15_000;
@@ -20,7 +21,7 @@ export function toClusterTime(run: Pick<RunState, "progress">, localTime: number
 }
 
 /**
- * Reads the cluster's time from the Leases of its ready kubelets. Without permission, the clocks are assumed to agree.
+ * Reads the cluster's time, and that of each node, from the Leases of its ready kubelets. Without permission, the clocks are assumed to agree.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED.
  */
@@ -34,16 +35,21 @@ export async function measureClusterTime(run: RunState): Promise<void> {
     kind: "Lease",
     namespace: "kube-node-lease",
   };
-  const request = async (): Promise<number> => {
+  const request = async (): Promise<void> => {
     const requestedAt = timeOfDay(clock);
     const leases = await unlessPortError(kubernetes.objects(selection), "not-permitted");
-    const renewals = (leases ?? [])
-      .filter(({ metadata }) => ready.has(String(fieldsOf(metadata)["name"])))
-      .map(({ spec }) => Date.parse(String(fieldsOf(spec)["renewTime"])))
-      .filter((time) => !Number.isNaN(time));
-    return clockOffset(renewals, { requestedAt, respondedAt: timeOfDay(clock) });
+    const renewals = new Map(
+      (leases ?? []).map(renewalOf).filter(([node, time]) => ready.has(node) && !Number.isNaN(time)),
+    );
+    const respondedAt = timeOfDay(clock);
+    run.progress.clockOffsetMs = clockOffset([...renewals.values()], { requestedAt, respondedAt });
+    run.progress.nodeClocks = findWrongClocks(renewals, clusterNow(run));
   };
-  run.progress.clockOffsetMs = await withRetry(run.ports, { what: "its time to be read", request });
+  await withRetry(run.ports, { what: "its time to be read", request });
+}
+
+function renewalOf({ metadata, spec }: Fields): readonly [node: string, time: number] {
+  return [String(fieldsOf(metadata)["name"]), Date.parse(String(fieldsOf(spec)["renewTime"]))];
 }
 
 /**

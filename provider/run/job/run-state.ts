@@ -30,6 +30,7 @@ import type { RunEvent } from "../../state/next-record";
 import { HopRecord } from "../owners/hop-record";
 import { NodeStatuses } from "../owners/node-status";
 import { createOwners, type Owners } from "../owners/owners";
+import { type NodeClocks } from "./node-clocks";
 
 /** What a run leaves for the next one, in case it fails or is killed. */
 export interface RunRecord {
@@ -177,6 +178,7 @@ interface Progress {
   timesGrown: number;
   /** How far the cluster's clock is ahead of this machine's. */
   clockOffsetMs: number;
+  nodeClocks: NodeClocks;
   /** The values of `jobCache`. */
   readonly caches: Map<object, object>;
   /** How the data path worked before a Kubernetes hop, until the hop records it. */
@@ -269,6 +271,7 @@ export function newProgress(): Progress {
     addedHolds: [],
     timesGrown: 0,
     clockOffsetMs: 0,
+    nodeClocks: new Map(),
     caches: new Map(),
     fallbacks: new Map(),
     cleared: new Set(),

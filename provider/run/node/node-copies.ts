@@ -1,9 +1,11 @@
 // In a large cluster, each changed Node keeps its own entry of the hop. See `state/recorded-nodes.ts`.
 import { changeAnnotation } from "../../model/node";
-import { unlessPortError } from "../../ports";
+import { isPortError, unlessPortError } from "../../ports";
 import { dueCopies } from "../../state/recorded-nodes";
 import { asWaiting } from "../../verify/wait-for";
-import type { RunState } from "../job/run-state";
+import { jobCache, type RunState } from "../job/run-state";
+
+const deniedNodes = jobCache(() => new Set<string>());
 
 /**
  * Call between two changes. Moves the entries of earlier nodes to their Nodes. One that cannot be written stays in the run
@@ -12,10 +14,21 @@ import type { RunState } from "../job/run-state";
  * @throws UpgradeError LEASE_LOST.
  */
 export async function copyEntriesToNodes(run: RunState): Promise<void> {
+  const denied = deniedNodes(run);
   for (const { node, text, digest } of dueCopies(run.hopRecord.current?.nodes ?? [])) {
-    const write = run.ports.kubernetes.annotateNode(node, { [changeAnnotation]: text });
-    if (await unlessPortError(write.then(() => true)))
+    if (denied.has(node)) continue;
+    try {
+      await run.ports.kubernetes.annotateNode(node, { [changeAnnotation]: text });
       run.hopRecord.amendNode(node, { copy: digest });
+    } catch (error) {
+      if (!isPortError(error)) throw error;
+      if (["unreachable", "conflict", "not-found"].includes(error.kind)) continue;
+      if (denied.size === 0)
+        run.ports.reporter.warn(
+          `${node}: its Node does not accept the annotation ${changeAnnotation} (${error.message}). If the run record has no room for what the nodes had before, a later job cannot roll them back. Exempt this annotation from the admission policy.`,
+        );
+      denied.add(node);
+    }
   }
 }
 

@@ -78,7 +78,10 @@ async function examine(
     const control = isLossAllowed(run, loss)
       ? undefined
       : await awaitResponse(run, node, regression);
-    if (control !== undefined) return [toReport(run, changed, "needs-rollback")];
+    if (control !== undefined) {
+      const isSuspect = apiServers.hasResponded(node.name) || (await followsChange(run));
+      return [toReport(run, changed, isSuspect ? "needs-rollback" : "untested")];
+    }
     // A machine that cannot reach the server has not seen an earlier failure end.
     const known = run.regressions.find(regression);
     if (known !== undefined && apiServers.isOutOfReach && !isLossAllowed(run, loss))
@@ -86,6 +89,20 @@ async function examine(
     reportWorking(run, regression);
   }
   return [];
+}
+
+/**
+ * Whether exactly the changed servers are silent. Only that points at the change if this job has never had a response
+ * from one: the job that had may have run on a machine with other routes.
+ */
+async function followsChange(run: RunState): Promise<boolean> {
+  const changed = new Set(changedServers(run, "ending").map(({ node }) => node));
+  const results = await Promise.all(
+    controlPlaneOf(run.snapshot).map(
+      async (node) => (await responds(run, node)) !== changed.has(node.name),
+    ),
+  );
+  return results.every(Boolean);
 }
 
 /** Returns another node whose API server responds, if this one's stays silent. */

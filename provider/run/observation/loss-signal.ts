@@ -35,6 +35,7 @@ import {
   recordedLoss,
 } from "./node-losses";
 import type { Selection, Signal, SignalReport } from "./signal";
+import { withAssumedBaselines } from "./assumed-baselines";
 
 /** A changed node must keep its pod network and its inventory. */
 export const lossSignal: Signal = { observe };
@@ -94,7 +95,7 @@ export function observeLoss(
 async function observe(run: RunState, { stage }: Selection): Promise<readonly SignalReport[]> {
   const { comparisons } = run;
   const lastTime = ({ node }: Subject): number => comparisons.lastComparedAt(node) ?? 0;
-  const all = subjectsOf(run, observedNodes(run, stage)).toSorted(
+  const all = subjectsOf(run, withAssumedBaselines(run, observedNodes(run, stage))).toSorted(
     (a, b) => lastTime(a) - lastTime(b),
   );
   const due: Subject[] = [];

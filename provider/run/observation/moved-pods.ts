@@ -2,10 +2,10 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { groupBy, listed, nameOf } from "../../model/text";
 import { pacedMs, unlessPortError } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
-import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
+import { isActive, isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { minSteadyMs } from "../../workloads/pod-symptoms";
-import { templateKey, workloadKey, workloadOf } from "../../workloads/workload";
-import { observedNodes } from "../hop/changed-nodes";
+import { describeWorkload, isReplicated, parseWorkloadKey, templateKey, workloadKey, workloadOf } from "../../workloads/workload";
+import { hostsOfChange } from "../hop/changed-nodes";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
 import type { TurnState } from "../owners/turns";
@@ -26,6 +26,7 @@ import {
 import { unchangedMs } from "./pod-history";
 import { byTemplate, pollPods } from "./pod-regressions";
 import { isWatching } from "./watch-pods";
+import { newCachedReads } from "../workloads/cached-reads";
 
 /** The turn of the node that is drained. */
 interface Drain extends Pick<TurnState, "node" | "drain"> {
@@ -39,7 +40,7 @@ const maxInterruptions = 2;
 const listIntervalMs = 10_000;
 
 function hasOtherChangedNode(run: KnownFacts, drained: string): boolean {
-  return observedNodes(run, "under-way").some(({ node }) => node !== drained);
+  return hostsOfChange(run).some((node) => node !== drained);
 }
 
 /** Whether the pod can move, and belongs to a workload that the node ran. */
@@ -155,10 +156,15 @@ export async function awaitMovedPods(turn: Drain): Promise<boolean> {
   const { clock } = run.ports;
   const { recoveryMs } = run.request.timeouts;
   const started = clock.now();
+  // The wait after the reboot reports a pod that is never created.
+  const owedMs = recoveryMs / 2;
   let awaited: readonly PodFault[] = [];
   const poll = async (): Promise<PollResult<boolean>> => {
     const observation = await observeMovedPods(turn);
     awaited = awaitedPods(run, observation);
+    const isDue = awaited.length === 0 && clock.now() - started < owedMs;
+    const owed = isDue ? await findOwing(run, drained, observation) : [];
+    if (owed.length > 0) return { kind: "waiting", reason: `${listed(owed)} has yet to create one` };
     if (awaited.length === 0 || (await needsDrainedNode(run, drained, observation)))
       return { kind: "passed", value: true };
     if (awaited.some((fault) => isOverdue(run, fault))) return { kind: "passed", value: false };
@@ -186,6 +192,29 @@ export async function awaitMovedPods(turn: Drain): Promise<boolean> {
   const haveStarted = result.kind === "passed" ? result.value : isOnlySlow();
   if (!haveStarted) countInterruption(turn, awaited);
   return haveStarted;
+}
+
+/** The node's workloads that have fewer pods than before, none of which a new one may be waiting for. Throws PortError. */
+async function findOwing(
+  run: RunState,
+  drained: string,
+  { pods }: PodObservation,
+): Promise<readonly string[]> {
+  // A missing pod may be an admission webhook, without which no other can be created.
+  if (pods.some(({ unscheduled }) => unscheduled !== undefined)) return [];
+  const { ready = {} } = run.progress.workloadBaselines.get(drained) ?? {};
+  const existing = groupBy(pods, (pod) => workloadKey(workloadOf(pod)));
+  const { workloads } = newCachedReads(run);
+  const owing: string[] = [];
+  for (const [key, expected] of Object.entries(ready)) {
+    const workload = parseWorkloadKey(key);
+    if (!isReplicated(workload) || (existing.get(key)?.length ?? 0) >= expected) continue;
+    const live = (await workloads.podsOf(workload)).filter(isActive);
+    const { desired = 0 } = (await workloads.replicas(workload)) ?? {};
+    if (live.length < Math.min(expected, desired) && live.every(isServing))
+      owing.push(describeWorkload(workload));
+  }
+  return owing;
 }
 
 /** One pod that has stayed ready on a changed node is enough for the others of its template that are still starting. */

@@ -63,8 +63,7 @@ export async function observePods(
   run: RunState,
   changed: readonly ObservedNode[],
 ): Promise<PodObservation> {
-  const unrecorded = changed.length > 0 ? await unrecordedNodes(run) : [];
-  const hosts = new Set([...changed.map(({ node }) => node), ...unrecorded]);
+  const hosts = new Set([...changed.map(({ node }) => node), ...unrecordedNodes(run)]);
   for (const template of changed.flatMap(({ verified }) => verified.unhealthy))
     run.workloads.noteUnhealthy(template);
   const testedSince = controlPlaneTestStart(run);

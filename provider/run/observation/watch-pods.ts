@@ -4,7 +4,7 @@ import { type PollResult, waitFor } from "../../verify/wait-for";
 import { listed } from "../../model/text";
 import { jobCache, type RunState } from "../job/run-state";
 import { beforeDown, stopError } from "../job/stopping";
-import { observedNodes } from "../hop/changed-nodes";
+import { hostsOfChange } from "../hop/changed-nodes";
 import { hasMetRegression } from "./detect-regressions";
 import { describeFault } from "./pod-faults";
 import { isUsualStart, pollPods } from "./pod-regressions";
@@ -27,7 +27,7 @@ export function watchPodsDuringTurn(run: RunState, node: string): () => void {
       await clock.sleep(intervalMs);
       if (hasEnded || hasMetRegression(run)) return;
       const isDue = clock.now() - lastPoll(run).at >= intervalMs && isWatching(run, node);
-      if (!isDue || observedNodes(run, "under-way").length === 0) continue;
+      if (!isDue || hostsOfChange(run).length === 0) continue;
       lastPoll(run).at = clock.now();
       await unlessPortError(pollPods(run, "under-way"));
     }
@@ -56,7 +56,7 @@ export async function awaitTestablePods(run: RunState, node: string): Promise<vo
     if (failing.length === 0) return passed;
     return { kind: "waiting", reason: listed(failing.map(describeFault)) };
   };
-  if (inFlight.size === 0 || observedNodes(run, "under-way").length === 0) return;
+  if (inFlight.size === 0 || hostsOfChange(run).length === 0) return;
   const result = await waitFor(run.ports, {
     node,
     what: "the pods on the changed nodes to work",

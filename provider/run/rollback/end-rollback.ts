@@ -33,8 +33,9 @@ export function decideHold(facts: HoldFacts): Verdict {
   const { regressions, remaining, wasRetried, isAlwaysHeld } = facts;
   const holds = (each: ObservedRegression): boolean => {
     const isLate = each.evidence.withoutChange === "recovers-late";
-    // Without a hold after the second rollback, jobs could install it and roll it back every hour.
-    if (originOf(each) === "system") return wasRetried || !(isCleared(each) || isLate);
+    // Without a hold after the second rollback, jobs could install it and roll it back every hour. One that has not
+    // helped is not repeated.
+    if (originOf(each) === "system") return !isCleared(each) && (wasRetried || !isLate);
     return wasRetried ? hasRecovered(each) : isConfirmed(each) && !each.mayBeTransient;
   };
   if (isAlwaysHeld || regressions.length === 0 || regressions.some(holds)) return "held";

@@ -95,7 +95,9 @@ async function readReplicas(
   expected: number,
 ): Promise<Replicas | undefined> {
   const replicas = await workloads.replicas(owner);
-  if (replicas === undefined || isReplicated(owner) || replicas.ready >= expected) return replicas;
+  if (replicas !== undefined && isReplicated(owner))
+    return { ...replicas, ready: await workloads.confirmReady(owner, replicas.ready) };
+  if (replicas === undefined || replicas.ready >= expected) return replicas;
   const object = await workloads.objectOf(owner);
   if (object === undefined) return replicas;
   const isStopped = isTrue(findResourceRule(addOns, owner)?.rule.stopped, object);
@@ -166,7 +168,9 @@ export async function daemonSetShortfall(
   { node, here, toleratesRollout }: OnNode,
 ): Promise<Shortfall | undefined> {
   const replicas = await reads.workloads.replicas(owner);
-  if (replicas === undefined || replicas.ready >= replicas.desired) return undefined;
+  if (replicas === undefined) return undefined;
+  // The status may be from before the node went down, so it does not outweigh a pod that is there.
+  if (replicas.ready >= replicas.desired && !here.some(isActive)) return undefined;
   const set = (await reads.workloads.objectOf(owner)) ?? {};
   if (toleratesRollout && isRollingWithinLimit(set, replicas)) return undefined;
   const all = here.some(isActive) ? here : await reads.workloads.podsOf(owner);

@@ -17,7 +17,7 @@ import type { SimulatedNode } from "../../../simulator/cluster/types";
 import { connectionOf } from "../../../simulator/in-process/connection";
 import { crash, hourMs } from "../bad-changes/applications";
 import { existingStack, type StackHooks, versions } from "../cases/existing-stack";
-import { countReverts } from "../reference-clusters/untidy/run-untidy";
+import { countReverts, templateSettings } from "../reference-clusters/untidy/run-untidy";
 import type { JobResult } from "../simulated-stack";
 
 export const talosPatch = { talosVersion: "1.13.4" };
@@ -75,6 +75,7 @@ export async function openHourlyStack(
     await stack.wait(hourMs);
     const result = await stack.up({
       ...running,
+      ...templateSettings,
       lease: { waitSeconds: 900 },
       ...request,
       ...more,

@@ -34,6 +34,18 @@ describe("an API server that responded before its change", () => {
       const { code, text } = await stack.job();
       assert.equal(code, "done", text);
     });
+
+    it(`is not rolled back by a next job that reaches only one node: ${name}`, async () => {
+      const stack = await openHourlyStack("3+1", request);
+      stack.when(() => stack.members.filter(hasIt).length === 2, stack.endJob);
+      assert.equal((await stack.job()).code, "RUN_STOPPED");
+      const [reached] = stack.members.filter(hasIt);
+      stack.closePorts((node) => node !== reached);
+      assert.equal((await stack.job()).code, "CHANGED_NODE_DEGRADED");
+      stack.closePorts(() => false);
+      assert.equal((await stack.job()).code, "done");
+      assert.deepEqual(Object.values(stack.reverts).filter(Boolean), []);
+    });
   }
 });
 

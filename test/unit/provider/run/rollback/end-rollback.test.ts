@@ -21,7 +21,7 @@ describe("decideHold", () => {
     ["a node", ["works"], "held", "held"],
     ["a node", ["untested"], "held", "held"],
     ["a node", ["needs-rollback"], "held", "held"],
-    ["a node", ["keeps-failing"], "cleared", "held"],
+    ["a node", ["keeps-failing"], "cleared", "cleared"],
     ["kube-proxy", ["needs-rollback"], "held", "held"],
     ["kube-proxy", ["recovers-late"], "retried", "held"],
     ["a workload", ["works"], "held", "held"],
