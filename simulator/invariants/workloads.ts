@@ -25,7 +25,7 @@ import {
   upgradeActions,
   type InvariantOptions,
 } from "./invariant";
-import { workloadNodes } from "../cluster/add-ons/stateful-operators";
+import { isNodeCordoned, workloadNodes } from "../cluster/add-ons/stateful-operators";
 
 /**
  * No pod is deleted or shut down with its node in violation of a PodDisruptionBudget, unless the options allow it.
@@ -195,8 +195,10 @@ export const lastVolumeReplicaStays: Invariant = {
       failedAt !== "" && sim.clock.now() - (Date.parse(failedAt) % simulationEpoch) > graceMs;
     const check = (node: string): void => {
       const replicas = volumeReplicas(sim);
-      // Otherwise no wait can yield a second replica, and the preview refuses the drain.
-      const hasOtherHost = workloadNodes(sim).some(({ name }) => name !== node);
+      // Without one, a volume never gets a second replica. The preview refuses the reboot of its node.
+      const hasOtherHost = workloadNodes(sim).some(
+        ({ name }) => name !== node && !isNodeCordoned(sim, name),
+      );
       const here = replicas.filter(
         ({ nodeID, failedAt, wanted }) => nodeID === node && failedAt === "" && wanted > 1,
       );
@@ -208,7 +210,7 @@ export const lastVolumeReplicaStays: Invariant = {
           report(
             `${node} is drained together with another node that has a replica of volume ${volumeName}`,
           );
-        else if (volumesWait && hasOtherHost && others.every(({ failedAt }) => isGone(failedAt)))
+        else if (volumesWait && (hasOtherHost || others.length > 0) && others.every(({ failedAt }) => isGone(failedAt)))
           report(`${node} is drained with the last healthy replica of volume ${volumeName}`);
       }
     };
