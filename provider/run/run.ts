@@ -68,6 +68,7 @@ import { verifyBeforeStop } from "./steps/verify-before-stop";
 import { removeProbePods } from "./observation/probe-pods";
 import { recoverStaged } from "./kubernetes/recover-staged";
 import { inClusterTime } from "./job/node-clocks";
+import { analysis } from "./analyse-changes";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -171,6 +172,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     plannedHop: undefined,
     direction: { kind: "apply" },
     watch: kubernetes.watch?.(),
+    analysis,
   };
 }
 

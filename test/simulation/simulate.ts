@@ -16,6 +16,7 @@ import {
 import { memoryFiles } from "../../simulator/in-process/memory-files";
 import { fixedMatrix } from "../support/releases";
 import { buildRequest } from "../support/request-builder";
+import { analysis } from "../../provider/run/analyse-changes";
 
 export interface Simulation {
   readonly sim: SimulatedCluster;
@@ -81,6 +82,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     planned,
     plannedHop: undefined,
     ...newJobState(upgrade),
+    analysis,
     direction: { kind: "apply" },
   };
 }

@@ -2,8 +2,9 @@ import type { Message } from "../../errors/message";
 import { repairFindings } from "../../plan/declared-repair";
 import { commandToOverrule, type CurrentUpgrade, overruledFindings } from "../../plan/overruled";
 import { jobCache, type RunState } from "../job/run-state";
-import { overrulePrefix, allowedSubjects } from "../../model/allow";
+import { overrulePrefix, allowedSubjects, allows } from "../../model/allow";
 import { noteEffect } from "./allow-effects";
+import { type AcceptableLoss } from "../../model/unresolved";
 
 const warned = jobCache(() => new Set<string>());
 
@@ -43,4 +44,13 @@ export function warnOverruled(run: RunState, name: string, reason: string): void
   warned(run).add(name);
   noteEffect(run, `${overrulePrefix}${name}`, reason);
   run.ports.reporter.warn(`Continuing, because allow overrules ${name}: ${reason}.`);
+}
+
+/** Whether `allow` accepts this kind of loss in this upgrade, or with the version of the current hop. */
+export function isLossAllowed(
+  run: Pick<RunState, "hopRecord" | "request">,
+  signal: AcceptableLoss,
+): boolean {
+  const loss = `${signal}@${run.hopRecord.current?.to ?? ""}`;
+  return isOverruled(run, signal) || allows(run.request, "accept-loss", loss);
 }

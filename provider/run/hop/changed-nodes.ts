@@ -12,14 +12,12 @@ import { pendingHop, pendingNodeNames } from "../job/progress";
 import { isReverting, isRolledBack, type KnownFacts, type RunState } from "../job/run-state";
 import { continuedHop } from "./begun-hop";
 import { hopPolicy, isBrokenVersion } from "./hop-policy";
+import { type HopStage } from "../job/analysis";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
   readonly verified: Verified;
 }
-
-/** When the changed nodes are observed: while their hop still has pending nodes, or after its last one. */
-export type HopStage = "under-way" | "ending";
 
 /** The nodes that stay under observation until their hop ends, also in a repair: the next release may be bad too. */
 export function observedNodes(run: KnownFacts, stage: HopStage): readonly ObservedNode[] {

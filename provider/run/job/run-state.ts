@@ -31,6 +31,7 @@ import { HopRecord } from "../owners/hop-record";
 import { NodeStatuses } from "../owners/node-status";
 import { createOwners, type Owners } from "../owners/owners";
 import { type NodeClocks } from "./node-clocks";
+import { type Analysis } from "./analysis";
 
 /** What a run leaves for the next one, in case it fails or is killed. */
 export interface RunRecord {
@@ -226,6 +227,7 @@ export interface RunState extends UpgradeRun, Owners {
   /** A turn that reverts has its own copy of the run, so that no other work sees its direction. */
   readonly direction: Direction;
   readonly watch?: KubernetesWatch | undefined;
+  readonly analysis: Analysis<RunState>;
 }
 
 /**

@@ -7,19 +7,19 @@ import { type Probe, requireAnswer, summarizeProbes } from "../../verify/pod-net
 import { waitFor, withRetry } from "../../verify/wait-for";
 import { isServing, type PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
-import { overruleCommand } from "../allow/overruling";
+import { overruleCommand, isLossAllowed } from "../allow/overruling";
 import { checksFailedError } from "../checks/checks";
 import { concludeRegression } from "../failure/regressions";
 import { hasChangedKubernetes } from "../hop/begun-hop";
 import { nodesAwaitingRepair } from "../hop/damage";
 import { hopPolicy } from "../hop/hop-policy";
 import type { KnownFacts, RunState } from "../job/run-state";
-import { probeAcrossNodes, probeNewPods, sampleNodes } from "../observation/network-paths";
-import { describeProbe, isLossAllowed, requireCheckableNetwork } from "../observation/node-losses";
+import { probeAcrossNodes, probeNewPods, sampleNodes, describeProbe } from "../observation/network-paths";
 import { hasLostHealthPort, measureHealthPort } from "./proxy-health-port";
 import { readUnsyncedFamilies } from "./proxy-sync";
 import { newestPods } from "./rollout-status";
 import { probeWorkload } from "../../workloads/probe-pod";
+import { requireCheckableNetwork } from "../observation/checkable-network";
 
 /**
  * Measures how kube-proxy and the pod network work before a Kubernetes hop.

@@ -14,7 +14,6 @@ import type { PodFacts } from "../../workloads/pod";
 import { describeWorkload, workloadOf } from "../../workloads/workload";
 import { concludeRegression } from "../failure/regressions";
 import { workingMs } from "../observation/pod-history";
-import { pollPods } from "../observation/pod-regressions";
 import { minSteadyMs } from "../../workloads/pod-symptoms";
 import type { RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
@@ -44,7 +43,7 @@ export async function observeRollouts(
   rollouts: readonly WorkloadRollout[],
 ): Promise<readonly RolloutFailure[]> {
   if (rollouts.length === 0) return [];
-  const { pods } = await pollPods(run, "ending");
+  const { pods } = await run.analysis.pollPods(run, "ending");
   const failures: RolloutFailure[] = [];
   for (const rollout of rollouts.filter((each) => !isLossAccepted(run.request, each))) {
     const own = pods.filter((pod) => isSameWorkload(workloadOf(pod), rollout));

@@ -3,7 +3,6 @@ import type { NodePatch } from "../../model/changes/parts";
 import { isOlder } from "../../model/version";
 import { awaitKubelet } from "../kubernetes/await-kubelet";
 import { applyPatch, preparePatch } from "../kubernetes/patch-images";
-import { startObservation } from "../observation/detect-regressions";
 import { watchKubelet } from "./watch-kubelet";
 import { requireRecovery } from "../workloads/workload-baseline";
 import type { NodeTurn } from "./node-turn";
@@ -26,7 +25,7 @@ export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise
   const node = await preparePatch(run, turn.node, change);
   turn.change = { ...change, address: node.address };
   // Its pods keep running, so they are compared with their state under the old kubelet.
-  await startObservation(run, node.name);
+  await run.analysis.startObservation(run, node.name);
   await applyPatch(run, node, change);
   turn.hasBooted = true;
   const problem = await awaitKubelet(run, turn.change);

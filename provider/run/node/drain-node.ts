@@ -23,7 +23,6 @@ import { evictSurplusMembers } from "../drain/surplus-members";
 import { type TrafficWithdrawal, withdrawTraffic } from "../drain/withdraw-traffic";
 import { isReverting, type RunState } from "../job/run-state";
 import { beforeDown, stopError } from "../job/stopping";
-import { guardMovedPods } from "../observation/moved-pods";
 import type { ReplacedPods } from "../owners/turns";
 import { failsWithChange } from "../workloads/excuses";
 import { awaitSwitchovers } from "../workloads/primaries";
@@ -94,7 +93,7 @@ async function movePods(turn: NodeTurn, traffic: TrafficWithdrawal): Promise<Rep
   });
   const evicted = new Set<string>();
   const deleted = new Set<string>();
-  const findFailure: SurgeTask["findFailure"] = () => guardMovedPods(turn);
+  const findFailure: SurgeTask["findFailure"] = () => turn.run.analysis.guardMovedPods(turn);
   const task = {
     node,
     evicted,

@@ -7,7 +7,6 @@ import { hopPolicy } from "../hop/hop-policy";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { isStop } from "../job/stopping";
 import { runHooks } from "../notify/hooks";
-import { requireNoLoss, requirePodsHealthy } from "../observation/detect-regressions";
 import { awaitOwnPods, hasPendingPods, requireOwnPods } from "../workloads/own-pods";
 import { confirmRecovery, probeRecovery, recordBaseline } from "../workloads/workload-baseline";
 import { saveEvidence } from "./evidence";
@@ -71,10 +70,10 @@ async function releaseOnceHealthy(run: RunState, node: Node): Promise<void> {
     if (!isStop(error)) await saveEvidence(run, node.name);
     throw error;
   });
-  if (hasOwnPods) await requireNoLoss(run, node.name);
+  if (hasOwnPods) await run.analysis.requireNoLoss(run, node.name);
   // A pod that crashes after a minute has passed the wait above.
   if (hasOwnPods && hasRegression(run, node.name))
-    await requirePodsHealthy(run, { stage: "ending", includes: (pod) => pod.node === node.name });
+    await run.analysis.requirePodsHealthy(run, { stage: "ending", includes: (pod) => pod.node === node.name });
   await uncordon(run, node.name);
   try {
     if (!hasOwnPods) await requireOwnPods(run, node.name);

@@ -15,7 +15,6 @@ import { reattachPods } from "../drain/surge";
 import { currentLoadBalancers } from "../drain/withdraw-traffic";
 import type { RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
-import { requirePodsHealthy } from "../observation/detect-regressions";
 import { whyProtected } from "../observation/move-pods";
 import { excuseOf } from "../workloads/excuses";
 
@@ -161,7 +160,7 @@ async function awaitNewPods(
 ): Promise<void> {
   const poll = async (): Promise<PollResult<undefined>> => {
     // No replacement would follow the eviction of a detached pod, so it cannot be tested.
-    await requirePodsHealthy(run, { stage: "ending", includes: (pod) => !pod.isDetached });
+    await run.analysis.requirePodsHealthy(run, { stage: "ending", includes: (pod) => !pod.isDetached });
     const pods = await run.ports.kubernetes.listPods({}, "watch");
     const fresh = groupBy(
       pods.filter((pod) => isActive(pod) && !earlier.has(pod.uid)),

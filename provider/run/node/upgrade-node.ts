@@ -22,21 +22,11 @@ import { concludeRegression } from "../failure/regressions";
 import { factsOfNode, runHooks } from "../notify/hooks";
 import { requireImage } from "../images/pull-image";
 import { countServingApiServers } from "../control-plane/serving-api-servers";
-import { recordApiServer } from "../observation/api-server-signal";
-import {
-  requireChangedNodesHealthy,
-  requireNoLoss,
-  startObservation,
-} from "../observation/detect-regressions";
-import { awaitMovedPods, requireEvictedWorkloads, testMovedPods } from "../observation/moved-pods";
-import { recordNodeBaseline } from "../observation/node-losses";
-import { awaitTestablePods, watchPodsDuringTurn } from "../observation/watch-pods";
 import type { RunState } from "../job/run-state";
 import { beforeDown, isStop, throwIfStopped } from "../job/stopping";
 import { locatePrimaries } from "../workloads/primaries";
 import { removeTerminatedPods } from "../workloads/terminated-pods";
 import { recordBaseline } from "../workloads/workload-baseline";
-import { blameFailedTurn } from "./blame-nodes";
 import { bootImage } from "./boot-image";
 import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
 import { keepPreviousConfiguration } from "./changed-turns";
@@ -124,7 +114,7 @@ async function upgradeAndWatch(
     workloads,
     () => run.snapshot.nodes.length === 1 && run.progress.nodes.inFlight.has(node),
   );
-  const endPodWatch = watchPodsDuringTurn(run, node);
+  const endPodWatch = run.analysis.watchPodsDuringTurn(run, node);
   try {
     await pullReplicaImages(run, node, workloads);
     await upgradeNode(run, change, deadlineMs);
@@ -207,7 +197,7 @@ async function changeSystem(turn: NodeTurn): Promise<void> {
 async function verifyAndReturn(turn: NodeTurn): Promise<void> {
   const verification = await verify(turn);
   // Until its own pods are ready, its network agent may not be. It is then compared once it is in service.
-  if (verification.hasOwnPods) await requireNoLoss(turn.run, turn.node.name, turn.change.address);
+  if (verification.hasOwnPods) await turn.run.analysis.requireNoLoss(turn.run, turn.node.name, turn.change.address);
   await requireNotReverted(turn);
   await returnToService(turn, verification);
   await awaitWorkloads(turn, verification);
@@ -224,7 +214,7 @@ async function changeKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
   // A drained node gets some of its pods only now.
   await verifyRemainingPods(turn, isDrained ? 0 : run.ports.clock.now() - startedAt);
   if (isTried && run.request.kubeletDrains !== "never") await tryNewPods(run, node);
-  if (isDrained) await requireEvictedWorkloads(turn);
+  if (isDrained) await turn.run.analysis.requireEvictedWorkloads(turn);
   else run.ports.reporter.emit({ kind: "node-upgraded", node, version: to, component: "kubelet" });
   await closeHooks(turn, successOutcome(to, "kubelet"));
   startPause(run);
@@ -234,8 +224,8 @@ async function changeKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
 async function check(turn: NodeTurn): Promise<void> {
   const { run, node, change, deadlineMs } = turn;
   await requireImage(run, change, deadlineMs);
-  await awaitTestablePods(run, node.name);
-  await requireChangedNodesHealthy(run);
+  await run.analysis.awaitTestablePods(run, node.name);
+  await run.analysis.requireChangedNodesHealthy(run);
   const clearEarlierNodes = run.turns.prepareClearance();
   const reads = await awaitNodeConditions(turn, isInPlace(change) ? "in-place" : "before");
   clearEarlierNodes();
@@ -247,9 +237,9 @@ async function check(turn: NodeTurn): Promise<void> {
   await requireDataConsent(run, { node: node.name, reboots: !isPatch(change) });
   if (isPatch(change)) return;
   await keepPreviousConfiguration(turn);
-  await recordNodeBaseline(run, node);
+  await run.analysis.recordNodeBaseline(run, node);
   await countServingApiServers(run, node);
-  await recordApiServer(run, node);
+  await run.analysis.recordApiServer(run, node);
 }
 
 async function takeOutOfService(turn: NodeTurn): Promise<void> {
@@ -264,14 +254,14 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   await requireEtcdImage(run, change, deadlineMs);
 
   while (!(await cordonAndDrain(turn))) await tryWayBack(turn);
-  await requireChangedNodesHealthy(run);
+  await run.analysis.requireChangedNodesHealthy(run);
 
   await renewBackup(run);
   const observedAt = timeOfDay(run.ports.clock);
   await awaitNodeConditions(turn, "drained");
   if (timeOfDay(run.ports.clock) - observedAt > maxPassAgeMs) {
     // The conditions may have waited for a changed node that has rebooted by itself.
-    await requireChangedNodesHealthy(run);
+    await run.analysis.requireChangedNodesHealthy(run);
     await awaitNodeConditions(turn, "drained");
   }
   await requireNoCoveredPod(run.ports, { node: node.name, replaced: turn.replaced });
@@ -293,7 +283,7 @@ async function cordonAndDrain(turn: NodeTurn): Promise<boolean> {
     if (hasCode(error, "CHANGED_NODE_UNHEALTHY")) return false;
     throw error;
   }
-  return awaitMovedPods(turn);
+  return turn.run.analysis.awaitMovedPods(turn);
 }
 
 /** Returns the drained node to service, so that the failing pod can be tried on it. Throws unless the change is innocent. */
@@ -305,7 +295,7 @@ async function tryWayBack(turn: NodeTurn): Promise<void> {
   );
   try {
     await uncordon(turn, { staysProtected: false });
-    await testMovedPods(turn);
+    await turn.run.analysis.testMovedPods(turn);
   } finally {
     // Until the verdict, the pod that a surge has detached keeps serving.
     await reattachPods(run.ports, node.name).catch((error: unknown) => void asWaiting(error));
@@ -328,9 +318,9 @@ async function reboot(turn: NodeTurn): Promise<void> {
 
 async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Promise<void> {
   const { run, change } = turn;
-  await startObservation(run, change.node);
+  await run.analysis.startObservation(run, change.node);
   if (!hasAllPods) {
-    await requireEvictedWorkloads(turn);
+    await turn.run.analysis.requireEvictedWorkloads(turn);
     await requireNotReverted(turn);
   }
   await closeHooks(turn, successOutcome(change.to));
@@ -346,7 +336,7 @@ async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Pro
 async function undo(turn: NodeTurn, error: unknown): Promise<void> {
   const { run, node } = turn;
   await recordFailedAttempt(turn, error);
-  const regression = await blameFailedTurn(turn, error);
+  const regression = await turn.run.analysis.blameFailedTurn(turn, error);
   if (regression !== undefined) concludeRegression(run, regression);
   const isChanged = turn.hasBooted || isOfBoot(error);
   const isContained = run.regressions.judgedNodes("contained").includes(node.name);

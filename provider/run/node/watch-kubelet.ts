@@ -10,7 +10,6 @@ import { isDeleted } from "../cordon/cordon";
 import type { RunState } from "../job/run-state";
 import { throwIfStopped } from "../job/stopping";
 import { updatePatch, whyPatchStays } from "../kubernetes/patch-images";
-import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import { listPodsWithRetry } from "../connection/retried-reads";
 import { reattachPods } from "../drain/surge";
 
@@ -79,7 +78,7 @@ async function observeUntil(run: RunState, until: number, node: string): Promise
   const wait = { node, what: "its pods to stay ready under the new kubelet" };
   const endWait = startWait(reporter, wait);
   try {
-    await requireChangedNodesHealthy(run, { stage: "ending" });
+    await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
     for (let left = until - clock.now(); left > 0; left = until - clock.now()) {
       if (run.stopping.signal.aborted) throwIfStopped(run, `while it observed ${node}`);
       reporter.emit({
@@ -89,7 +88,7 @@ async function observeUntil(run: RunState, until: number, node: string): Promise
         isTimer: true,
       });
       await clock.sleep(Math.min(intervalMs, left));
-      await requireChangedNodesHealthy(run, { stage: "ending" });
+      await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
     }
   } finally {
     endWait();

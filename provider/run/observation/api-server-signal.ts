@@ -7,12 +7,13 @@ import { type PollResult, waitFor } from "../../verify/wait-for";
 import { locateNode } from "../connection/follow-node";
 import { reportRegression, reportWorking } from "../failure/regressions";
 import { continuedHop } from "../hop/begun-hop";
-import { type HopStage, isDowngraded, runsChange } from "../hop/changed-nodes";
+import { isDowngraded, runsChange } from "../hop/changed-nodes";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
 import { lossError } from "./loss-error";
-import { isLossAllowed } from "./node-losses";
-import type { Selection, Signal, SignalReport } from "./signal";
+import type { Signal, SignalReport } from "./signal";
+import { isLossAllowed } from "../allow/overruling";
+import { type HopStage, type Selection } from "../job/analysis";
 
 /** An API server that responded before its node's change must respond after it. */
 export const apiServerSignal: Signal = { observe, retest };

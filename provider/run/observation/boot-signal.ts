@@ -18,7 +18,8 @@ import {
 import { clusterNow } from "../job/cluster-time";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
-import type { Selection, Signal, SignalReport } from "./signal";
+import type { Signal, SignalReport } from "./signal";
+import { type Selection } from "../job/analysis";
 
 /** A changed node must not reboot by itself. */
 export const bootSignal: Signal = { observe };

@@ -21,10 +21,10 @@ import { unchangedNodes } from "../hop/changed-nodes";
 import { clusterNow } from "../job/cluster-time";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
-import { expectedStartMs } from "../workloads/start-times";
+import { expectedStartMs, usualStartMs } from "../workloads/start-times";
 import { maxBackoffMs } from "./lasting-faults";
 import { type Placement, setTaints, steerPodsAway } from "./move-pods";
-import { isOnItsWay, isTestedByRevert, type PodFault, usualStartMs } from "./pod-faults";
+import { isOnItsWay, isTestedByRevert, type PodFault } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
 import { isPulling } from "../images/is-pulling";
 

@@ -20,7 +20,8 @@ import { acceptPods } from "./pod-faults";
 import { toReports } from "./pod-regressions";
 import { findKnownFaults, podSignal } from "./pod-signal";
 import { pressureSignal } from "./pressure-signal";
-import type { Selection, Signal, SignalReport } from "./signal";
+import type { Signal, SignalReport } from "./signal";
+import { type Selection } from "../job/analysis";
 
 /** A signal whose failure would also fail another is listed before it. */
 const signals: readonly Signal[] = [

@@ -7,8 +7,9 @@ import { observedNodes } from "../hop/changed-nodes";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
 import { lossError } from "./loss-error";
-import { isLossAllowed } from "./node-losses";
-import type { Selection, Signal, SignalReport } from "./signal";
+import type { Signal, SignalReport } from "./signal";
+import { isLossAllowed } from "../allow/overruling";
+import { type Selection } from "../job/analysis";
 
 /** A Kubernetes endpoint that worked before a hop must work between its nodes, and at its end. */
 export const endpointSignal: Signal = { observe, retest };

@@ -9,18 +9,12 @@ import { unlessComponentFailed } from "../control-plane/failed-components";
 import { isOnlyApiServer } from "../failure/only-api-server";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
-import {
-  deadlineMsOf,
-  describeFault,
-  hasCrashed,
-  type PodFault,
-  type PodObservation,
-  usualStartMs,
-} from "./pod-faults";
+import { deadlineMsOf, describeFault, hasCrashed, type PodFault, type PodObservation } from "./pod-faults";
 import { historyOf, unchangedMs } from "./pod-history";
 import { pollPods } from "./pod-regressions";
-import type { Selection } from "./signal";
 import { isPulling } from "../images/is-pulling";
+import { usualStartMs } from "../workloads/start-times";
+import { type Selection } from "../job/analysis";
 
 const intervalMs = 2_000;
 /** Just over the kubelet's longest backoff. A pod that was waiting for another has been started again by then. */

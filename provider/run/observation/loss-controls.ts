@@ -7,8 +7,8 @@ import { evaluateNetwork, type NetworkEvidence } from "../../verify/pod-network"
 import type { PodFacts } from "../../workloads/pod";
 import type { RunState } from "../job/run-state";
 import { runsChange, unchangedNodes } from "../hop/changed-nodes";
-import { earlierControls, probeControls } from "./network-paths";
-import { describeProbe, isNetworkUnproven, type NodeLoss } from "./node-losses";
+import { earlierControls, probeControls, describeProbe } from "./network-paths";
+import { isNetworkUnproven, type NodeLoss } from "./node-losses";
 import { readInventory } from "./read-inventory";
 
 /** What is known of a lasting loss without the change. */

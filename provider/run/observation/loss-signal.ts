@@ -26,16 +26,11 @@ import { isCleared, isConfirmed } from "../owners/judge";
 import { readLossControl } from "./loss-controls";
 import { lossError } from "./loss-error";
 import { listKnownTargets } from "./network-paths";
-import {
-  compareNode,
-  type Comparison,
-  isLossAllowed,
-  isNetworkUnproven,
-  type NodeLoss,
-  recordedLoss,
-} from "./node-losses";
-import type { Selection, Signal, SignalReport } from "./signal";
+import { compareNode, type Comparison, isNetworkUnproven, type NodeLoss, recordedLoss } from "./node-losses";
+import type { Signal, SignalReport } from "./signal";
 import { withAssumedBaselines } from "./assumed-baselines";
+import { isLossAllowed } from "../allow/overruling";
+import { type Selection } from "../job/analysis";
 
 /** A changed node must keep its pod network and its inventory. */
 export const lossSignal: Signal = { observe };

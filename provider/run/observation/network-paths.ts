@@ -1,6 +1,6 @@
 import type { Node } from "../../model/node";
 import { controlPlaneOf } from "../../model/snapshot";
-import { groupBy } from "../../model/text";
+import { groupBy, nameOf } from "../../model/text";
 import type { NetworkBaseline } from "../../model/unresolved";
 import { unlessPortError } from "../../ports";
 import type { Direction, NetworkPath, Probe } from "../../verify/pod-network";
@@ -388,4 +388,11 @@ function byPreference<Item>(
     if (decisive === undefined) return 0;
     return decisive(left) ? -1 : 1;
   });
+}
+
+/** Such as `cp-1 cannot reach the ready pod apps/web-1 on worker-1`. */
+export function describeProbe({ server, pod, result }: Probe): string {
+  if (!pod.ready) return `a new pod does not start on ${pod.node}`;
+  const verb = result === "reached" ? "reached" : "cannot reach";
+  return `${server || "the API server"} ${verb} the ready pod ${nameOf(pod)} on ${pod.node}`;
 }

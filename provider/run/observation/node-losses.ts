@@ -1,33 +1,17 @@
-import { allows } from "../../model/allow";
 import type { Node } from "../../model/node";
 import { type LossSignal, lossSignals, type Regression } from "../../model/regression";
-import { listed, nameOf } from "../../model/text";
-import type { AcceptableLoss, ChangedNode, NodeBaseline } from "../../model/unresolved";
+import { listed } from "../../model/text";
+import type { ChangedNode, NodeBaseline } from "../../model/unresolved";
 import { isPortError, unlessPortError } from "../../ports";
 import { compareInventory, describeLoss, type Loss } from "../../verify/compare-inventory";
-import {
-  type Direction,
-  type Probe,
-  requireAnswer,
-  summarizeProbes,
-  type CoverageGap,
-  uncheckedNetworkFinding,
-} from "../../verify/pod-network";
+import { type Direction, type Probe, requireAnswer, summarizeProbes } from "../../verify/pod-network";
 import { withRetry } from "../../verify/wait-for";
 import { clusterNow } from "../job/cluster-time";
-import { isOverruled } from "../allow/overruling";
+import { isLossAllowed } from "../allow/overruling";
 import { jobCache, type RunState } from "../job/run-state";
-import {
-  isProxyForbidden,
-  measureNetwork,
-  probeNetwork,
-  probeAcrossNodes,
-  probeNewPods,
-  sampleNodes,
-} from "./network-paths";
+import { isProxyForbidden, measureNetwork, probeNetwork, describeProbe } from "./network-paths";
 import { readInventory } from "./read-inventory";
-import { asRefusal, refusalError } from "../../plan/refusal";
-import { pendingRepair } from "../hop/hop-policy";
+import { requireCheckableNetwork } from "./checkable-network";
 
 /** Something that a node had before its change, and lacks now. */
 export interface NodeLoss {
@@ -85,45 +69,12 @@ export async function recordNodeBaseline(run: RunState, node: Node): Promise<voi
   if (before.network?.templates.length === 0) await requireCheckableNetwork(run);
 }
 
-/**
- * Call if nothing has responded before a change. The preview cannot know every policy that blocks a probe pod.
- *
- * @throws UpgradeError PLAN_REFUSED, if this is the upgrade's first change and no node can be checked.
- */
-export async function requireCheckableNetwork(run: RunState): Promise<void> {
-  const isWayOut = run.hopRecord.current !== undefined || pendingRepair(run) !== undefined;
-  if (isWayOut || run.snapshot.nodes.length === 1 || isLossAllowed(run, "pod-network")) return;
-  const request = async (): Promise<readonly Probe[]> => {
-    const existing = await probeAcrossNodes(run, () => true);
-    if (summarizeProbes(existing) === "works") return existing;
-    const probes = [...existing, ...(await probeNewPods(run, sampleNodes(run)))];
-    requireAnswer(probes);
-    return probes;
-  };
-  const probes = await withRetry(run.ports, { what: "the pod network to be measured", request });
-  if (summarizeProbes(probes) === "works") return;
-  const gap: CoverageGap = probes.some(({ result }) => result === "forbidden")
-    ? { kind: "proxy-forbidden" }
-    : { kind: "all-nodes", obstacle: "that does not start or respond either" };
-  const findings = uncheckedNetworkFinding(gap, { request: run.request, isWayOut });
-  throw refusalError(findings.map(asRefusal));
-}
-
 function measureWithRetry(run: RunState, node: Node): Promise<NodeBaseline["network"]> {
   return withRetry(run.ports, {
     node: node.name,
     what: "its pod network to be measured",
     request: () => unlessPortError(measureNetwork(run, node), "not-permitted"),
   });
-}
-
-/** Whether `allow` accepts this kind of loss in this upgrade, or with the version of the current hop. */
-export function isLossAllowed(
-  run: Pick<RunState, "hopRecord" | "request">,
-  signal: AcceptableLoss,
-): boolean {
-  const loss = `${signal}@${run.hopRecord.current?.to ?? ""}`;
-  return isOverruled(run, signal) || allows(run.request, "accept-loss", loss);
 }
 
 /** Compares a node with its baseline once, and warns of harmless losses. Throws no PortError. */
@@ -189,13 +140,6 @@ async function compareNetwork(
   return summarizeProbes([...probes.inbound, ...probes.outbound]) === "works"
     ? "intact"
     : "unknown";
-}
-
-/** Such as `cp-1 cannot reach the ready pod apps/web-1 on worker-1`. */
-export function describeProbe({ server, pod, result }: Probe): string {
-  if (!pod.ready) return `a new pod does not start on ${pod.node}`;
-  const verb = result === "reached" ? "reached" : "cannot reach";
-  return `${server || "the API server"} ${verb} the ready pod ${nameOf(pod)} on ${pod.node}`;
 }
 
 /** Whether no pod has shown yet that the node's network still works, although one did before. */

@@ -30,7 +30,7 @@ import type { KnownFacts, RunState } from "../job/run-state";
 import { whyPatchStays } from "../kubernetes/patch-images";
 import { exemptionOf } from "../owners/excuse";
 import { excuseOf, extraPatienceMs, isNewComponent, isTemplateExcused } from "../workloads/excuses";
-import { expectedStartMs, needsOperator } from "../workloads/start-times";
+import { expectedStartMs, needsOperator, usualStartMs } from "../workloads/start-times";
 import { historyOf, workingMs } from "./pod-history";
 import { lacksReadyPods, trackTemplates } from "./working-templates";
 import { allows } from "../../model/allow";
@@ -247,9 +247,6 @@ export function describeFault({ pod, symptom }: PodFault): string {
   if (symptom !== "crashing") return describeUnreadyPod({ ...pod, name: nameOf(pod) });
   return `pod ${nameOf(pod)} is in a crash loop (${restartCount(pod)} restarts)`;
 }
-
-/** Every new pod is unready for a while. Nothing is decided within this time. */
-export const usualStartMs = 30_000;
 
 /** A stale watch shows a pod as failing long after it has started, so the nodes of suspect pods are read live. */
 async function listConfirmed(

@@ -13,21 +13,14 @@ import {
   workloadOf,
 } from "../../workloads/workload";
 import { reportRegression, reportWorking } from "../failure/regressions";
-import { awaitingRepair, describeChange, type HopStage, observedNodes } from "../hop/changed-nodes";
+import { awaitingRepair, describeChange, observedNodes } from "../hop/changed-nodes";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { isConfirmed, type ObservedRegression } from "../owners/judge";
-import { expectedStartMs } from "../workloads/start-times";
-import {
-  describeFault,
-  isOnItsWay,
-  observePods,
-  type PodFault,
-  type PodObservation,
-  type TemplateFaults,
-  usualStartMs,
-} from "./pod-faults";
+import { expectedStartMs, usualStartMs } from "../workloads/start-times";
+import { describeFault, isOnItsWay, observePods, type PodFault, type PodObservation, type TemplateFaults } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
 import type { SignalReport } from "./signal";
+import { type HopStage } from "../job/analysis";
 
 export function podRegressions(run: Pick<RunState, "regressions">): readonly Regression[] {
   return run.regressions.recorded().filter(({ signal }) => signal === "pods");

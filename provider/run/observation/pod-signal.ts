@@ -57,7 +57,8 @@ import {
   toReports,
 } from "./pod-regressions";
 import { chooseTest, decideVerdict, type FaultFacts, type TestFacts } from "./pod-verdict";
-import type { Selection, Signal, SignalReport } from "./signal";
+import type { Signal, SignalReport } from "./signal";
+import { type Selection } from "../job/analysis";
 
 /** Pods that worked before the change must work on the changed nodes. */
 export const podSignal: Signal = { observe, retest };

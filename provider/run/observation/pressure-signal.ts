@@ -8,8 +8,9 @@ import type { RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
 import { type ObservedNode, observedNodes, unchangedNodes } from "../hop/changed-nodes";
 import { lossError } from "./loss-error";
-import { isLossAllowed } from "./node-losses";
-import type { Selection, Signal, SignalReport } from "./signal";
+import type { Signal, SignalReport } from "./signal";
+import { isLossAllowed } from "../allow/overruling";
+import { type Selection } from "../job/analysis";
 
 /** A changed node must be able to keep its pods. */
 export const pressureSignal: Signal = { observe };

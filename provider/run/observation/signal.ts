@@ -1,16 +1,8 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
 import type { Regression } from "../../model/regression";
-import type { PodFacts } from "../../workloads/pod";
 import type { ObservedRegression } from "../owners/judge";
 import type { RunState } from "../job/run-state";
-import type { HopStage } from "../hop/changed-nodes";
-
-/** What to observe. */
-export interface Selection {
-  readonly stage: HopStage;
-  /** Default: all pods. */
-  readonly includes?: ((pod: PodFacts) => boolean) | undefined;
-}
+import { type Selection } from "../job/analysis";
 
 /** A regression that a signal has stopped waiting for. */
 export interface SignalReport extends ObservedRegression {

@@ -5,7 +5,6 @@ import { hasUnverifiedAttempt } from "../../state/fallbacks";
 import { begunRepair } from "../hop/begun-hop";
 import { hopPolicy } from "../hop/hop-policy";
 import { type KnownFacts, requireNothing, type RunState, type Step } from "../job/run-state";
-import { requirePodsHealthy } from "../observation/detect-regressions";
 import { clearBaselines, hasStoredBaseline } from "../workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
 import { backUpEtcd } from "./back-up";
@@ -40,7 +39,7 @@ async function requireAll(run: RunState): Promise<void> {
   const wasInterrupted =
     run.unresolved.failure === undefined && hopPolicy(run).verifiesEarlierRunsFirst;
   if (wasInterrupted && changedNodes(run.hopRecord.current).length > 0)
-    await requirePodsHealthy(run, { stage: "ending" });
+    await run.analysis.requirePodsHealthy(run, { stage: "ending" });
   const code = run.unresolved.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
   await requireRecovery(run, nodes, code);
   // Removing an annotation is a change too, and a run with nothing pending has taken no backup.

@@ -15,7 +15,6 @@ import { pendingDamage } from "../hop/damage";
 import { hopPolicy } from "../hop/hop-policy";
 import { clusterNow } from "../job/cluster-time";
 import { type KnownFacts, requireNothing, type RunState, type Step } from "../job/run-state";
-import { requireNoKnownFault } from "../observation/detect-regressions";
 import { awaitRebuilds } from "../workloads/protect-storage";
 import { requireConditions } from "../workloads/require-conditions";
 import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
@@ -53,7 +52,7 @@ function drainedOnlyForKubelets(
 }
 
 async function checkAll(run: RunState): Promise<void> {
-  await requireNoKnownFault(run);
+  await run.analysis.requireNoKnownFault(run);
   // Pods may be waiting for a node that an interrupted run left cordoned. That is undone after the backup.
   const hasLeftoverCordon = run.planned.plan.changes.some(({ kind }) => kind === "restore-cordon");
   const addOns = await addOnsAreSafeAtStart(run, drainedNodes(run));

@@ -31,7 +31,6 @@ import { forgetAddOnSettings } from "../manifests/add-on-settings";
 import { requirePodNetwork } from "../manifests/data-path";
 import { undoUnfinishedTrial } from "../manifests/trial-template";
 import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rollouts";
-import { endObservation, requirePodsHealthy } from "../observation/detect-regressions";
 import { pendingHop, pendingKubelets } from "../job/progress";
 import { requireBackup, type RunState, type Step } from "../job/run-state";
 import { ignoringGracefulStops, throwIfStopped } from "../job/stopping";
@@ -63,11 +62,11 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
       run.ports.reporter.info(`Not checked: ${name}, because ${result.reason}.`);
     }
   }
-  await endObservation(run);
+  await run.analysis.endObservation(run);
   await requireEarlierDataPath(run);
   await requireExcusedPdbs(run);
   await requireHealthChecks(ignoringGracefulStops(run), "after the last change");
-  if (run.request.healthChecks.length > 0) await requirePodsHealthy(run, { stage: "ending" });
+  if (run.request.healthChecks.length > 0) await run.analysis.requirePodsHealthy(run, { stage: "ending" });
   await forgetAddOnSettings(run);
 }
 
@@ -99,7 +98,7 @@ export const verifyControlPlane: Step = {
   action: () => Promise.resolve(),
   // The health checks are a condition of the first kubelet's turn.
   verify: async (run) => {
-    await requirePodsHealthy(run, { stage: "under-way" });
+    await run.analysis.requirePodsHealthy(run, { stage: "under-way" });
     await requireRecovery(run, [...run.progress.workloadBaselines.keys()]);
     recordVerifiedControlPlane(run);
   },
@@ -122,7 +121,7 @@ export const verifyKubernetes: Step = {
       pending.length > 0 && snapshot.nodes.some(({ kubeletVersion }) => kubeletVersion !== hop?.to);
     const isReached = !leavesKubelets && pending.every(({ to }) => to !== hop?.to);
     if (isReached) progress.kubernetesVersion = hop?.to;
-    await endObservation(run);
+    await run.analysis.endObservation(run);
     const nodes = [...progress.workloadBaselines.keys()];
     // Probed early, so that the workloads are confirmed in the same period as the checks.
     const recoveredAt = await probeRecovery(run, nodes);
@@ -149,7 +148,7 @@ export const verifyKubernetes: Step = {
     const isComplete = hopPolicy(run).excused === undefined;
     if (isComplete) await clearBaselines(run, nodes);
     // A pod may have crashed during those waits.
-    await requirePodsHealthy(run, { stage: "ending" });
+    await run.analysis.requirePodsHealthy(run, { stage: "ending" });
     // From now on, the kubelets can go back only together with the control plane.
     if (isReached)
       run.hopRecord.forgetNodes(hopRecord.current?.nodes.map(({ node }) => node) ?? []);
@@ -175,7 +174,7 @@ export const verifyTalos: Step = {
 async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise<void> {
   const what = "the whole cluster to pass every check before the next hop";
   await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
-  await endObservation(run);
+  await run.analysis.endObservation(run);
   run.progress.hasUnverifiedTalos = false;
 }
 

@@ -24,12 +24,6 @@ import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
 import { requireNoPodDown } from "../manifests/pods-down";
 import { recordedRollouts } from "../manifests/record-rollouts";
 import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
-import { recordApiServer } from "../observation/api-server-signal";
-import {
-  acceptStaticPods,
-  requireApiServer,
-  requireChangedNodesHealthy,
-} from "../observation/detect-regressions";
 import { merge, storeBaselines } from "../workloads/stored-baselines";
 import { listMissingKeys, recordBaseline } from "../workloads/workload-baseline";
 import { backUpEtcd } from "./back-up";
@@ -78,11 +72,11 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   await patchControlPlane(run, change.to, {
     before: async (node) => {
       await checkBeforeChange(run, node);
-      await recordApiServer(run, node);
+      await run.analysis.recordApiServer(run, node);
     },
     after: async ({ name }) => {
-      await requireApiServer(run, name);
-      await acceptStaticPods(run, name);
+      await run.analysis.requireApiServer(run, name);
+      await run.analysis.acceptStaticPods(run, name);
     },
   });
   await awaitEtcdHealth(run);
@@ -108,7 +102,7 @@ async function recordWorkloads(run: RunState): Promise<void> {
   if (run.progress.baseline === undefined)
     await recordEarlierProblems(run, { hasLeftoverCordon: false });
   // Also learns which pods work, and which fail already.
-  await requireChangedNodesHealthy(run);
+  await run.analysis.requireChangedNodesHealthy(run);
   const { workloadBaselines } = run.progress;
   const earlier = new Map(workloadBaselines);
   await recordBaseline(run, nodes, { withReplicas: true });

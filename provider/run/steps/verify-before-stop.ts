@@ -5,7 +5,6 @@ import type { RunState } from "../job/run-state";
 import { ignoringGracefulStops, isGracefulStop } from "../job/stopping";
 import { requirePodNetwork } from "../manifests/data-path";
 import { finishKubeletWatches } from "../node/watch-kubelet";
-import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import { requireRecovery } from "../workloads/workload-baseline";
 
 /**
@@ -25,7 +24,7 @@ export async function verifyBeforeStop(run: RunState, error: UpgradeError): Prom
 async function verifyLastChange(run: RunState): Promise<void> {
   const { hopRecord, progress } = run;
   await finishKubeletWatches(run);
-  await requireChangedNodesHealthy(run, { stage: "ending" });
+  await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
   // The turn of a node that reboots has verified these.
   if (hopRecord.current?.kind === "kubernetes") {
     await requirePodNetwork(run);

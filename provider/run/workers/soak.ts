@@ -15,7 +15,6 @@ import { clusterNow } from "../job/cluster-time";
 import { pendingNodeNames } from "../job/progress";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { throwIfStopped } from "../job/stopping";
-import { requireChangedNodesHealthy } from "../observation/detect-regressions";
 import { newCachedReads } from "../workloads/cached-reads";
 import { clearBaselines, storeBaselines } from "../workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
@@ -94,7 +93,7 @@ export async function soak(run: RunState, after: string, since?: number): Promis
       await clock.sleep(Math.min(soakIntervalMs, left));
       // A pod that is merely unready has until the end of the soak.
       const includes = (pod: PodFacts): boolean => isCrashLooping(pod, clusterNow(run));
-      await requireChangedNodesHealthy(run, { stage: "ending", includes });
+      await run.analysis.requireChangedNodesHealthy(run, { stage: "ending", includes });
       await requireHealthChecks(run, `during the soak period after ${after}`);
     }
   } finally {

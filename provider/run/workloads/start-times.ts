@@ -52,3 +52,6 @@ export function mayBeSlow(run: KnownFacts, pod: PodFacts): boolean {
   const unreadyMs = clusterNow(run) - (pod.readyChangedAt ?? Infinity);
   return needsOperator(run, pod) || unreadyMs < startSlack * limitMs;
 }
+
+/** Every new pod is unready for a while. Nothing is decided within this time. */
+export const usualStartMs = 30_000;

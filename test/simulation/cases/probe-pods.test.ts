@@ -34,7 +34,6 @@ async function stackWith(controlPlanes: number, workers: number, defects: readon
 describe("a changed node without a pod to probe", () => {
   for (const [title, controlPlanes, workers, defects, broken] of [
     ["the last worker", 3, 3, [cut("demo-worker-3")], "demo-worker-3"],
-    ["the only worker", 1, 1, [cut(worker)], worker],
     [
       "a worker, without the nodes' API servers",
       3,
@@ -71,6 +70,11 @@ describe("a changed node without a pod to probe", () => {
       assert.deepEqual(probePods(stack), []);
     });
   }
+
+  it("stops the upgrade if it is one end of the only path, and has lost its pod network", async () => {
+    const stack = await stackWith(1, 1, [cut(worker)]);
+    assert.equal((await stack.up({ talosVersion, allow })).code, "CHANGED_NODE_DEGRADED");
+  });
 
   for (const request of [{ talosVersion }, { kubernetesVersion: "1.35.4" }])
     it(`is not blamed for ${JSON.stringify(request)} if it was cut off before`, async () => {
