@@ -3,8 +3,7 @@ import type { PodFacts } from "../workloads/pod";
 import { templateKey } from "../workloads/workload";
 import { PortError } from "../ports";
 import { isProbePod, probeLabel, probeNamespace } from "../workloads/probe-pod";
-import { type AllowFields, allows, commandToAllow, overrulePrefix } from "../model/allow";
-import { msg } from "../errors/message";
+import { type AllowFields, allows } from "../model/allow";
 import { type Finding } from "../model/plan";
 
 /** The way from an API server to a pod on another node. */
@@ -109,13 +108,13 @@ export function uncheckedNetworkFinding(
           `no pod responds to its HTTP readiness probe. It would start a pod, but ${gap.obstacle}`,
           permit,
         ];
-  const accept = commandToAllow(request, [`${overrulePrefix}pod-network`]);
   return [
     {
       code,
       severity: isWayOut ? "warning" : "blocker",
       message: `The run cannot check the pod network of any node, because ${cause}.`,
-      remedy: isWayOut ? remedy : msg`${remedy} To upgrade without this check: ${accept}`,
+      remedy,
+      overruledAs: "pod-network",
     },
   ];
 }

@@ -210,7 +210,11 @@ export const lastVolumeReplicaStays: Invariant = {
           report(
             `${node} is drained together with another node that has a replica of volume ${volumeName}`,
           );
-        else if (volumesWait && (hasOtherHost || others.length > 0) && others.every(({ failedAt }) => isGone(failedAt)))
+        else if (
+          volumesWait &&
+          (hasOtherHost || others.length > 0) &&
+          others.every(({ failedAt }) => isGone(failedAt))
+        )
           report(`${node} is drained with the last healthy replica of volume ${volumeName}`);
       }
     };

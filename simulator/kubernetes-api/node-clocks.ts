@@ -20,7 +20,8 @@ export function withNodeClock(sim: SimulatedCluster, object: KubernetesObject): 
   if (skewMs === 0) return object;
   function shift(this: { readonly status?: unknown }, key: string, value: unknown): unknown {
     // The control plane writes the conditions of a silent node.
-    if (!timestamps.has(key) || typeof value !== "string" || this.status === "Unknown") return value;
+    if (!timestamps.has(key) || typeof value !== "string" || this.status === "Unknown")
+      return value;
     return new Date(Date.parse(value) + skewMs).toISOString().replace(/\.\d+Z$/, "Z");
   }
   return { ...object, status: JSON.parse(JSON.stringify(status, shift)) as typeof status };

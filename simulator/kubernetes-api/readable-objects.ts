@@ -18,7 +18,10 @@ export function readableObjects(setting: LeaseSetting): ReadableObjects {
   const { store } = internalsOf(setting.sim);
   requireQuorum(setting.sim);
   const asRead = (object: KubernetesObject): KubernetesObject =>
-    withNodeClock(setting.sim, object.kind === "Node" ? withHeartbeat(setting.sim, object) : object);
+    withNodeClock(
+      setting.sim,
+      object.kind === "Node" ? withHeartbeat(setting.sim, object) : object,
+    );
   return {
     resourceVersion: store.resourceVersion,
     get: (kind, within, name) => {

@@ -243,7 +243,11 @@ function untriedPulls(
 }
 
 /** A node that has a copy reports success without asking the registry (Talos v1.13.0 internal/app/images/images.go). */
-async function isUnobtainable(run: RunState, { pod, image, pulls }: NeededImage, slowUntil: number): Promise<boolean> {
+async function isUnobtainable(
+  run: RunState,
+  { pod, image, pulls }: NeededImage,
+  slowUntil: number,
+): Promise<boolean> {
   const [first] = pulls;
   // A large image may only be slow, above all beside the pull of the installer, which gets as long.
   const deadlineMs = Math.max(run.request.timeouts.recoveryMs, slowUntil - run.ports.clock.now());

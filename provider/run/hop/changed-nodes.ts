@@ -214,7 +214,9 @@ export function unrecordedNodes(run: KnownFacts & Pick<RunState, "before">): rea
   const earlier = new Set(running(run.before.nodes));
   return running(run.snapshot.nodes).filter(
     (name) =>
-      earlier.has(name) && !recorded.has(name) && run.progress.nodes.statusOf(name) === "in-service",
+      earlier.has(name) &&
+      !recorded.has(name) &&
+      run.progress.nodes.statusOf(name) === "in-service",
   );
 }
 

@@ -39,7 +39,9 @@ export async function measureClusterTime(run: RunState): Promise<void> {
     const requestedAt = timeOfDay(clock);
     const leases = await unlessPortError(kubernetes.objects(selection), "not-permitted");
     const renewals = new Map(
-      (leases ?? []).map(renewalOf).filter(([node, time]) => ready.has(node) && !Number.isNaN(time)),
+      (leases ?? [])
+        .map(renewalOf)
+        .filter(([node, time]) => ready.has(node) && !Number.isNaN(time)),
     );
     const respondedAt = timeOfDay(clock);
     run.progress.clockOffsetMs = clockOffset([...renewals.values()], { requestedAt, respondedAt });

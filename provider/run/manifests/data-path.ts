@@ -14,7 +14,12 @@ import { hasChangedKubernetes } from "../hop/begun-hop";
 import { nodesAwaitingRepair } from "../hop/damage";
 import { hopPolicy } from "../hop/hop-policy";
 import type { KnownFacts, RunState } from "../job/run-state";
-import { probeAcrossNodes, probeNewPods, sampleNodes, describeProbe } from "../observation/network-paths";
+import {
+  probeAcrossNodes,
+  probeNewPods,
+  sampleNodes,
+  describeProbe,
+} from "../observation/network-paths";
 import { hasLostHealthPort, measureHealthPort } from "./proxy-health-port";
 import { readUnsyncedFamilies } from "./proxy-sync";
 import { newestPods } from "./rollout-status";

@@ -9,7 +9,10 @@ import { usualStartMs } from "../workloads/start-times";
  * keep running is verified after the last one. Throws as `requirePodsHealthy`.
  */
 export function requireNoPodDown(run: RunState): Promise<void> {
-  return run.analysis.requirePodsHealthy(run, { stage: "under-way", includes: (pod) => isDownNow(run, pod) });
+  return run.analysis.requirePodsHealthy(run, {
+    stage: "under-way",
+    includes: (pod) => isDownNow(run, pod),
+  });
 }
 
 /** A container that exits soon after each start is ready in between. */

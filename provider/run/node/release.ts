@@ -73,7 +73,10 @@ async function releaseOnceHealthy(run: RunState, node: Node): Promise<void> {
   if (hasOwnPods) await run.analysis.requireNoLoss(run, node.name);
   // A pod that crashes after a minute has passed the wait above.
   if (hasOwnPods && hasRegression(run, node.name))
-    await run.analysis.requirePodsHealthy(run, { stage: "ending", includes: (pod) => pod.node === node.name });
+    await run.analysis.requirePodsHealthy(run, {
+      stage: "ending",
+      includes: (pod) => pod.node === node.name,
+    });
   await uncordon(run, node.name);
   try {
     if (!hasOwnPods) await requireOwnPods(run, node.name);

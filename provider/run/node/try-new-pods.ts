@@ -160,7 +160,10 @@ async function awaitNewPods(
 ): Promise<void> {
   const poll = async (): Promise<PollResult<undefined>> => {
     // No replacement would follow the eviction of a detached pod, so it cannot be tested.
-    await run.analysis.requirePodsHealthy(run, { stage: "ending", includes: (pod) => !pod.isDetached });
+    await run.analysis.requirePodsHealthy(run, {
+      stage: "ending",
+      includes: (pod) => !pod.isDetached,
+    });
     const pods = await run.ports.kubernetes.listPods({}, "watch");
     const fresh = groupBy(
       pods.filter((pod) => isActive(pod) && !earlier.has(pod.uid)),

@@ -197,7 +197,8 @@ async function changeSystem(turn: NodeTurn): Promise<void> {
 async function verifyAndReturn(turn: NodeTurn): Promise<void> {
   const verification = await verify(turn);
   // Until its own pods are ready, its network agent may not be. It is then compared once it is in service.
-  if (verification.hasOwnPods) await turn.run.analysis.requireNoLoss(turn.run, turn.node.name, turn.change.address);
+  if (verification.hasOwnPods)
+    await turn.run.analysis.requireNoLoss(turn.run, turn.node.name, turn.change.address);
   await requireNotReverted(turn);
   await returnToService(turn, verification);
   await awaitWorkloads(turn, verification);

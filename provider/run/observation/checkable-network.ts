@@ -1,10 +1,17 @@
 import { asRefusal, refusalError } from "../../plan/refusal";
-import { type CoverageGap, type Probe, requireAnswer, summarizeProbes, uncheckedNetworkFinding } from "../../verify/pod-network";
+import {
+  type CoverageGap,
+  type Probe,
+  requireAnswer,
+  summarizeProbes,
+  uncheckedNetworkFinding,
+} from "../../verify/pod-network";
 import { withRetry } from "../../verify/wait-for";
 import { isLossAllowed } from "../allow/overruling";
 import { pendingRepair } from "../hop/hop-policy";
 import type { RunState } from "../job/run-state";
 import { probeAcrossNodes, probeNewPods, sampleNodes } from "./network-paths";
+import { applyOverrules } from "../../plan/overruled";
 
 /**
  * Call if nothing has responded before a change. The preview cannot know every policy that blocks a probe pod.
@@ -27,5 +34,7 @@ export async function requireCheckableNetwork(run: RunState): Promise<void> {
     ? { kind: "proxy-forbidden" }
     : { kind: "all-nodes", obstacle: "that does not start or respond either" };
   const findings = uncheckedNetworkFinding(gap, { request: run.request, isWayOut });
-  throw refusalError(findings.map(asRefusal));
+  throw refusalError(
+    applyOverrules(findings, { request: run.request, plan: run.planned.plan }).map(asRefusal),
+  );
 }

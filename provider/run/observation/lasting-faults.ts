@@ -9,7 +9,13 @@ import { unlessComponentFailed } from "../control-plane/failed-components";
 import { isOnlyApiServer } from "../failure/only-api-server";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
-import { deadlineMsOf, describeFault, hasCrashed, type PodFault, type PodObservation } from "./pod-faults";
+import {
+  deadlineMsOf,
+  describeFault,
+  hasCrashed,
+  type PodFault,
+  type PodObservation,
+} from "./pod-faults";
 import { historyOf, unchangedMs } from "./pod-history";
 import { pollPods } from "./pod-regressions";
 import { isPulling } from "../images/is-pulling";

@@ -26,7 +26,13 @@ import { isCleared, isConfirmed } from "../owners/judge";
 import { readLossControl } from "./loss-controls";
 import { lossError } from "./loss-error";
 import { listKnownTargets } from "./network-paths";
-import { compareNode, type Comparison, isNetworkUnproven, type NodeLoss, recordedLoss } from "./node-losses";
+import {
+  compareNode,
+  type Comparison,
+  isNetworkUnproven,
+  type NodeLoss,
+  recordedLoss,
+} from "./node-losses";
 import type { Signal, SignalReport } from "./signal";
 import { withAssumedBaselines } from "./assumed-baselines";
 import { isLossAllowed } from "../allow/overruling";

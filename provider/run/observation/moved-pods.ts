@@ -4,7 +4,14 @@ import { pacedMs, unlessPortError } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { isActive, isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { minSteadyMs } from "../../workloads/pod-symptoms";
-import { describeWorkload, isReplicated, parseWorkloadKey, templateKey, workloadKey, workloadOf } from "../../workloads/workload";
+import {
+  describeWorkload,
+  isReplicated,
+  parseWorkloadKey,
+  templateKey,
+  workloadKey,
+  workloadOf,
+} from "../../workloads/workload";
 import { hostsOfChange } from "../hop/changed-nodes";
 import type { KnownFacts, RunState } from "../job/run-state";
 import { abortError } from "../job/stopping";
@@ -164,7 +171,8 @@ export async function awaitMovedPods(turn: Drain): Promise<boolean> {
     awaited = awaitedPods(run, observation);
     const isDue = awaited.length === 0 && clock.now() - started < owedMs;
     const owed = isDue ? await findOwing(run, drained, observation) : [];
-    if (owed.length > 0) return { kind: "waiting", reason: `${listed(owed)} has yet to create one` };
+    if (owed.length > 0)
+      return { kind: "waiting", reason: `${listed(owed)} has yet to create one` };
     if (awaited.length === 0 || (await needsDrainedNode(run, drained, observation)))
       return { kind: "passed", value: true };
     if (awaited.some((fault) => isOverdue(run, fault))) return { kind: "passed", value: false };

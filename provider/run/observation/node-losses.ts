@@ -4,7 +4,12 @@ import { listed } from "../../model/text";
 import type { ChangedNode, NodeBaseline } from "../../model/unresolved";
 import { isPortError, unlessPortError } from "../../ports";
 import { compareInventory, describeLoss, type Loss } from "../../verify/compare-inventory";
-import { type Direction, type Probe, requireAnswer, summarizeProbes } from "../../verify/pod-network";
+import {
+  type Direction,
+  type Probe,
+  requireAnswer,
+  summarizeProbes,
+} from "../../verify/pod-network";
 import { withRetry } from "../../verify/wait-for";
 import { clusterNow } from "../job/cluster-time";
 import { isLossAllowed } from "../allow/overruling";

@@ -17,7 +17,14 @@ import { awaitingRepair, describeChange, observedNodes } from "../hop/changed-no
 import type { KnownFacts, RunState } from "../job/run-state";
 import { isConfirmed, type ObservedRegression } from "../owners/judge";
 import { expectedStartMs, usualStartMs } from "../workloads/start-times";
-import { describeFault, isOnItsWay, observePods, type PodFault, type PodObservation, type TemplateFaults } from "./pod-faults";
+import {
+  describeFault,
+  isOnItsWay,
+  observePods,
+  type PodFault,
+  type PodObservation,
+  type TemplateFaults,
+} from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "./pod-history";
 import type { SignalReport } from "./signal";
 import { type HopStage } from "../job/analysis";

@@ -66,7 +66,8 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
   await requireEarlierDataPath(run);
   await requireExcusedPdbs(run);
   await requireHealthChecks(ignoringGracefulStops(run), "after the last change");
-  if (run.request.healthChecks.length > 0) await run.analysis.requirePodsHealthy(run, { stage: "ending" });
+  if (run.request.healthChecks.length > 0)
+    await run.analysis.requirePodsHealthy(run, { stage: "ending" });
   await forgetAddOnSettings(run);
 }
 

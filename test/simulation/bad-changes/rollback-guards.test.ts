@@ -35,8 +35,7 @@ describe("the rollback of a broken node", () => {
       "another etcd is staged",
       member,
       0,
-      (stack) =>
-        stack.stage([member], ["cluster", "etcd", "image"], "registry.k8s.io/etcd:v3.6.6"),
+      (stack) => stack.stage([member], ["cluster", "etcd", "image"], "registry.k8s.io/etcd:v3.6.6"),
     ],
     [
       "another Kubernetes is staged",

@@ -171,7 +171,11 @@ describe("an installation that no boot has followed", () => {
     const repair = armFault(stack.sim, { kind: "installer-fails", node: worker });
     await killDuringInstallation(stack);
     repair();
-    stack.at("down", 1, () => void armFault(stack.sim, { kind: "kubelet-not-ready", node: member }));
+    stack.at(
+      "down",
+      1,
+      () => void armFault(stack.sim, { kind: "kubelet-not-ready", node: member }),
+    );
     assert.equal((await stack.up(upgrade)).code, "CHECKS_FAILED");
     assert.equal(steps(stack), "down");
   });
