@@ -6,6 +6,7 @@ import { execa } from "execa";
 import { parse, parseDocument } from "yaml";
 import { projectRoot } from "../../../scripts/project-root";
 import { armFault } from "../../../simulator/cluster/faults";
+import { recipient } from "../../unit/components/support/schedule-arguments";
 import { serveComments } from "../../unit/stacks/support/comment-server";
 import { newProject } from "./support/new-project";
 import { mutationsOf, openFixture, runningOn, type Fixture, whenLogged } from "./support/fixture";
@@ -127,7 +128,9 @@ describe("engine: a project from the template upgrades a canary and three produc
     await createProject();
     configure("Pulumi.yaml", {
       allow: ["control-plane-downtime"],
-      backup: { value: fixtureOf("canary").settings["backup"] },
+      backup: {
+        value: { directory: join(directory, "backups"), encryption: { recipients: [recipient] } },
+      },
     });
     for (const stack of production) {
       await pulumi("stack", "init", stack);
