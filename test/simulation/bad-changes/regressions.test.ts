@@ -83,7 +83,7 @@ describe("an application that fails on the new Talos", () => {
     "never becomes ready": { readyAfter: Infinity },
   }))
     it(`keeps its last working replica and node if it ${title}`, async () => {
-      const stack = await stackWithApplications("1+2", rollback);
+      const stack = await stackWithApplications("1+2", { ...rollback, drain: { surge: false } });
       stack.add("Deployment", "app", 2);
       stack.program("app", { behave: onNewTalos(behavior) });
       let fewest = Infinity;
