@@ -43,8 +43,9 @@ const allowed = [
   ["test/e2e/accept", ["scripts"]],
 ];
 
-// Each may import only those before it.
+// In both lists, each may import only those before it.
 const order = ["state", "lease", "observe", "plan", "gate", "run", "lifecycle"];
+const layers = ["job", "cluster", "upgrade", "analysis", "recovery"];
 
 // Any directory may import these, as `allowed` says, so they take no part in the order of their own directories.
 const leaves = /^provider\/(workloads\/pod|backup\/(ports|file-names))$/;
@@ -93,6 +94,12 @@ export default {
       severity: "error",
       from: { path: `^provider/${directory}/` },
       to: { path: `^provider/(${order.slice(index + 1).join("|")})/` },
+    })),
+    ...layers.slice(0, -1).map((layer, index) => ({
+      name: `provider/run/${layer} may not import a later layer`,
+      severity: "error",
+      from: { path: `^provider/run/${layer}/` },
+      to: { path: `^provider/run/(${layers.slice(index + 1).join("|")})/` },
     })),
     {
       name: "only provider/lifecycle may import provider/run",

@@ -1,7 +1,7 @@
 import type { LeaseFacts } from "../provider/ports/leases";
 import { hasHolderEnded, progressOn } from "../provider/lease/lease";
 import type { LeaseRecord } from "../provider/state/run-record";
-import { steps } from "../provider/run/steps";
+import { steps } from "../provider/run/upgrade/steps";
 
 /**
  * What a held Lease says about its holder. `stale`: the last renewal is further from this machine's time than the

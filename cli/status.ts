@@ -5,7 +5,7 @@ import { renderScreen } from "../provider/errors/screen";
 import { type LastFailure, readLastFailure } from "../provider/lifecycle/engine/last-failure";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../provider/model/snapshot";
 import { unlessPortError } from "../provider/ports";
-import { readLeftovers } from "../provider/run/advice/leftovers";
+import { readLeftovers } from "../provider/run/recovery/advice/leftovers";
 import type { LeaseRecord } from "../provider/state/run-record";
 import {
   counted,

@@ -46,11 +46,11 @@ const longSimulations = [
   "simulation/watches.test.ts",
   "unit/cli/lease-commands.test.ts",
   "unit/cli/rehearse/calibrate.test.ts",
-  "unit/provider/run/checks/checks.test.ts",
-  "unit/provider/run/notify/hooks.test.ts",
+  "unit/provider/run/cluster/checks/checks.test.ts",
+  "unit/provider/run/job/notify/hooks.test.ts",
   "unit/provider/run/run.test.ts",
-  "unit/provider/run/steps",
-  "unit/provider/run/workloads",
+  "unit/provider/run/upgrade/steps",
+  "unit/provider/run/cluster/workloads",
 ];
 
 // Too slow even for --all. Each has its own command in package.json.

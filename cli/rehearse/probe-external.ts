@@ -3,7 +3,7 @@ import type { AlertSilence, Request } from "../../provider/model/request";
 import { PortError } from "../../provider/ports";
 import type { ExternalRequest } from "../../provider/ports/external";
 import { type HttpClients, sendRequest } from "../../provider/ports/services";
-import { type Webhook, webhookRequest } from "../../provider/run/notify/webhooks";
+import { type Webhook, webhookRequest } from "../../provider/run/job/notify/webhooks";
 
 /** The result of probing an external service that the upgrade will call. */
 export interface ProbeResult {

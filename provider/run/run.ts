@@ -14,33 +14,38 @@ import {
   recordingAcceptingEntries,
   rememberAcceptingEntries,
   withAcceptingEntries,
-} from "./advice/accepting-entries";
+} from "./recovery/advice/accepting-entries";
 import {
   changedEarlier,
   changedSoFar,
   observeAfterFailure,
   rememberRollouts,
-} from "./advice/changed-so-far";
-import { diagnose, factsOfFailure, recordDiagnosis } from "./advice/diagnose";
-import { explainFailure } from "./advice/explain-failure";
-import { hasRolledBack } from "./advice/failure-facts";
-import { explainSilence } from "./advice/silent-change";
-import { describeEffects, rememberStart } from "./allow/allow-effects";
-import { announceOverruled, overruledIn } from "./allow/overruling";
-import { sharedObservations } from "./checks/shared-observations";
-import { guardRun } from "./connection/guard-run";
+} from "./recovery/advice/changed-so-far";
+import { diagnose, factsOfFailure, recordDiagnosis } from "./recovery/advice/diagnose";
+import { explainFailure } from "./recovery/advice/explain-failure";
+import { hasRolledBack } from "./recovery/advice/failure-facts";
+import { explainSilence } from "./recovery/advice/silent-change";
+import { describeEffects, rememberStart } from "./job/allow/allow-effects";
+import { announceOverruled, overruledIn } from "./job/allow/overruling";
+import { sharedObservations } from "./cluster/checks/shared-observations";
+import { guardRun } from "./job/connection/guard-run";
 import {
   abandonProtection,
   releaseRemainingWorkers,
   withoutOwnProtection,
-} from "./cordon/autoscalers";
-import { abandonTaints, observedTaints, removeTaints, withoutOwnTaints } from "./cordon/taints";
-import { withUnevictedPods } from "./drain/pods";
-import { hasKind } from "./failure/error-kinds";
-import { continuedHop, recordSuspectRollouts } from "./hop/begun-hop";
-import { announceLostFacts } from "./hop/changed-nodes";
-import { hopPolicy } from "./hop/hop-policy";
-import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./hop/other-writers";
+} from "./cluster/cordon/autoscalers";
+import {
+  abandonTaints,
+  observedTaints,
+  removeTaints,
+  withoutOwnTaints,
+} from "./cluster/cordon/taints";
+import { withUnevictedPods } from "./cluster/drain/pods";
+import { hasKind } from "./job/error-kinds";
+import { continuedHop, recordSuspectRollouts } from "./job/hop/begun-hop";
+import { announceLostFacts } from "./job/hop/changed-nodes";
+import { hopPolicy } from "./job/hop/hop-policy";
+import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./job/hop/other-writers";
 import { measureClusterTime } from "./job/cluster-time";
 import { pendingHop, requireAllowed, requireProgress } from "./job/progress";
 import { warnOfOtherNodes } from "./job/repeated-warnings";
@@ -49,26 +54,26 @@ import { meanDurations, type RunFacts, type RunResult, toUpgradeError } from "./
 import { newJobState, type RunState, type Step, type UpgradeRun } from "./job/run-state";
 import { throwIfStopped } from "./job/stopping";
 import { warnOfError } from "./job/warn-of-error";
-import { restoreEdits } from "./kubernetes/keep-edits";
-import { completeManualUndo } from "./manifests/restore-add-ons";
-import { containmentAdvice } from "./node/containment";
-import { withEvidence } from "./node/evidence";
-import { removeCopies } from "./node/node-copies";
-import { resumeKubeletWatches } from "./node/watch-kubelet";
-import { factsOfEnd, runCommandHooks, runHooks } from "./notify/hooks";
-import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
-import { finishNotifications, notifyFailure } from "./notify/run-messages";
-import { maintainSilence } from "./notify/silence";
-import { endEarlierObservation } from "./observation/detect-regressions";
-import { refusedRollbacks } from "./rollback/outcomes";
-import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
-import { hopSteps, steps } from "./steps";
-import { requireEarlierDataPath } from "./steps/finish";
-import { verifyBeforeStop } from "./steps/verify-before-stop";
-import { removeProbePods } from "./observation/probe-pods";
-import { recoverStaged } from "./kubernetes/recover-staged";
+import { restoreEdits } from "./upgrade/kubernetes/keep-edits";
+import { completeManualUndo } from "./upgrade/manifests/restore-add-ons";
+import { containmentAdvice } from "./upgrade/node/containment";
+import { withEvidence } from "./upgrade/node/evidence";
+import { removeCopies } from "./upgrade/node/node-copies";
+import { resumeKubeletWatches } from "./upgrade/node/watch-kubelet";
+import { factsOfEnd, runCommandHooks, runHooks } from "./job/notify/hooks";
+import { areAlertsExpected, withOverdueWatch } from "./job/notify/overdue";
+import { finishNotifications, notifyFailure } from "./job/notify/run-messages";
+import { maintainSilence } from "./job/notify/silence";
+import { endEarlierObservation } from "./analysis/signals/detect-regressions";
+import { refusedRollbacks } from "./recovery/rollback/outcomes";
+import { finishRollbacks, rollBackAfter } from "./recovery/rollback/roll-back";
+import { hopSteps, steps } from "./upgrade/steps";
+import { requireEarlierDataPath } from "./upgrade/steps/finish";
+import { verifyBeforeStop } from "./upgrade/steps/verify-before-stop";
+import { removeProbePods } from "./cluster/network/probe-pods";
+import { recoverStaged } from "./upgrade/kubernetes/recover-staged";
 import { inClusterTime } from "./job/node-clocks";
-import { analysis } from "./analyse-changes";
+import { analysis } from "./analysis/analysis";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and

@@ -5,12 +5,12 @@ import { join, posix } from "node:path";
 export const safetyModules: readonly string[] = [
   "provider/disruption",
   "provider/gate",
-  "provider/run/conditions",
-  "provider/run/etcd/quorum.ts",
-  "provider/run/owners/excuse.ts",
-  "provider/run/owners/judge.ts",
-  "provider/run/manifests/rollout-status.ts",
-  "provider/run/workloads/excuses.ts",
+  "provider/run/cluster/conditions",
+  "provider/run/cluster/etcd/quorum.ts",
+  "provider/run/job/owners/excuse.ts",
+  "provider/run/job/owners/judge.ts",
+  "provider/run/upgrade/manifests/rollout-status.ts",
+  "provider/run/cluster/workloads/excuses.ts",
   "provider/state",
   "provider/workloads",
 ];

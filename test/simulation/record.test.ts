@@ -20,7 +20,7 @@ import {
   invariantsOfOneRun,
   invariantOptions,
 } from "./oracle/check-success";
-import { applyLeftManifests } from "../../provider/run/steps/upgrade-kubernetes";
+import { applyLeftManifests } from "../../provider/run/upgrade/steps/upgrade-kubernetes";
 
 const node = "demo-worker-1";
 const requested = "1.13.0";

@@ -16,7 +16,7 @@ import {
 import { memoryFiles } from "../../simulator/in-process/memory-files";
 import { fixedMatrix } from "../support/releases";
 import { buildRequest } from "../support/request-builder";
-import { analysis } from "../../provider/run/analyse-changes";
+import { analysis } from "../../provider/run/analysis/analysis";
 
 export interface Simulation {
   readonly sim: SimulatedCluster;

@@ -7,7 +7,7 @@ import {
   probeRecovery,
   recordBaseline,
   requireRecovery,
-} from "../../provider/run/workloads/workload-baseline";
+} from "../../provider/run/cluster/workloads/workload-baseline";
 import type { RunState } from "../../provider/run/job/run-state";
 import { type ClusterObject, largeWorkloads, range } from "../support/large-cluster";
 import { simulate } from "./simulate";

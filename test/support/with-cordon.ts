@@ -1,5 +1,5 @@
 import type { Ports } from "../../provider/ports";
-import { cordon, restoreCordon } from "../../provider/run/cordon/cordon";
+import { cordon, restoreCordon } from "../../provider/run/cluster/cordon/cordon";
 
 /** Runs `body` on a cordoned node. */
 export async function withCordon<T>(

@@ -9,7 +9,7 @@ import { describeTarget } from "../../model/target-versions";
 import type { Unresolved } from "../../model/unresolved";
 import { isOlder } from "../../model/version";
 import type { KubernetesApi } from "../../ports";
-import { explainFailure } from "../../run/advice/explain-failure";
+import { explainFailure } from "../../run/recovery/advice/explain-failure";
 import { describeFailure, regressionLines } from "../../state/describe-run";
 import { findRepair, versionsToRetry } from "../../state/repair";
 

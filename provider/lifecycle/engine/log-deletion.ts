@@ -2,7 +2,7 @@ import { takingNoBackup } from "../../inputs/backup-directory";
 import { parseRequest } from "../../inputs/parse-request";
 import { textIn } from "../../model/fields";
 import type { Finding } from "../../model/plan";
-import { readLeftovers } from "../../run/advice/leftovers";
+import { readLeftovers } from "../../run/recovery/advice/leftovers";
 import type { Dependencies } from "../connect/dependencies";
 import { requireRequest } from "./failures";
 import { logFindings } from "./log-findings";

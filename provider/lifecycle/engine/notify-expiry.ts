@@ -3,8 +3,8 @@ import { renderScreen } from "../../errors/screen";
 import { msg } from "../../errors/message";
 import type { Finding } from "../../model/plan";
 import type { Request } from "../../model/request";
-import { deliverFailure, sentOnLease } from "../../run/notify/sent-failures";
-import { distinctWebhooks } from "../../run/notify/webhooks";
+import { deliverFailure, sentOnLease } from "../../run/job/notify/sent-failures";
+import { distinctWebhooks } from "../../run/job/notify/webhooks";
 import { isShortLived } from "../connect/credential-expiry";
 import type { Dependencies } from "../connect/dependencies";
 

@@ -14,8 +14,8 @@ import {
   forgetFailures,
   type SentFailures,
   sentOnLease,
-} from "../../run/notify/sent-failures";
-import { distinctWebhooks, type Webhook } from "../../run/notify/webhooks";
+} from "../../run/job/notify/sent-failures";
+import { distinctWebhooks, type Webhook } from "../../run/job/notify/webhooks";
 import { readTalosconfig } from "../connect/read-access";
 import type { Dependencies, OpenCluster } from "../connect/dependencies";
 import { type CheckProblem, describeProblem } from "./failures";

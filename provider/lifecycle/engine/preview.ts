@@ -11,7 +11,7 @@ import { type Candidate, talosVersionIn } from "../../observe/find-candidates";
 import { withoutFailedRecommendations } from "../../plan/failed-versions";
 import { type Clock, type KubernetesNodeFacts, unlessPortError } from "../../ports";
 import type { TalosInspection, VolumeFacts } from "../../ports/inspection";
-import { readLeftovers } from "../../run/advice/leftovers";
+import { readLeftovers } from "../../run/recovery/advice/leftovers";
 import { findFailedVersions } from "../../state/failed-versions";
 import { checkProfileSchematic } from "../connect/profile-file";
 import { readLastFailure } from "./last-failure";

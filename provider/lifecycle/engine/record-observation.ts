@@ -9,7 +9,7 @@ import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
 import { compareVersions, highestVersion } from "../../model/version";
 import { type Clock, type Reporter, timeOfDay } from "../../ports";
 import type { Stopping } from "../../ports/external";
-import { causesOf, hasKind, isOfHealth } from "../../run/failure/error-kinds";
+import { causesOf, hasKind, isOfHealth } from "../../run/job/error-kinds";
 import type { RunResult } from "../../run/job/run-result";
 import { isStop } from "../../run/job/stopping";
 import { fallbacksToStore } from "../../state/fallbacks";

@@ -23,7 +23,7 @@ import { planUpgrade } from "./plan-upgrade";
 import { findUncheckedImages } from "./preflight-upgrade";
 import { saveProfile } from "./save-profile";
 import { stagedFindings } from "../../preflight/staged-findings";
-import { sentOnLease } from "../../run/notify/sent-failures";
+import { sentOnLease } from "../../run/job/notify/sent-failures";
 import { type ReleaseFirst } from "./release-first";
 import type { UpgradeRun } from "../../run/job/run-state";
 import type { RunLog } from "../../adapters/system/run-log";

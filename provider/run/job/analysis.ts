@@ -1,8 +1,8 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
 import type { Node } from "../../model/node";
 import type { PodFacts } from "../../workloads/pod";
-import type { ObservedRegression } from "../owners/judge";
-import type { TurnState } from "../owners/turns";
+import type { ObservedRegression } from "./owners/judge";
+import type { TurnState } from "./owners/turns";
 
 /** When the changed nodes are observed: while their hop still has pending nodes, or after its last one. */
 export type HopStage = "under-way" | "ending";

@@ -27,9 +27,9 @@ import type { ImageRegistry } from "../../ports/images";
 import type { KubernetesInspection, TalosInspection } from "../../ports/inspection";
 import type { Leases } from "../../ports/leases";
 import type { RunEvent } from "../../state/next-record";
-import { HopRecord } from "../owners/hop-record";
-import { NodeStatuses } from "../owners/node-status";
-import { createOwners, type Owners } from "../owners/owners";
+import { HopRecord } from "./owners/hop-record";
+import { NodeStatuses } from "./owners/node-status";
+import { createOwners, type Owners } from "./owners/owners";
 import { type NodeClocks } from "./node-clocks";
 import { type Analysis } from "./analysis";
 

@@ -1,7 +1,7 @@
 import type { Ports } from "../../../provider/ports";
-import { drain } from "../../../provider/run/drain/drain";
-import { removeTaints, taintWaitingNodes } from "../../../provider/run/cordon/taints";
-import { WorkInFlight } from "../../../provider/run/owners/work-in-flight";
+import { drain } from "../../../provider/run/cluster/drain/drain";
+import { removeTaints, taintWaitingNodes } from "../../../provider/run/cluster/cordon/taints";
+import { WorkInFlight } from "../../../provider/run/job/owners/work-in-flight";
 import { newProgress, type RunState } from "../../../provider/run/job/run-state";
 import { createStopping } from "../../../provider/run/job/stopping";
 import { buildRequest } from "../../support/request-builder";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { kubernetesApi } from "../../../provider/adapters/kubernetes/kubernetes-api";
 import { systemClock as clock } from "../../../provider/adapters/system/clock";
-import { reattachCommand } from "../../../provider/run/advice/leftovers";
+import { reattachCommand } from "../../../provider/run/recovery/advice/leftovers";
 import type { Finding } from "../../../provider/model/plan";
 import { surgeObstacles } from "../../../provider/model/surge";
 import type { KubernetesApi, PdbFacts } from "../../../provider/ports";

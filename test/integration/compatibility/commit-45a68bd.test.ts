@@ -8,9 +8,9 @@ import { type Fields, fieldsOf, isFields } from "../../../provider/model/fields"
 import { readRebootAnnotations } from "../../../provider/model/reboot-request";
 import type { BegunHop } from "../../../provider/model/unresolved";
 import { readReport } from "../../../provider/report/report";
-import { withoutScaleDownProtection } from "../../../provider/run/cordon/autoscalers";
-import { BaselineAnnotations } from "../../../provider/run/owners/baseline-annotations";
-import { loadBaseline } from "../../../provider/run/workloads/stored-baselines";
+import { withoutScaleDownProtection } from "../../../provider/run/cluster/cordon/autoscalers";
+import { BaselineAnnotations } from "../../../provider/run/job/owners/baseline-annotations";
+import { loadBaseline } from "../../../provider/run/cluster/workloads/stored-baselines";
 import { readAttempt, readFallback } from "../../../provider/state/fallbacks";
 import { unpackHop } from "../../../provider/state/fit-hop";
 import { withEntriesOfNodes } from "../../../provider/state/recorded-nodes";

@@ -6,7 +6,7 @@ import { noSignals, readSignals } from "../../../cli/all-stacks/stored-signals";
 import { nodeFacts } from "../../../provider/adapters/kubernetes/facts";
 import { readStackState, type StoredCluster } from "../../../provider/gate/stack-state";
 import { parseMatrixAdditions } from "../../../provider/inputs/support-matrix-file";
-import { withoutScaleDownProtection } from "../../../provider/run/cordon/autoscalers";
+import { withoutScaleDownProtection } from "../../../provider/run/cluster/cordon/autoscalers";
 import { manifestText, parseManifest } from "../../../provider/backup/manifest";
 import {
   journalIn,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readEtcdViews } from "../../../provider/observe/read-etcd-views";
-import { readEtcd } from "../../../provider/run/etcd/leadership";
+import { readEtcd } from "../../../provider/run/cluster/etcd/leadership";
 import { systemClock } from "../../../provider/adapters/system/clock";
 import { talosApi } from "../../../provider/adapters/talos/talos-api";
 import { parseTalosconfig } from "../../../provider/adapters/talos/talosconfig";

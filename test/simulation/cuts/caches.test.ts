@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
 import type { RunState, Step } from "../../../provider/run/job/run-state";
-import { steps } from "../../../provider/run/steps";
+import { steps } from "../../../provider/run/upgrade/steps";
 import { drawRow } from "../bad-changes/promises/row";
 import { runHourly } from "./compare-row";
 

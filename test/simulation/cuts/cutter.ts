@@ -1,5 +1,5 @@
 import type { Step } from "../../../provider/run/job/run-state";
-import { steps } from "../../../provider/run/steps";
+import { steps } from "../../../provider/run/upgrade/steps";
 import type { ReportedLine } from "../../../simulator/in-process";
 import type { JobResult } from "../simulated-stack";
 

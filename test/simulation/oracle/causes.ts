@@ -276,7 +276,7 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   NODE_SHUTDOWN_HANGS: "a shutdown of an hour: test/simulation/bad-changes",
   // The user's own programs: test/unit/provider/run/hooks.test.ts covers them.
   HOOK_FAILED: "a hook that fails",
-  NODE_RENAMED: "a new host name: test/unit/provider/run/node/wait-for-reboot.test.ts",
+  NODE_RENAMED: "a new host name: test/unit/provider/run/upgrade/node/wait-for-reboot.test.ts",
   // Adapters: the simulated talosctl always exists, and schematic IDs come from the simulator's own factory.
   TALOSCTL_MISSING: "real binaries",
   TALOSCTL_TOO_OLD: "real binaries",

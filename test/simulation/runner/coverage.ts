@@ -1,4 +1,4 @@
-import { steps } from "../../../provider/run/steps";
+import { steps } from "../../../provider/run/upgrade/steps";
 import { checks } from "../../../provider/verify/checks";
 import { hazards } from "../../../provider/model/request";
 
@@ -40,7 +40,7 @@ export const unreached: Readonly<Record<string, string>> = {
   "cluster-changed": "the state of another cluster, which no scenario has",
   // Codes.
   APPLICATION_NOT_READY:
-    "a resource that stays unsafe, which test/unit/provider/run/workloads/workload-safety.test.ts covers",
+    "a resource that stays unsafe, which test/unit/provider/run/cluster/workloads/workload-safety.test.ts covers",
   POD_CANNOT_RESTART:
     "a deleted image or dependency, which test/simulation/cases/restarts.test.ts covers",
   STEP_WITHOUT_EFFECT: "an internal error: every expected failure of a step has its own code",

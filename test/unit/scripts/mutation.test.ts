@@ -5,8 +5,8 @@ import { projectRoot } from "../../../scripts/project-root";
 
 describe("selecting files for mutation tests", () => {
   const select = (...paths: string[]) => selectFiles(projectRoot(), paths);
-  const quorum = "provider/run/etcd/quorum.ts";
-  const quorumSpec = "test/unit/provider/run/etcd/quorum.test.ts";
+  const quorum = "provider/run/cluster/etcd/quorum.ts";
+  const quorumSpec = "test/unit/provider/run/cluster/etcd/quorum.test.ts";
 
   it("finds sources for every listed module", () => {
     const { sources } = select();

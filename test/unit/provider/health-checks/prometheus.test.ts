@@ -3,7 +3,7 @@ import { runHealthChecks } from "../../../../provider/health-checks/run-health-c
 import { healthChecks } from "../../../../provider/inputs/health-checks";
 import { PortError } from "../../../../provider/ports";
 import type { ExternalRequest, ExternalResponse } from "../../../../provider/ports/external";
-import { requireHealthChecks } from "../../../../provider/run/checks/checks";
+import { requireHealthChecks } from "../../../../provider/run/cluster/checks/checks";
 import { simulate } from "../../../simulation/simulate";
 import { sim } from "../run/programs";
 

@@ -4,7 +4,7 @@ import { cordonAnnotation } from "../../../../provider/model/node";
 import { type KubernetesApi, PortError } from "../../../../provider/ports";
 import { guardPorts } from "../../../../provider/lease/guard-ports";
 import type { HeldLease } from "../../../../provider/lease/hold-lease";
-import { annotate } from "../../../../provider/run/node/fallback";
+import { annotate } from "../../../../provider/run/upgrade/node/fallback";
 import { waitingTaint } from "../../../../provider/model/node";
 import { startCluster } from "../../simulator/in-process/start-cluster";
 import type { AnnotationChanges } from "../../../../provider/state/next-record";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { defaultDrain } from "../../../../provider/inputs/defaults";
-import { withUnevictedPods } from "../../../../provider/run/drain/pods";
-import { findLastReplicas } from "../../../../provider/run/drain/last-replicas";
-import { parallelPdbObstacle } from "../../../../provider/run/workers/worker-turns";
+import { withUnevictedPods } from "../../../../provider/run/cluster/drain/pods";
+import { findLastReplicas } from "../../../../provider/run/cluster/drain/last-replicas";
+import { parallelPdbObstacle } from "../../../../provider/run/upgrade/workers/worker-turns";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import type { Fields } from "../../../../provider/model/fields";
 import type { Planned } from "../../../../provider/model/plan";

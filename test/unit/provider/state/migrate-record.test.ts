@@ -8,7 +8,7 @@ import {
   recordText,
   unknownVersionOf,
 } from "../../../../provider/state/run-record";
-import { judge } from "../../../../provider/run/owners/judge";
+import { judge } from "../../../../provider/run/job/owners/judge";
 import { buildRecord } from "./build-record";
 
 const node = { node: "worker-1", isControlPlane: false, from: "1.13.4", image: "installer" };

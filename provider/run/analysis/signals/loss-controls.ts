@@ -1,0 +1,95 @@
+import { type Fields, fieldsOf, listOf } from "../../../model/fields";
+import { isSelected } from "../../../model/kubernetes-objects";
+import type { Evidence } from "../../../model/regression";
+import type { ChangedNode } from "../../../model/unresolved";
+import { unlessPortError } from "../../../ports";
+import { evaluateNetwork, type NetworkEvidence } from "../../../verify/pod-network";
+import type { PodFacts } from "../../../workloads/pod";
+import type { RunState } from "../../job/run-state";
+import { runsChange, unchangedNodes } from "../../job/hop/changed-nodes";
+import { earlierControls, probeControls, describeProbe } from "../../cluster/network/network-paths";
+import { isNetworkUnproven, type NodeLoss } from "./node-losses";
+import { readInventory } from "./read-inventory";
+
+/** What is known of a lasting loss without the change. */
+export interface LossControl extends Omit<Evidence, "withChange"> {
+  /** A clause, if it works without the change. */
+  readonly detail?: string;
+}
+
+const untested: LossControl = { withoutChange: "untested" };
+
+export async function readLossControl(
+  run: RunState,
+  changed: ChangedNode,
+  loss: NodeLoss,
+): Promise<LossControl> {
+  if (!runsChange(run, changed)) return untested;
+  const known = run.regressions.find({ signal: loss.signal, subject: changed.node });
+  if (known?.evidence.withoutChange === "works")
+    return { withoutChange: "works", detail: "an earlier run has traced it to the change" };
+  if (loss.network !== undefined) return probeOtherPaths(run, changed, loss.network);
+  // The node's previous boot is the control. A link that fails later looks the same as a pulled cable.
+  const isSinceBoot = changed.verified === undefined && run.progress.upgraded.has(changed.node);
+  if (isSinceBoot) return { withoutChange: "works", detail: "it began with the reboot" };
+  return loss.inventory?.kind === "extension-service"
+    ? readOtherService(run, loss.inventory.name)
+    : untested;
+}
+
+/** A service that crashes every minute passes its node's verification. One that has lost its server fails on all nodes. */
+async function readOtherService(run: RunState, id: string): Promise<LossControl> {
+  const [name] = unchangedNodes(run).slice(-1);
+  const other = run.snapshot.nodes.find((node) => node.name === name);
+  if (other === undefined) return untested;
+  const { services = [] } = (await unlessPortError(readInventory(run, other))) ?? {};
+  if (!services.some((service) => service.id === id && service.state === "running"))
+    return untested;
+  return { withoutChange: "works", detail: `it keeps running on the unchanged ${other.name}` };
+}
+
+async function probeOtherPaths(
+  run: RunState,
+  changed: ChangedNode,
+  { direction, failed }: Pick<NetworkEvidence, "direction" | "failed">,
+): Promise<LossControl> {
+  const { node, verified } = changed;
+  const isFirstTest = run.progress.upgraded.has(node)
+    ? isNetworkUnproven(run, changed)
+    : verified === undefined;
+  const unchanged = isFirstTest ? undefined : unchangedNodes(run);
+  const policies = await Promise.all(failed.map(({ pod }) => readPolicies(run, pod)));
+  let controls = await unlessPortError(probeControls(run, node, direction, failed));
+  if (controls === undefined) return untested;
+  if (controls.length === 0 && direction === "inbound" && policies.includes("unchanged"))
+    controls = earlierControls(run, node, failed);
+  const verdict = evaluateNetwork({ direction, failed, controls, policies, unchanged });
+  if (verdict.kind === "innocent") return { ...untested, isWaived: true };
+  if (verdict.kind !== "guilty") return untested;
+  const detail = verdict.witness
+    ? describeProbe(verdict.witness)
+    : "it reaches the pods of no other node, and no NetworkPolicy has changed";
+  return { withoutChange: "works", detail };
+}
+
+async function readPolicies(
+  { ports, hopRecord }: RunState,
+  { namespace, labels }: PodFacts,
+): Promise<NetworkEvidence["policies"][number]> {
+  const selection = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", namespace };
+  const policies = await unlessPortError(ports.kubernetes.objects(selection));
+  if (policies === undefined) return "unreadable";
+  const hopStart = Math.min(
+    ...(hopRecord.current?.nodes.flatMap(({ before }) => before?.at ?? []) ?? []),
+  );
+  const selecting = policies.filter(({ spec }) =>
+    isSelected(fieldsOf(fieldsOf(spec)["podSelector"]), labels),
+  );
+  return selecting.flatMap(writeTimes).some((time) => time >= hopStart) ? "changed" : "unchanged";
+}
+
+function writeTimes({ metadata }: Fields): readonly number[] {
+  const { creationTimestamp, managedFields } = fieldsOf(metadata);
+  const times = [creationTimestamp, ...listOf(managedFields).map(({ time }) => time)];
+  return times.map((time) => Date.parse(String(time)));
+}

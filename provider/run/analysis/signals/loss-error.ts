@@ -1,0 +1,34 @@
+import { UpgradeError } from "../../../errors/upgrade-error";
+import type { AcceptableLoss, ChangedNode } from "../../../model/unresolved";
+import { overruleCommand } from "../../job/allow/overruling";
+import { describeChange, runsChange } from "../../job/hop/changed-nodes";
+import type { KnownFacts } from "../../job/run-state";
+
+interface LastingLoss {
+  readonly changed: ChangedNode;
+  readonly signal: AcceptableLoss;
+  readonly symptom: string;
+  /** A clause that says why the change is the likely cause. */
+  readonly detail: string;
+  /** Only a pod on the node can show that it has recovered. */
+  readonly needsPod?: boolean;
+}
+
+export function lossError(
+  run: KnownFacts,
+  { changed, signal, symptom, detail, needsPod }: LastingLoss,
+  state: "open" | "confirmed",
+): UpgradeError {
+  const isOfChange = state === "confirmed" || runsChange(run, changed);
+  const values = {
+    node: changed.node,
+    change: isOfChange ? describeChange(run, changed) : "its previous system",
+    from: changed.from,
+    component: changed.patched ? "Kubernetes" : "Talos",
+    symptom,
+    ...(needsPod && { needsPod: "yes" }),
+    accept: overruleCommand(run, [signal]),
+  };
+  if (state === "open") return new UpgradeError("CHANGED_NODE_DEGRADED", { values });
+  return new UpgradeError("CHANGE_BREAKS_NODE", { values: { ...values, evidence: detail } });
+}

@@ -1,0 +1,187 @@
+import type { Node } from "../../../model/node";
+import { type LossSignal, lossSignals, type Regression } from "../../../model/regression";
+import { listed } from "../../../model/text";
+import type { ChangedNode, NodeBaseline } from "../../../model/unresolved";
+import { isPortError, unlessPortError } from "../../../ports";
+import { compareInventory, describeLoss, type Loss } from "../../../verify/compare-inventory";
+import {
+  type Direction,
+  type Probe,
+  requireAnswer,
+  summarizeProbes,
+} from "../../../verify/pod-network";
+import { withRetry } from "../../../verify/wait-for";
+import { clusterNow } from "../../job/cluster-time";
+import { isLossAllowed } from "../../job/allow/overruling";
+import { jobCache, type RunState } from "../../job/run-state";
+import {
+  isProxyForbidden,
+  measureNetwork,
+  probeNetwork,
+  describeProbe,
+} from "../../cluster/network/network-paths";
+import { readInventory } from "./read-inventory";
+import { requireCheckableNetwork } from "../../cluster/network/checkable-network";
+
+/** Something that a node had before its change, and lacks now. */
+export interface NodeLoss {
+  readonly signal: LossSignal;
+  /** A clause. */
+  readonly symptom: string;
+  readonly inventory?: Loss;
+  readonly network?: { readonly direction: Direction; readonly failed: readonly Probe[] };
+}
+
+/** A node compared with its baseline. A part that could not be read is neither lost nor intact. */
+export interface Comparison {
+  readonly loss: NodeLoss | undefined;
+  readonly isNetworkIntact: boolean;
+  readonly isInventoryIntact: boolean;
+  /** Present if a request got no response, so that the comparison must be repeated: the reason. */
+  readonly noAnswer?: string | undefined;
+}
+
+const reportedLines = jobCache(() => new Set<string>());
+
+/** What the node lacked of its baseline when it was last compared. */
+export function recordedLoss(
+  run: Pick<RunState, "regressions">,
+  node: string,
+): (Regression & { readonly signal: LossSignal }) | undefined {
+  for (const signal of lossSignals) {
+    const regression = run.regressions.find({ signal, subject: node });
+    if (regression !== undefined) return { ...regression, signal };
+  }
+  return undefined;
+}
+
+/** Reads what the node is compared with after its change. Call before its drain. Throws UpgradeError CLUSTER_CALL_FAILED. */
+export async function recordNodeBaseline(run: RunState, node: Node): Promise<void> {
+  const { ports, hopRecord, progress } = run;
+  const earlier = hopRecord.current?.nodes.find((each) => each.node === node.name);
+  // A change that repairs the node must bring back what it has lost. A node that a killed run has drained shows less.
+  const isKept =
+    recordedLoss(run, node.name) !== undefined || earlier?.before?.bootId === node.bootId;
+  const hasCausedPressure =
+    run.regressions.find({ signal: "node-pressure", subject: node.name }) !== undefined;
+  const before = (isKept ? earlier?.before : undefined) ?? {
+    pressure: hasCausedPressure ? undefined : node.pressure,
+    endpoints: run.endpoints?.filter(({ workedAtStart }) => workedAtStart).map(({ name }) => name),
+    at: Math.round(clusterNow(run)),
+    network: await measureWithRetry(run, node),
+    inventory: await withRetry(ports, {
+      node: node.name,
+      what: "its inventory to be read",
+      request: () => readInventory(run, node),
+    }),
+  };
+  progress.nodeBaselines.set(node.name, { ...before, bootId: node.bootId });
+  if (before.network?.templates.length === 0) await requireCheckableNetwork(run);
+}
+
+function measureWithRetry(run: RunState, node: Node): Promise<NodeBaseline["network"]> {
+  return withRetry(run.ports, {
+    node: node.name,
+    what: "its pod network to be measured",
+    request: () => unlessPortError(measureNetwork(run, node), "not-permitted"),
+  });
+}
+
+/** Compares a node with its baseline once, and warns of harmless losses. Throws no PortError. */
+export async function compareNode(
+  run: RunState,
+  { name, address }: Pick<Node, "name" | "address">,
+  before: NodeBaseline,
+): Promise<Comparison> {
+  const unanswered: string[] = [];
+  const noteFailure = (error: unknown): undefined => {
+    if (!isPortError(error)) throw error;
+    if (error.kind !== "not-permitted") unanswered.push(error.message);
+  };
+  const [network = "unknown", inventory = {}] = await Promise.all([
+    compareNetwork(run, name, before).catch(noteFailure),
+    readInventory(run, { name, address }).catch(noteFailure),
+  ]);
+  const { failures, warnings, unchecked } = compareInventory(before.inventory ?? {}, inventory);
+  const losses = failures
+    .map((loss) => ({ signal: signalOf(loss), symptom: describeLoss(loss), inventory: loss }))
+    .filter(({ signal }) => !isLossAllowed(run, signal));
+  const allowed = failures.filter((loss) => isLossAllowed(run, signalOf(loss)));
+  for (const loss of [...warnings, ...allowed])
+    reportOnce(run, "warn", `${name}: since its change, ${describeLoss(loss)}`);
+  const isNetworkIntact = network === "intact";
+  const isInventoryIntact = losses.length === 0 && unchecked.length === 0;
+  // Through the endpoint, a control-plane node's network shows only in both directions together.
+  const { usesEndpoint, servers = [] } = before.network ?? {};
+  if (isNetworkIntact && (!usesEndpoint || servers.length > 0))
+    run.comparisons.noteIntact("network", before);
+  if (isInventoryIntact) run.comparisons.noteIntact("inventory", before);
+  const loss = typeof network === "string" ? losses[0] : network;
+  const noAnswer = unanswered.length === 0 || (await isDown(run, name)) ? undefined : unanswered[0];
+  return { loss, isNetworkIntact, isInventoryIntact, noAnswer };
+}
+
+/** The silence of such a node is an answer, on which other checks act. */
+async function isDown({ ports }: RunState, name: string): Promise<boolean> {
+  const nodes = await unlessPortError(ports.kubernetes.nodes(name));
+  return nodes !== undefined && !nodes.some(({ ready }) => ready);
+}
+
+/** A lost carrier or setting counts as a lost link. */
+function signalOf({ kind }: Loss): LossSignal {
+  if (kind === "service-restart") return "extension-service";
+  return lossSignals.find((signal) => signal === kind) ?? "link";
+}
+
+async function compareNetwork(
+  run: RunState,
+  node: string,
+  { network }: NodeBaseline,
+): Promise<NodeLoss | "intact" | "unknown"> {
+  if (network === undefined || isLossAllowed(run, "pod-network")) return "unknown";
+  const probes = await probeNetwork(run, node, network);
+  for (const direction of ["inbound", "outbound"] as const) {
+    if (summarizeProbes(probes[direction]) !== "fails") continue;
+    const failed = probes[direction].filter(({ result }) => result === "unreachable");
+    const symptom = failed.slice(0, 1).map(describeProbe).join();
+    return { signal: "pod-network", symptom, network: { direction, failed } };
+  }
+  for (const each of [probes.inbound, probes.outbound]) requireAnswer(each);
+  return summarizeProbes([...probes.inbound, ...probes.outbound]) === "works"
+    ? "intact"
+    : "unknown";
+}
+
+/** Whether no pod has shown yet that the node's network still works, although one did before. */
+export function isNetworkUnproven(
+  run: Pick<RunState, "comparisons">,
+  { before }: ChangedNode,
+): boolean {
+  const hadPaths = before?.network !== undefined && before.network.templates.length > 0;
+  return hadPaths && !run.comparisons.wasIntact("network", before);
+}
+
+/** Names, in one line, what this run could not compare on the changed nodes. */
+export function reportUnchecked(run: RunState, changed: readonly ChangedNode[]): void {
+  const missingIn = (part: "network" | "inventory"): readonly string[] =>
+    changed
+      .filter(({ before }) => !run.comparisons.wasIntact(part, before))
+      .map(({ node }) => node);
+  const needsNetwork = run.snapshot.nodes.length > 1 && !isLossAllowed(run, "pod-network");
+  const [network, inventory] = [missingIn("network"), missingIn("inventory")];
+  const parts: string[] = [];
+  if (needsNetwork && network.length > 0)
+    parts.push(`the pod network of ${listed(network)} (${whyNetworkIsUnchecked(run)})`);
+  if (inventory.length > 0) parts.push(`some links, routes or services of ${listed(inventory)}`);
+  if (parts.length > 0) reportOnce(run, "info", `Not checked: ${parts.join("; ")}.`);
+}
+
+function whyNetworkIsUnchecked(run: Pick<RunState, "progress">): string {
+  return isProxyForbidden(run) ? "no permission to get pods/proxy" : "no pod responded";
+}
+
+function reportOnce(run: RunState, level: "info" | "warn", line: string): void {
+  const reported = reportedLines(run);
+  if (!reported.has(line)) run.ports.reporter[level](line);
+  reported.add(line);
+}

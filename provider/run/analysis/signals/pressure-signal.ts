@@ -1,0 +1,150 @@
+import { describePressure, type Pressure } from "../../../model/pressure";
+import type { Evidence, Regression } from "../../../model/regression";
+import { type KubernetesNodeFacts, unlessPortError } from "../../../ports";
+import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
+import { pressureLimitMs } from "../../cluster/conditions/node-pressure";
+import { reportRegression, reportWorking } from "../../job/regressions";
+import type { RunState } from "../../job/run-state";
+import { abortError } from "../../job/stopping";
+import { type ObservedNode, observedNodes, unchangedNodes } from "../../job/hop/changed-nodes";
+import { lossError } from "./loss-error";
+import type { Signal, SignalReport } from "./signal";
+import { isLossAllowed } from "../../job/allow/overruling";
+import { type Selection } from "../../job/analysis";
+
+/** A changed node must be able to keep its pods. */
+export const pressureSignal: Signal = { observe };
+
+const signal = "node-pressure";
+const intervalMs = 5_000;
+
+/** A changed node with conditions that it did not have before. */
+interface PressedNode {
+  readonly changed: ObservedNode;
+  readonly conditions: readonly Pressure[];
+  /** An unchanged node has one of them too. */
+  readonly isShared: boolean;
+}
+
+async function observe(run: RunState, { stage }: Selection): Promise<readonly SignalReport[]> {
+  const observed = observedNodes(run, stage);
+  if (observed.length === 0) return [];
+  const request = (): Promise<readonly PressedNode[]> => readPressed(run, observed);
+  const pressed = await withRetry(run.ports, { what: "the conditions of the nodes", request });
+  if (pressed.length === 0) return [];
+  const lasting = await awaitRelief(run, observed, pressed);
+  return Promise.all(
+    lasting.map((each) => toReport(run, each, isException(each, observed, lasting))),
+  );
+}
+
+/** Also reports the other nodes as working. Throws PortError. */
+async function readPressed(
+  run: RunState,
+  observed: readonly ObservedNode[],
+): Promise<readonly PressedNode[]> {
+  const nodes = await run.ports.kubernetes.nodes(undefined, "watch");
+  const pressureOf = new Map(nodes.map(({ name, pressure }) => [name, pressure]));
+  return observed.flatMap((changed): readonly PressedNode[] => {
+    const conditions = newConditions(changed, pressureOf.get(changed.node));
+    if (conditions.length === 0 || isLossAllowed(run, signal)) {
+      reportWorking(run, { signal, subject: changed.node });
+      return [];
+    }
+    const elsewhere = unchangedNodes(run).flatMap((name) => pressureOf.get(name) ?? []);
+    return [{ changed, conditions, isShared: conditions.some((each) => elsewhere.includes(each)) }];
+  });
+}
+
+function newConditions(
+  { before, patched }: ObservedNode,
+  current: KubernetesNodeFacts["pressure"] = [],
+): readonly Pressure[] {
+  return current.filter((condition) => (patched ?? before)?.pressure?.includes(condition) !== true);
+}
+
+/** Returns the nodes that are still under pressure when the first of them has used up its time. */
+async function awaitRelief(
+  run: RunState,
+  observed: readonly ObservedNode[],
+  first: readonly PressedNode[],
+): Promise<readonly PressedNode[]> {
+  const { clock } = run.ports;
+  let pressed = first;
+  let polledAt = clock.now();
+  const poll = async (): Promise<PollResult<undefined>> => {
+    pressed = await readPressed(run, observed);
+    for (const each of pressed) {
+      run.comparisons.addPressure(each.changed.verified, clock.now() - polledAt);
+      const seen = toRegression(each, { withChange: "fails", withoutChange: "untested" });
+      reportRegression(run, run.regressions.find(seen) ?? seen);
+    }
+    polledAt = clock.now();
+    const [next] = pressed;
+    if (next === undefined || pressed.some((each) => hasLasted(run, each)))
+      return { kind: "passed", value: undefined };
+    return { kind: "waiting", reason: `${next.changed.node} ${describePressure(next.conditions)}` };
+  };
+  await waitFor(run.ports, {
+    what: "the pressure on the changed nodes to end",
+    deadlineMs: 2 * pressureLimitMs(run),
+    intervalMs,
+    interruption: () => abortError(run, "while a changed node was under pressure"),
+    poll,
+  });
+  return pressed;
+}
+
+/** Only nodes of the same role that have run the change for longer count for it. */
+function isException(
+  { changed }: PressedNode,
+  observed: readonly ObservedNode[],
+  pressed: readonly PressedNode[],
+): boolean {
+  const healthy = observed
+    .slice(0, observed.indexOf(changed))
+    .filter(({ isControlPlane }) => isControlPlane === changed.isControlPlane)
+    .filter((earlier) => !pressed.some((each) => each.changed === earlier));
+  return healthy.length >= pressed.length;
+}
+
+function hasLasted(
+  run: Pick<RunState, "comparisons" | "regressions" | "request">,
+  pressed: PressedNode,
+): boolean {
+  const known = run.regressions.find({ signal, subject: pressed.changed.node });
+  return (
+    known?.evidence.withChange === "keeps-failing" ||
+    run.comparisons.pressureMs(pressed.changed.verified) >= pressureLimitMs(run)
+  );
+}
+
+function toRegression(
+  { changed: { node }, conditions }: PressedNode,
+  evidence: Evidence,
+): Regression {
+  const symptom = `it ${describePressure(conditions)}`;
+  return { signal, subject: node, nodes: [node], symptom, impact: "node", evidence };
+}
+
+async function toReport(
+  run: RunState,
+  pressed: PressedNode,
+  worksElsewhere: boolean,
+): Promise<SignalReport> {
+  const { changed, conditions, isShared } = pressed;
+  const regression = toRegression(pressed, {
+    withChange: hasLasted(run, pressed) ? "keeps-failing" : "fails",
+    withoutChange:
+      (changed.patched ?? changed.before) === undefined || isShared ? "untested" : "works",
+    worksElsewhere,
+  });
+  const pods = await unlessPortError(run.ports.kubernetes.podsOnNode(changed.node));
+  const symptom = `it ${describePressure(conditions, pods)}`;
+  const detail = "that has lasted, and no unchanged node has it";
+  return {
+    ...regression,
+    symptom,
+    toError: (state) => lossError(run, { changed, signal, symptom, detail }, state),
+  };
+}

@@ -1,0 +1,114 @@
+// A wait for a slow node takes as long as its timeout allows. One for a component that keeps exiting does not.
+import { UpgradeError } from "../../../errors/upgrade-error";
+import { controlPlaneNames, type Node } from "../../../model/node";
+import { describeDuration } from "../../../model/text";
+import { type ServiceFacts, unlessPortError } from "../../../ports";
+import { openRollbacks } from "../../../state/rollbacks";
+import { asWaiting, type Failed, type Wait, type Waiting } from "../../../verify/wait-for";
+import { nodesAwaitingRepair } from "../../job/hop/damage";
+import type { KnownFacts, RunState } from "../../job/run-state";
+import { isContainerOf, isCrashed } from "./component-containers";
+import { checkApiServer } from "./serving-api-servers";
+
+const maxNodes = 3;
+
+/** A component that was seen to have exited. */
+interface Exit {
+  readonly component: string;
+  /** Something that it needs is down. */
+  readonly isExcused: boolean;
+}
+
+/**
+ * A clause, if a kubelet or a control-plane component of a node that this run has changed has been exiting for two
+ * minutes. Call it whenever a wait is not over yet. Throws no PortError.
+ */
+export async function findFailedComponent(run: RunState): Promise<string | undefined> {
+  const { crashLoops } = run;
+  const now = run.ports.clock.now();
+  if (run.progress.begun.length === 0 || !crashLoops.isProbeDue(now)) return undefined;
+  // A rollback begins with components that have failed.
+  if (openRollbacks(run.hopRecord.current).length > 0 || run.regressions.concluded().length > 0)
+    return undefined;
+  crashLoops.startProbe(now, run.progress.begun.length);
+  for (const node of suspectNodes(run))
+    for (const { component, isExcused } of (await unlessPortError(readExits(run, node))) ?? []) {
+      const name = `${component} on ${node.name}`;
+      const loop = crashLoops.noteExit(name, now, isExcused);
+      if (now >= loop.deadline)
+        return `${name} has kept exiting for ${describeDuration(now - loop.since)}`;
+    }
+  return undefined;
+}
+
+/** Returns the result of a poll, or CHECKS_FAILED in place of "not yet" once a component has definitely failed. */
+export async function unlessComponentFailed<Result extends { readonly kind: string }>(
+  run: RunState,
+  { what, node = "" }: Pick<Wait<unknown>, "what" | "node">,
+  polling: Promise<Result>,
+): Promise<Result | Waiting | Failed> {
+  const result = await polling.catch(asWaiting);
+  const reasons = result.kind === "waiting" ? await findFailedComponent(run) : undefined;
+  if (reasons === undefined) return result;
+  return {
+    kind: "failed",
+    error: new UpgradeError("CHECKS_FAILED", { values: { what, node, reasons, remedy: "" } }),
+  };
+}
+
+/** Whether one of these has ended a wait of this run. It may be between two exits by now. */
+export function hasFailedOn(
+  run: Pick<RunState, "crashLoops">,
+  node: string,
+  components: readonly string[],
+): boolean {
+  return components.some((component) => run.crashLoops.hasFailed(`${component} on ${node}`));
+}
+
+/** The nodes that were changed last. Their number is fixed, so that the load does not grow with the cluster. */
+function suspectNodes(run: KnownFacts): readonly Node[] {
+  const unrepaired = nodesAwaitingRepair(run);
+  const names = run.progress.begun
+    .flatMap((change) => ("node" in change ? change.node : []))
+    .slice(-maxNodes);
+  return run.snapshot.nodes
+    .filter(({ name }) => names.includes(name) && !unrepaired.has(name))
+    .map((node) => ({ ...node, address: run.addresses.of(node) }));
+}
+
+/** Talos restarts a kubelet forever, and reports it as waiting in between (v1.13.0 system/runner/restart). */
+export function hasExited({
+  state,
+  lastEvent,
+}: Pick<ServiceFacts, "state" | "lastEvent">): boolean {
+  // The pre stage pulls the image.
+  if (state === "Failed") return !/pre stage/.test(lastEvent);
+  return state === "Waiting" && lastEvent.includes("going to restart");
+}
+
+async function readExits(run: RunState, node: Node): Promise<readonly Exit[]> {
+  const { talos } = run.ports;
+  const services = await talos.services(node.address);
+  if (services.some((each) => each.id === "kubelet" && hasExited(each)))
+    return [{ component: "kubelet", isExcused: false }];
+  if (node.role !== "controlplane") return [];
+  const containers = await talos.containers(node.address);
+  const crashed = controlPlaneNames.filter((name) =>
+    isCrashed(containers.filter((each) => isContainerOf(name, each))),
+  );
+  if (crashed.length === 0) return [];
+  const isBooted = ["kubelet", "etcd"].every((id) =>
+    services.some((each) => each.id === id && each.running && each.healthy),
+  );
+  // The other components exit whenever they lose their API server.
+  const hasApi = isBooted && !crashed.includes("kube-apiserver") && (await isServing(run, node));
+  return crashed.map((component) => ({
+    component,
+    isExcused: component === "kube-apiserver" ? !isBooted : !hasApi,
+  }));
+}
+
+async function isServing(run: RunState, node: Node): Promise<boolean> {
+  if ((await unlessPortError(run.ports.kubernetes.nodes(node.name))) === undefined) return false;
+  return (await unlessPortError(checkApiServer(run, node)))?.kind === "passed";
+}

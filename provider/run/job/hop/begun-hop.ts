@@ -1,0 +1,424 @@
+import { configurationLocation } from "../../../backup/previous-configurations";
+import { storableImage, withoutSecretValues } from "../../../errors/redact";
+import type { UpgradeError } from "../../../errors/upgrade-error";
+import { nameOfCheck, runHealthChecks } from "../../../health-checks/run-health-checks";
+import { isSameWorkload } from "../../../model/changes/kubernetes-change";
+import { isPatch, type NodePatch, plannedParts } from "../../../model/changes/parts";
+import { scopeOf } from "../../../model/changes/patch-traits";
+import { shortDigest, stagedDigests } from "../../../model/configuration-rollout";
+import type { Diagnosis } from "../../../model/diagnosis";
+import { schematicIn } from "../../../model/images";
+import { describeFields, type Node } from "../../../model/node";
+import {
+  type Hop,
+  isRebootOnly,
+  type UpgradeKubernetes,
+  type UpgradeNode,
+} from "../../../model/plan";
+import { type Origin, type Regression, withoutEvidence } from "../../../model/regression";
+import type { HealthCheck } from "../../../model/request";
+import { type ClusterSnapshot, kubernetesVersionsOf } from "../../../model/snapshot";
+import { targetOf } from "../../../model/target-versions";
+import {
+  type BegunHop,
+  type ChangedNode,
+  changedNodes,
+  ifSameHop,
+  type KubernetesChange,
+  type RollbackRecord,
+  type WorkloadRollout,
+} from "../../../model/unresolved";
+import { isOlder } from "../../../model/version";
+import { timeOfDay } from "../../../ports";
+import {
+  checkId,
+  isFailureOfHop,
+  isRollback,
+  mayTolerate,
+  type Repair,
+  repairFields,
+} from "../../../state/repair";
+import { wayBackFields } from "../../../state/way-back";
+import { recentMs } from "../../../workloads/past-failures";
+import { clusterNow } from "../cluster-time";
+import { pendingHop } from "../progress";
+import type { KnownFacts, RunState } from "../run-state";
+import { isStop } from "../stopping";
+import { hopPolicy, pendingRepair, repairFacts } from "./hop-policy";
+
+type Run = Pick<RunState, "planned" | "hopRecord">;
+
+/** Records that talosctl is about to make this change. The record is written before talosctl starts. */
+export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeNode): void {
+  const { hopRecord, progress, planned } = run;
+  const kind = "node" in change && !isPatch(change) ? "talos" : "kubernetes";
+  const hop: Pick<Hop, "kind" | "to"> = isRebootOnly(change)
+    ? { kind: "reboot", to: run.plannedHop?.to ?? change.to }
+    : { kind, to: change.to };
+  const same = ifSameHop(hopRecord.current, hop);
+  // The run has got past the earlier failure.
+  const others = same?.nodes
+    .filter(({ node }) => !isOfOneNode(change) || node !== change.node)
+    .map(withoutVerdict);
+  const goal = targetOf(planned.plan)[kind];
+  const pending = pendingRepair(run);
+  const tolerated = checkIds(run, (pending && run.repair.failingChecks) ?? []);
+  // A later hop of a declared repair replaces nothing, and is recorded as an ordinary one.
+  const repair = pending?.continues === undefined ? pending : undefined;
+  const leadsToRepair = repair !== undefined || planned.plan.hops.some(isRollback);
+
+  progress.begun.push(change);
+  progress.confirmed = undefined;
+  run.hopRecord.replace({
+    ...hop,
+    ...wayBackFields(hopRecord.current, {
+      from: (same ?? change).from,
+      change: { kind, from: change.from, to: change.to },
+      request: run.request,
+    }),
+
+    isUpgrade: same?.isUpgrade === true || isOlder(change.from, change.to),
+    goal: { ...hopRecord.current?.goal, ...(goal && { [kind]: goal }) },
+    isRepair: repair !== undefined,
+    replaces: repair?.replaces ?? same?.replaces,
+    precedes: repair?.precedes,
+    ...repairFields(planned.plan.hops),
+    ...(kind === "talos" && followedKubernetes(hopRecord.current, same)),
+    tolerated,
+    earlierFailures: repair && hopPolicy(run).excused,
+    // Any other hop has got past the failure.
+    failure: leadsToRepair ? hopRecord.current?.failure && { checks: tolerated } : undefined,
+    kubernetes: kubernetesAfter(run, change, repair),
+    nodes: [...(others ?? []), ...(isOfOneNode(change) ? [changedNode(run, change)] : [])],
+    onNodes: same?.onNodes,
+    respondingServers: run.apiServers.stored(),
+    ...run.repair.stored(),
+    rescuedTemplates: run.hopRecord.current?.rescuedTemplates,
+    needsSoakWithPods: same?.needsSoakWithPods,
+    regressions: remainingRegressions(
+      hopRecord.current,
+      (node) => others?.some((each) => each.node === node) === true,
+    ),
+    ...run.workloads.stored(),
+    futileTests: same?.futileTests,
+    wasCleared: same?.wasCleared,
+    ...(same?.isControlPlaneVerified && isOfOneNode(change) && { isControlPlaneVerified: true }),
+    soak: soakAfter(run, change, same),
+  });
+}
+
+function withoutVerdict(entry: ChangedNode): ChangedNode {
+  const { hasFailed, isSuspect, rollback, ...rest } = entry;
+  return (hasFailed ?? isSuspect ?? rollback) === undefined ? entry : rest;
+}
+
+/** A new change of a node ends that node's own regressions. Those of pods remain as something to watch for. */
+function remainingRegressions(
+  hop: BegunHop | undefined,
+  keepsChange: (node: string) => boolean,
+): readonly Regression[] | undefined {
+  return hop?.regressions?.flatMap((regression) => {
+    if (regression.nodes.length > 0 && regression.nodes.every(keepsChange)) return regression;
+    return regression.signal === "pods" ? withoutEvidence(regression) : [];
+  });
+}
+
+function isOfOneNode(change: UpgradeKubernetes | UpgradeNode): change is UpgradeNode {
+  return "node" in change && !(isPatch(change) && scopeOf(change.part) === "cluster");
+}
+
+function kubernetesAfter(
+  run: KnownFacts,
+  change: UpgradeKubernetes | UpgradeNode,
+  repair: Repair | undefined,
+): KubernetesChange | undefined {
+  const last = run.hopRecord.current;
+  const earlier = last?.kubernetes;
+  if ("node" in change && !isPatch(change)) {
+    // After a second Talos hop, the nodes may no longer support the previous Kubernetes.
+    const isFirstHop =
+      last?.kind === "kubernetes" || last?.to === change.to || repair !== undefined;
+    return isFirstHop ? earlier : undefined;
+  }
+  const { from, to } = change;
+  // A repair is compared with what worked before the failure.
+  const { rollouts = [], dataPath = run.progress.dataPath } = (repair && earlier) ?? {};
+  const at = Math.round(clusterNow(run));
+  const current =
+    earlier?.to === to
+      ? earlier
+      : { from, to, replaces: repair?.replaces, at, controlPlane: [], rollouts, dataPath };
+  // The run has got past the earlier failure.
+  const controlPlane = current.controlPlane.map(
+    ({ hasFailed: _failed, rollback: _rollback, ...node }) => node,
+  );
+  if (!isPatch(change) || scopeOf(change.part) === "node") return { ...current, controlPlane };
+  const others = controlPlane.filter(({ node }) => node !== change.node);
+  return { ...current, controlPlane: [...others, patchedNode(run, change)] };
+}
+
+function followedKubernetes(
+  last: BegunHop | undefined,
+  same: BegunHop | undefined,
+): Pick<BegunHop, "afterKubernetes"> {
+  const afterKubernetes =
+    last?.kind === "kubernetes" && last.isUpgrade ? last.to : same?.afterKubernetes;
+  return afterKubernetes === undefined ? {} : { afterKubernetes };
+}
+
+function soakAfter(
+  { request }: Pick<RunState, "request">,
+  change: UpgradeKubernetes | UpgradeNode,
+  same: BegunHop | undefined,
+): BegunHop["soak"] {
+  if (!isOfOneNode(change)) return same?.soak;
+  return request.soakMs > 0 ? { node: change.node } : undefined;
+}
+
+function patchedNode(
+  { snapshot, hopRecord }: Pick<RunState, "hopRecord" | "snapshot">,
+  change: NodePatch,
+): ChangedNode {
+  const { node, kind, part } = change;
+  const { systemUuid, nodeId } = snapshot.nodes.find(({ name }) => name === node) ?? {};
+  // After an interrupted patch, or the first pass of a minor, only the record still has the previous tags.
+  const earlier = changedNodes(
+    ifSameHop(hopRecord.current, { kind: "kubernetes", to: part.to }),
+  ).find(
+    (each) => each.node === node && each.from === part.from && each.patched?.kind === part.kind,
+  );
+  const previousTags = { ...part.previousTags, ...earlier?.patched?.previousTags };
+  return {
+    node,
+    isControlPlane: kind === "upgrade-control-plane-node",
+    from: part.from,
+    image: "",
+    patched: { kind: part.kind, previousTags },
+    systemUuid,
+    nodeId,
+  };
+}
+
+function changedNode(run: KnownFacts, change: UpgradeNode): ChangedNode {
+  if (isPatch(change)) return patchedNode(run, change);
+  const { snapshot, request } = run;
+  const { backup, nodeBaselines } = run.progress;
+  const { node, kind, from } = change;
+  const image = storableImage(change.image);
+  const observed = snapshot.nodes.find(({ name }) => name === node);
+  const { schematic, extensions = [], staged, configurationDigest } = observed ?? {};
+  const previous = schematic !== undefined &&
+    !isRebootOnly(change) &&
+    schematic.id !== schematicIn(change.image) && {
+      schematic: schematic.id,
+      extensions: extensions.map(({ name }) => name),
+    };
+  const changesSomething = plannedParts(change, observed ?? {}).length > 0;
+  const isReversible =
+    request.rollbackOnFailure &&
+    change.noRollback === undefined &&
+    observed?.fallback === undefined;
+  return {
+    node,
+    ...(changesSomething && { before: nodeBaselines.get(node) }),
+    ...(isReversible && { reversibleWith: runningKubernetes(snapshot) }),
+    isControlPlane: kind === "upgrade-control-plane-node",
+    from,
+    image,
+    systemUuid: observed?.systemUuid,
+    nodeId: observed?.nodeId,
+    ...previous,
+    ...(change.etcd && { etcd: change.etcd }),
+    ...(staged && {
+      configuration: configurationDigest,
+      staged: {
+        fields: describeFields(staged),
+        previous: withoutSecretValues(backup && configurationLocation(backup, node)),
+      },
+    }),
+  };
+}
+
+/** Such as `1.34.1,1.35.0`. */
+export function runningKubernetes(snapshot: ClusterSnapshot): string {
+  return [...new Set(kubernetesVersionsOf(snapshot))].toSorted().join();
+}
+
+/** Records that the end of this boot activates the node's staged configuration, if it has one. */
+export function recordActivation(run: RunState, { name, staged, bootId }: Node): void {
+  if (staged === undefined) return;
+  const activation = {
+    node: name,
+    bootId,
+    digest: shortDigest(staged.digest),
+    fields: describeFields(staged),
+    isVerified: false,
+  };
+  run.record.note({ kind: "activating", activation, snapshot: run.snapshot });
+}
+
+/** Records the soak period that the next node must wait for, or that there is none. */
+export function recordSoak(run: RunState, soak: BegunHop["soak"]): void {
+  if (run.hopRecord.current !== undefined)
+    run.hopRecord.replace({ ...run.hopRecord.current, soak });
+}
+
+/** A short run would otherwise spend its time on the control plane again, and never reach a kubelet. */
+export function recordVerifiedControlPlane(run: RunState): void {
+  const hop = continuedHop(run);
+  if (hop !== undefined) run.hopRecord.replace({ ...hop, isControlPlaneVerified: true });
+}
+
+/** After a rollback, another try must apply the manifests again. */
+export function recordUnverifiedControlPlane(run: RunState): void {
+  const hop = run.hopRecord.current;
+  if (hop !== undefined) run.hopRecord.replace({ ...hop, isControlPlaneVerified: undefined });
+}
+
+/** A failure of the system is always rolled back, and is therefore not recorded. */
+export function recordFutileTests(run: RunState, tested: readonly Origin[]): void {
+  const all = new Set([...(run.hopRecord.current?.futileTests ?? []), ...tested]);
+  all.delete("system");
+  if (all.size > 0) run.hopRecord.amend({ futileTests: [...all] });
+}
+
+export function updateControlPlane(
+  run: RunState,
+  update: (each: ChangedNode) => ChangedNode,
+): void {
+  const { controlPlane = [] } = run.hopRecord.current?.kubernetes ?? {};
+  run.hopRecord.amendKubernetes({ controlPlane: controlPlane.map(update) });
+}
+
+/** Records that the cluster has passed its checks with the control-plane nodes that have changed so far. */
+export function recordCheckedControlPlane(run: RunState): void {
+  updateControlPlane(run, (each) => ({
+    ...each,
+    patched: each.patched && { ...each.patched, isWatched: true },
+  }));
+}
+
+export function recordSuspectRollouts(run: RunState, suspects: readonly WorkloadRollout[]): void {
+  const rollouts = run.hopRecord.current?.kubernetes?.rollouts.map(
+    ({ isSuspect: _was, ...each }) =>
+      suspects.some((suspect) => isSameWorkload(suspect, each))
+        ? { ...each, isSuspect: true as const }
+        : each,
+  );
+  run.hopRecord.amendKubernetes({ rollouts: rollouts ?? [] });
+}
+
+/** Whether this run itself has begun a part of a Kubernetes hop. */
+export function hasChangedKubernetes({ progress }: Pick<RunState, "progress">): boolean {
+  return progress.begun.some((change) => change.kind === "upgrade-kubernetes" || isPatch(change));
+}
+
+/** Records how far the rollback of a node has come, or with undefined that it has ended. */
+export function recordRollback(
+  run: RunState,
+  name: string,
+  rollback: RollbackRecord | undefined,
+): void {
+  run.hopRecord.amendNode(name, { hasFailed: true, rollback });
+}
+
+/** Records that the node's rollback says nothing against the change, so that no hold follows from it. */
+export function recordClearedChange(run: RunState, name: string): void {
+  run.hopRecord.amendNode(name, {
+    hasFailed: undefined,
+    isSuspect: undefined,
+    verified: undefined,
+  });
+  if (run.hopRecord.current !== undefined)
+    run.hopRecord.replace({ ...run.hopRecord.current, wasCleared: true });
+}
+
+/** The recorded hop, if the next hop of the plan continues it. */
+export function continuedHop({ hopRecord, planned }: Run): BegunHop | undefined {
+  return ifSameHop(hopRecord.current, pendingHop(planned.plan));
+}
+
+/** The recorded hop, if it is a repair that the next hop continues. */
+export function begunRepair(run: Run): BegunHop | undefined {
+  return continuedHop(run)?.isRepair === true ? run.hopRecord.current : undefined;
+}
+
+/** The checks that a repair does not require: those that it may tolerate, for as long as they keep failing. */
+export async function toleratedChecks(run: RunState): Promise<readonly HealthCheck[]> {
+  const repair = pendingRepair(run);
+  if (repair === undefined) return [];
+
+  const { healthChecks } = run.request;
+  const names = healthChecks.map(nameOfCheck);
+  const candidates = (run.repair.failingChecks ?? healthChecks).filter((check) =>
+    mayTolerate(repair, names, healthChecks.indexOf(check)),
+  );
+  const failing = await failingChecks(run, candidates);
+  if (run.repair.failingChecks === undefined && failing.length > 0)
+    run.ports.reporter.warn(
+      `This run continues although health checks are failing, because it rolls back or replaces the version that may be the cause: ${failing.map(nameOfCheck).join("; ")}.`,
+    );
+  return (run.repair.failingChecks = failing);
+}
+
+/** Records the failure with the health checks that fail now, which are all that a new version may tolerate. */
+export async function recordFailure(
+  run: RunState,
+  error: UpgradeError,
+  { diagnosis, nodes }: { readonly diagnosis: Diagnosis; readonly nodes: readonly string[] },
+): Promise<void> {
+  // Without a backup or an earlier run, there is no record.
+  if (isStop(error) || (run.progress.backup ?? run.unresolved.startedAt) === undefined) return;
+  const failing = await failingChecks(run, run.request.healthChecks);
+  // A node that a killed run left unverified fails on that run's version, whatever is requested now.
+  const isUnverified = run.before.nodes.some(
+    ({ name, attempt }) => attempt && nodes.includes(name),
+  );
+  const ofNode = isUnverified ? (run.hopRecord.current?.failure ?? { checks: [] }) : undefined;
+  run.record.note({
+    kind: "failed",
+    code: error.code,
+    diagnosis,
+    nodes,
+    staged: newlyStagedDigests(run),
+    checkNames: failing.map(nameOfCheck),
+    ofHop: isFailureOfHop(repairFacts(run)) ? { checks: checkIds(run, failing) } : ofNode,
+  });
+}
+
+/** What has replaced an earlier staged configuration during the run may be the correction, so it is left out. */
+function newlyStagedDigests({
+  before,
+  snapshot,
+}: Pick<RunState, "before" | "snapshot">): readonly string[] {
+  const hadStaged = new Set(before.nodes.filter(({ staged }) => staged).map(({ name }) => name));
+  return stagedDigests({ nodes: snapshot.nodes.filter(({ name }) => !hadStaged.has(name)) });
+}
+
+async function failingChecks(
+  { ports, stopping }: RunState,
+  checks: readonly HealthCheck[],
+): Promise<readonly HealthCheck[]> {
+  const failed = await runHealthChecks(checks, { ...ports, signal: stopping.signal });
+  // The failure of an interrupted check is meaningless.
+  return stopping.signal.aborted ? [] : failed.map(({ check }) => check);
+}
+
+function checkIds(
+  { request: { healthChecks } }: Pick<RunState, "request">,
+  checks: readonly HealthCheck[],
+): readonly string[] {
+  return checks.map((check) => checkId(healthChecks.map(nameOfCheck), healthChecks.indexOf(check)));
+}
+
+/**
+ * Whether this job continues one that has stopped or was killed in the last six hours. What that job has changed is then as
+ * recent as if this one had. After longer, it may have worked for days.
+ */
+export function continuesRecentJob({
+  unresolved,
+  ports,
+}: Pick<RunState, "unresolved" | "ports">): boolean {
+  const { startedAt = -Infinity, failure } = unresolved;
+  return failure === undefined && timeOfDay(ports.clock) - startedAt <= recentMs;
+}

@@ -1,0 +1,250 @@
+import { hasChangeOf, type HopChange } from "../../../model/changes/has-change";
+import { clusterWideChange } from "../../../model/changes/kubernetes-change";
+import { describeParts, isRunningOn } from "../../../model/changes/part-traits";
+import { type NodeChange, recordedParts } from "../../../model/changes/parts";
+import { isSameMachine, type Node } from "../../../model/node";
+import { type Hop, rebootedNames } from "../../../model/plan";
+import { listed } from "../../../model/text";
+import {
+  type BegunHop,
+  type ChangedNode,
+  ifSameHop,
+  type Verified,
+} from "../../../model/unresolved";
+import { isOlder } from "../../../model/version";
+import { isRollback } from "../../../state/repair";
+import { pendingHop, pendingNodeNames } from "../progress";
+import { isReverting, isRolledBack, type KnownFacts, type RunState } from "../run-state";
+import { continuedHop } from "./begun-hop";
+import { hopPolicy, isBrokenVersion } from "./hop-policy";
+import { type HopStage } from "../analysis";
+
+/** A node that runs the change of the current hop, and has passed its verification. */
+export interface ObservedNode extends ChangedNode {
+  readonly verified: Verified;
+}
+
+/** The nodes that stay under observation until their hop ends, also in a repair: the next release may be bad too. */
+export function observedNodes(run: KnownFacts, stage: HopStage): readonly ObservedNode[] {
+  const { hopRecord, progress, snapshot } = run;
+  const hop = stage === "ending" ? hopRecord.current : hopUnderWay(run);
+  if (hop === undefined || isReverting(run)) return [];
+  const versions = new Map(snapshot.nodes.map((node) => [node.name, node.talosVersion]));
+  return hop.nodes.filter((changed): changed is ObservedNode => {
+    const { node, verified, rollback } = changed;
+    if (verified === undefined || rollback !== undefined) return false;
+    if (progress.upgraded.get(node)?.isRolledBack || isDowngraded(run, changed)) return false;
+    const isPlainReboot = partsOf(run, changed).length === 0;
+    if (isPlainReboot || progress.nodes.inFlight.has(node)) return false;
+    if (changed.patched !== undefined) return runsChange(run, changed);
+    // The snapshot may predate this run's own upgrade. A node of an earlier run may have been rolled back by hand.
+    if (progress.upgraded.has(node)) return true;
+    return versions.get(node) === hop.to && !pendingNames(run).has(node);
+  });
+}
+
+function hopUnderWay(run: KnownFacts): BegunHop | undefined {
+  // The plan has no hop left while the last of several parallel workers is verified.
+  return continuedHop(run) ?? ifSameHop(run.hopRecord.current, run.plannedHop);
+}
+
+/**
+ * The subjects of earlier regressions, while a repair has yet to reach a node on which one of them fails. They may depend
+ * on each other, like the members of a quorum.
+ */
+export function awaitingRepair(run: KnownFacts): ReadonlySet<string> {
+  const excused = hopPolicy(run).excused?.regressions ?? [];
+  const regressions =
+    run.unresolved.hopAtStart?.regressions?.filter(({ subject }) => excused.includes(subject)) ??
+    [];
+  if (regressions.length === 0) return new Set();
+  const pending = [...rebootedNames(run.planned.plan.changes), ...pendingNodeNames(run)];
+  const awaitsControlPlane =
+    run.planned.plan.hops[0]?.kind === "kubernetes" && !continuedHop(run)?.isControlPlaneVerified;
+  const isAwaited = regressions.some(({ nodes }) =>
+    nodes.length === 0
+      ? pending.length > 0 || awaitsControlPlane
+      : nodes.some((node) => pending.includes(node)),
+  );
+  return new Set(isAwaited ? regressions.map(({ subject }) => subject) : []);
+}
+
+/** Whether the pods of all nodes are observed: once the control plane has changed, no node is unchanged. */
+export function isClusterObserved(run: KnownFacts): boolean {
+  const hop = run.hopRecord.current;
+  if (hop?.kind !== "kubernetes" || clusterWideChange(hop) === undefined) return false;
+  if (hopPolicy(run).excused === undefined) return true;
+  // Until then, a repair has not replaced what all pods depend on.
+  return run.progress.hasUnverifiedKubernetes || continuedHop(run)?.isControlPlaneVerified === true;
+}
+
+/** The parallel workers whose change has begun, and that are not under observation yet. */
+export function changingNodes(run: Pick<RunState, "hopRecord" | "progress">): readonly string[] {
+  const hop = run.hopRecord.current;
+  const { nodes, upgraded } = run.progress;
+  // A node is back in service a while before its observation starts.
+  const isBack = ({ node, verified }: ChangedNode): boolean =>
+    verified === undefined && upgraded.get(node)?.to === hop?.to && !isRolledBack(run, node);
+  return (hop?.nodes ?? [])
+    .filter((changed) => nodes.inFlight.has(changed.node) || isBack(changed))
+    .map(({ node }) => node);
+}
+
+/** A downgrade is the way back, which no comparison may hold up. */
+export function isDowngraded(
+  { hopRecord }: Pick<RunState, "hopRecord">,
+  { from }: ChangedNode,
+): boolean {
+  return isOlder(hopRecord.current?.to ?? from, from);
+}
+
+/** Whether the node will be observed while another one is drained, so that a fault which shows later still stops the hop. */
+export function staysObserved(run: KnownFacts, node: string): boolean {
+  const hop = run.hopRecord.current;
+  if (hop === undefined || hop.isRepair || isReverting(run)) return false;
+  const isChanged = hop.nodes.some((each) => each.node === node && each.before !== undefined);
+  const begun = new Set(hop.nodes.map((each) => each.node));
+  return isChanged && [...pendingNames(run)].some((name) => !begun.has(name));
+}
+
+/** Whether another machine has taken the name of a node that an earlier run changed. */
+export function isReplaced(
+  { verified, systemUuid = "", nodeId }: ChangedNode,
+  live: Node,
+): boolean {
+  return !isSameMachine(live, verified ?? { systemUuid, nodeId });
+}
+
+/** False once the node has returned to its previous system or configuration. */
+export function runsChange(
+  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+  changed: ChangedNode,
+): boolean {
+  const { progress, snapshot } = run;
+  const own = changed.patched ? progress.patched : progress.upgraded;
+  if (own.has(changed.node)) return !isRolledBack(run, changed.node);
+  const live = snapshot.nodes.find(({ name }) => name === changed.node);
+  if (live === undefined || live.bootId === changed.before?.bootId) return false;
+  if (isReplaced(changed, live)) return false;
+  return isRunningOn(partsOf(run, changed), live);
+}
+
+export function nodesWithChange(
+  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+): ReadonlySet<string> {
+  const changed = run.hopRecord.current?.nodes.filter((each) => runsChange(run, each));
+  return new Set(changed?.map(({ node }) => node));
+}
+
+/** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
+export function unobservedNodes(
+  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+): readonly string[] {
+  const hop = run.hopRecord.current;
+  const { nodes, upgraded } = run.progress;
+  return (hop?.nodes ?? [])
+    .filter((changed) => changed.verified === undefined && runsChange(run, changed))
+    .map(({ node }) => node)
+    .filter((node) => !upgraded.has(node) && nodes.statusOf(node) === "in-service");
+}
+
+/** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */
+export function unchangedNodes(run: KnownFacts): readonly string[] {
+  const hop = run.hopRecord.current;
+  const begun = new Set(hop?.nodes.map(({ node }) => node));
+  // Without a record, the plan still says which nodes lack the change.
+  const pending = hop === undefined ? pendingNodeNames(run) : pendingNames(run);
+  const isUnchanged = ({ name, talosVersion, kubeletVersion }: Node): boolean => {
+    if (isRolledBack(run, name)) return true;
+    const version = hop?.kind === "kubernetes" ? kubeletVersion : talosVersion;
+    // The version that a repair replaces has failed too.
+    if (begun.has(name) || isBrokenVersion(run, version)) return false;
+    return pending.has(name) || (hop?.kind === "talos" && talosVersion !== hop.to);
+  };
+  return run.snapshot.nodes.filter(isUnchanged).map(({ name }) => name);
+}
+
+function pendingNames(run: KnownFacts): ReadonlySet<string> {
+  return continuedHop(run) === undefined ? new Set() : pendingNodeNames(run);
+}
+
+/** Such as `Talos 1.13.4`. */
+export function describeChange(run: Pick<RunState, "hopRecord">, changed: ChangedNode): string {
+  return describeParts(partsOf(run, changed));
+}
+
+/** What the current hop has changed on the node. */
+function partsOf({ hopRecord }: Pick<RunState, "hopRecord">, changed: ChangedNode): NodeChange {
+  return recordedParts(changed, hopRecord.current?.to ?? changed.from);
+}
+
+/** The nodes that run what the current hop installs, whether or not a run has recorded that. None is a control. */
+export function nodesRunningChange(run: KnownFacts): ReadonlySet<string> {
+  const hop = upgradingHop(run, run.hopRecord.current);
+  const derived = run.snapshot.nodes.filter(
+    (node) => hop !== undefined && !isRolledBack(run, node.name) && hasChangeOf(hop, node),
+  );
+  return new Set([...nodesWithChange(run), ...derived.map(({ name }) => name)]);
+}
+
+/** The recorded hop, or else the pending one. Undefined for a downgrade: the version that it returns to has worked. */
+function upgradingHop(run: KnownFacts, recorded: BegunHop | undefined): HopChange | undefined {
+  if (recorded !== undefined)
+    return isOlder(recorded.to, recorded.from ?? recorded.to) ? undefined : recorded;
+  const next = pendingHop(run.planned.plan);
+  return next === undefined || isRollback(next) ? undefined : describePending(next);
+}
+
+function describePending({ kind, to, changes }: Hop): HopChange {
+  const isUpgrade = changes.some(({ from }) => isOlder(from, to));
+  return {
+    kind,
+    to,
+    isUpgrade,
+    nodes: changes.flatMap((each) => ("image" in each ? { image: each.image } : [])),
+  };
+}
+
+/**
+ * The nodes that had the hop's change when this job began, and have no entry: that is lost, or someone else has changed
+ * them. They are observed, but no run can roll them back.
+ */
+export function unrecordedNodes(run: KnownFacts & Pick<RunState, "before">): readonly string[] {
+  const current = hopUnderWay(run);
+  const hop = upgradingHop(run, current);
+  if (hop === undefined || isReverting(run)) return [];
+  const recorded = new Set(current?.nodes.map(({ node }) => node));
+  const running = (nodes: readonly Node[]): readonly string[] =>
+    nodes.filter((node) => hasChangeOf(hop, node)).map(({ name }) => name);
+  const earlier = new Set(running(run.before.nodes));
+  return running(run.snapshot.nodes).filter(
+    (name) =>
+      earlier.has(name) &&
+      !recorded.has(name) &&
+      run.progress.nodes.statusOf(name) === "in-service",
+  );
+}
+
+/** The names of all nodes whose pods are observed while the hop is under way. */
+export function hostsOfChange(run: KnownFacts & Pick<RunState, "before">): readonly string[] {
+  return [...observedNodes(run, "under-way").map(({ node }) => node), ...unrecordedNodes(run)];
+}
+
+/** Says what this run cannot do, because the record of the upgrade lacks something. */
+export function announceLostFacts(run: RunState): void {
+  const { reporter } = run.ports;
+  const hop = continuedHop(run);
+  if (hop === undefined) return;
+  const withoutBaseline = hop.nodes.filter(
+    ({ image, before }) => image !== "" && before === undefined,
+  );
+  const names = [...unrecordedNodes(run), ...withoutBaseline.map(({ node }) => node)];
+  if (names.length > 0 && hop.kind === "talos")
+    reporter.warn(
+      `No record says what these nodes had before Talos ${hop.to}: ${listed(names)}. A failing pod or pod network on one of them stops the upgrade, but the run cannot roll it back.`,
+    );
+  if (hop.isIncomplete)
+    reporter.warn(
+      "The run record had no room for all workloads that were failing before the upgrade. One of them may stop this run, and one that has begun to fail since the last run may not be rolled back.",
+    );
+}

@@ -1,0 +1,112 @@
+import type { Message } from "../../../errors/message-parts";
+import { getOrCreate } from "../../../model/memoize";
+import type { Hop } from "../../../model/plan";
+import type { WorkloadRollout } from "../../../model/unresolved";
+import type { Version } from "../../../model/version";
+
+/** The plan shrinks during the job, and pods that cannot be created leave no trace. */
+interface JobStart {
+  readonly hops: readonly Hop[];
+  /** By workload that the user has given up. */
+  readonly readyPods: ReadonlyMap<string, number>;
+}
+
+type NameSets = ReadonlyMap<string, ReadonlySet<string>>;
+
+/**
+ * What the job has to say when it ends.
+ *
+ * Stored: nothing. No verdict depends on it.
+ */
+export class JobSummary {
+  #atStart: JobStart = { hops: [], readyPods: new Map() };
+  readonly #evictions = new Map<string, number>();
+  readonly #reverts = new Map<string, Set<string>>();
+  readonly #refusals: string[] = [];
+  readonly #neededNodes = new Set<string>();
+  readonly #savedLogs: Message[] = [];
+  readonly #rollouts = new Map<Version, readonly WorkloadRollout[]>();
+  readonly #allowEffects = new Map<string, Set<string>>();
+  readonly #deliveries: Promise<unknown>[] = [];
+
+  get atStart(): JobStart {
+    return this.#atStart;
+  }
+
+  noteStart(start: JobStart): void {
+    this.#atStart = start;
+  }
+
+  /** How many pods the drains have evicted, by node name. */
+  get evictions(): ReadonlyMap<string, number> {
+    return this.#evictions;
+  }
+
+  countEvictions(node: string, pods: number): void {
+    if (pods > 0) this.#evictions.set(node, (this.#evictions.get(node) ?? 0) + pods);
+  }
+
+  /** The nodes whose patch was reverted, by what they have returned to. */
+  get reverts(): NameSets {
+    return this.#reverts;
+  }
+
+  noteRevert(node: string, target: string): void {
+    getOrCreate(this.#reverts, target, () => new Set()).add(node);
+  }
+
+  /** A sentence for each thing that `rollbackOnFailure` could not undo. */
+  get refusals(): readonly string[] {
+    return this.#refusals;
+  }
+
+  noteRefusal(sentence: string): void {
+    this.#refusals.push(sentence);
+  }
+
+  /** The failed nodes that are schedulable, because their pods can run nowhere else. */
+  get neededNodes(): readonly string[] {
+    return [...this.#neededNodes];
+  }
+
+  noteNeededNode(node: string): void {
+    this.#neededNodes.add(node);
+  }
+
+  /** The commands that show the saved logs. */
+  get savedLogs(): readonly Message[] {
+    return this.#savedLogs;
+  }
+
+  noteSavedLogs(commands: Message): void {
+    this.#savedLogs.push(commands);
+  }
+
+  /** Those of all Kubernetes hops. The record keeps only those that are still suspects. */
+  get rollouts(): readonly WorkloadRollout[] {
+    return [...this.#rollouts.values()].flat();
+  }
+
+  /** Replaces what was noted for the hop to this version. */
+  noteRollouts(version: Version, rollouts: readonly WorkloadRollout[]): void {
+    this.#rollouts.set(version, rollouts);
+  }
+
+  /** The objects that each entry of `allow` has affected, by the entry as the user wrote it. */
+  get allowEffects(): NameSets {
+    return this.#allowEffects;
+  }
+
+  noteAllowEffect(entry: string, object: string): void {
+    getOrCreate(this.#allowEffects, entry, () => new Set()).add(object);
+  }
+
+  /** The messages to webhooks, which must be sent before the job ends. */
+  get deliveries(): readonly Promise<unknown>[] {
+    return this.#deliveries;
+  }
+
+  noteDelivery(delivery: Promise<unknown>): void {
+    this.#deliveries.push(delivery);
+  }
+}

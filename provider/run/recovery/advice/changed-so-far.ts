@@ -1,0 +1,148 @@
+import {
+  begunRollouts,
+  describeRollout,
+  isKubeProxy,
+} from "../../../model/changes/kubernetes-change";
+import { patchStateOn } from "../../../model/changes/kubernetes-images";
+import { isPatch } from "../../../model/changes/parts";
+import type { Node } from "../../../model/node";
+import { isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../../../model/plan";
+import { counted, groupBy, listed } from "../../../model/text";
+import { configurationReader } from "../../../observe/configuration-reader";
+import { changeKey } from "../../job/progress";
+import { describeReverts } from "../rollback/revert-patch";
+import { describeChanges, describeEvictions, toUpgradeError } from "../../job/run-result";
+import type { RunState } from "../../job/run-state";
+import { warnOfError } from "../../job/warn-of-error";
+
+/** Call after each hop, because the record keeps only the rollouts that are still suspects. */
+export function rememberRollouts(run: RunState): void {
+  const change = run.hopRecord.current?.kubernetes;
+  if (change !== undefined) run.summary.noteRollouts(change.to, begunRollouts(change));
+}
+
+/** What this run has changed: one sentence per change, without a full stop. */
+export function changedSoFar(run: RunState): readonly string[] {
+  const { before, snapshot, progress } = run;
+  return [
+    ...describeChanges(before, snapshot, progress.upgraded),
+    ...describeRollouts(run),
+    ...describeEvictions(run.summary.evictions),
+    ...progress.notes,
+    ...describeReverts(run),
+  ];
+}
+
+/** For a retry that has changed nothing itself: where the unfinished upgrade runs. Empty if it runs nowhere. */
+export function changedEarlier({
+  unresolved: { begun },
+  snapshot: { nodes },
+}: Pick<RunState, "snapshot" | "unresolved">): readonly string[] {
+  const talos = nodes.filter(({ talosVersion }) => talosVersion === begun.talos);
+  const kubernetes = nodes.filter(
+    ({ kubeletVersion, components }) =>
+      kubeletVersion === begun.kubernetes ||
+      components.some(({ version }) => version === begun.kubernetes),
+  );
+  const parts: string[] = [];
+  if (talos.length > 0)
+    parts.push(`Talos ${begun.talos ?? ""} on ${counted(talos.length, "node")}`);
+  if (kubernetes.length > 0)
+    parts.push(`Kubernetes ${begun.kubernetes ?? ""} on ${counted(kubernetes.length, "node")}`);
+  return parts.length === 0
+    ? []
+    : [`nothing in this run, but earlier runs have left ${parts.join(" and ")}`];
+}
+
+/** Refreshes the state to be stored. If the cluster is unreachable, returns false and keeps the previous observation. */
+export async function observeAfterFailure(run: RunState): Promise<boolean> {
+  try {
+    run.snapshot = await run.observe();
+    run.planned = await run.plan(run.snapshot);
+    run.progress.notes.push(...describeUnfinished(run));
+    return true;
+  } catch (error) {
+    warnOfError(run, "Cannot read the final state of the cluster:", toUpgradeError(error));
+    run.snapshot = { ...run.snapshot, nodes: await readPatchedNodes(run) };
+    run.progress.notes.push(...describeUnseen(run));
+    return false;
+  }
+}
+
+/** A node on its old system looks unchanged, although it may have rebooted and had its other slot overwritten. */
+function describeUnfinished({ progress }: Pick<RunState, "progress">): readonly string[] {
+  const changes = progress.begun
+    .filter((change) => "node" in change)
+    .filter((change) => !isPatch(change));
+  const latest = new Map(changes.map((change) => [change.node, change]));
+  return [...latest.values()]
+    .filter(({ node, to }) => progress.upgraded.get(node)?.to !== to)
+    .filter(({ node }) => !progress.upgraded.get(node)?.isRolledBack)
+    .map(describeBegun);
+}
+
+/** The last observed nodes, with the machine configurations that the run has patched. Talos needs no API server for them. */
+function readPatchedNodes({
+  ports: { talos },
+  snapshot,
+  progress,
+}: RunState): Promise<readonly Node[]> {
+  const patched = new Set(progress.begun.filter(isPatch).map(({ node }) => node));
+  const read = async (node: Node): Promise<Node> => {
+    if (!patched.has(node.name)) return node;
+    const text = await talos.machineConfiguration(node.address);
+    return { ...node, configuration: configurationReader(talos)(text).configuration };
+  };
+  return Promise.all(snapshot.nodes.map((node) => read(node).catch(() => node)));
+}
+
+/** The workloads that this run's manifests have changed. The nodes report kube-proxy themselves. */
+function describeRollouts(run: RunState): readonly string[] {
+  rememberRollouts(run);
+  const earlier = begunRollouts(run.unresolved.hopAtStart?.kubernetes).map(describeRollout);
+  return run.summary.rollouts
+    .filter((rollout) => !isKubeProxy(rollout))
+    .map(describeRollout)
+    .filter((text) => !earlier.includes(text));
+}
+
+/** What the run has started since its last observation. */
+function describeUnseen(
+  run: Pick<RunState, "planned" | "progress" | "snapshot">,
+): readonly string[] {
+  const { progress, planned, snapshot } = run;
+  const pending = new Set(planned.plan.changes.map(changeKey));
+  const started = progress.begun
+    .filter((change) => !("node" in change && isPatch(change)) && pending.has(changeKey(change)))
+    .map(describeBegun);
+  const cordoned = snapshot.nodes.length > 1 ? [...progress.nodes.inFlight] : [];
+  return [
+    ...[...describeUnseenPatches(run), ...started].map((text) => `${text}, and may have finished`),
+    ...(cordoned.length > 0 ? [`${listed(cordoned)} may still be cordoned`] : []),
+  ];
+}
+
+function describeUnseenPatches({
+  progress,
+  snapshot,
+}: Pick<RunState, "progress" | "snapshot">): readonly string[] {
+  const unseen = progress.begun.filter(isPatch).filter(({ node, part }) => {
+    const known = snapshot.nodes.find(({ name }) => name === node);
+    const isSeen = known !== undefined && patchStateOn(part, known) === "applied";
+    return !isSeen && progress.patched.get(node) !== "revert";
+  });
+  const byChange = groupBy(
+    unseen,
+    ({ part, to }) => `the ${part.kind === "kubelet" ? "kubelet" : "control plane"} to ${to}`,
+  );
+  return [...byChange].map(([change, patches]) => {
+    const nodes = listed([...new Set(patches.map(({ node }) => node))]);
+    return `the upgrade of ${change} was started on ${nodes}`;
+  });
+}
+
+function describeBegun(change: UpgradeKubernetes | UpgradeNode): string {
+  if ("node" in change && isRebootOnly(change)) return `the reboot of ${change.node} was started`;
+  const what = "node" in change ? `${change.node} to Talos` : "Kubernetes to";
+  return `the upgrade of ${what} ${change.to} was started`;
+}

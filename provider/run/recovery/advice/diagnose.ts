@@ -1,0 +1,167 @@
+import { catalogue } from "../../../errors/catalogue";
+import { redact } from "../../../errors/redact";
+import { render } from "../../../errors/render";
+import { hasCode, type UpgradeError } from "../../../errors/upgrade-error";
+import { begunRollouts } from "../../../model/changes/kubernetes-change";
+import { recordedParts } from "../../../model/changes/parts";
+import { type Diagnosis, maxCauseLength } from "../../../model/diagnosis";
+import { isFailing } from "../../../model/regression";
+import { boundedLine } from "../../../model/text";
+import type { BegunHop, ChangedNode } from "../../../model/unresolved";
+import { upgradesOf } from "../../../state/way-back";
+import { causesOf, hasKind, isOfGuards } from "../../job/error-kinds";
+import { areAllApiServersFailing } from "../../analysis/only-api-server";
+import { recordFailure, recordSuspectRollouts } from "../../job/hop/begun-hop";
+import { isRolledBack, type KnownFacts, type RunState } from "../../job/run-state";
+import { isStop } from "../../job/stopping";
+import { isConfirmed } from "../../job/owners/judge";
+import type { RollbackOutcome } from "../../job/owners/regressions";
+import { suspectsEarlierHop } from "./explain-failure";
+import { type FailureFacts, hasRolledBack, mayBeOfChange } from "./failure-facts";
+import { headlineOf } from "./headline";
+import { failsOnUnchangedNodes } from "./unchanged-nodes";
+
+/** What the run record keeps of this failure. */
+export async function diagnose(run: RunState, error: UpgradeError): Promise<Diagnosis> {
+  const causes = causesOf(error).map((each) => describeCause(each, error));
+  const own: Diagnosis = {
+    code: error.code,
+    headline: findHeadline(run, error) ?? catalogue[error.code].title,
+    cause: boundedLine(causes.join(" "), maxCauseLength),
+    ...(causesOf(error).every(isOfGuards) && { isOfGuards: true }),
+  };
+  const earlier = run.progress.begun.length === 0 ? run.unresolved.diagnosis : undefined;
+  if (isStop(error)) return own;
+  // A surge may start the first pod under the new kubelets, before any node has the new Talos.
+  if (hasCode(error, "REPLACEMENT_NOT_READY") && (await failsOnUnchangedNodes(run)))
+    return { ...own, failsWithoutChange: true };
+  // A retry that fails on its backup, for example, has learned nothing about the change.
+  if (!mayBeOfChange(own) || hasKind(error, "refused"))
+    return earlier !== undefined && mayBeOfChange(earlier) ? earlier : own;
+  if (error.code === "ROLLED_BACK" || run.regressions.concluded().some(isConfirmed)) return own;
+  const persists =
+    earlier?.failsWithoutChange === true ||
+    hasPersisted(run, error) ||
+    (await failsOnUnchangedNodes(run));
+  return persists ? { ...own, failsWithoutChange: true } : own;
+}
+
+export async function recordDiagnosis(
+  run: RunState,
+  error: UpgradeError,
+  diagnosis: Diagnosis,
+): Promise<void> {
+  // The error prints how to undo these rollouts, and the next run must then not apply them again.
+  if (suspectsEarlierHop(factsOfFailure(run, error, { diagnosis, isObserved: true })))
+    recordSuspectRollouts(run, begunRollouts(run.hopRecord.current?.kubernetes));
+  // The removal of a failed node holds its version, and autoscalers remove a node that its rollback has emptied.
+  const isReleased = (node: string): boolean =>
+    rollbackOf(run, error)?.isHeld === false && run.progress.cleared.has(node);
+  const nodes = run.regressions.failedNodes().filter((node) => !isReleased(node));
+  await recordFailure(run, error, { diagnosis, nodes });
+}
+
+/** The rollback that the error is the result of. */
+function rollbackOf(
+  run: Pick<RunState, "regressions">,
+  error: UpgradeError,
+): RollbackOutcome | undefined {
+  return hasRolledBack(error) ? run.regressions.rollback : undefined;
+}
+
+/** Undefined if the error is about something else than what the run has observed of its change. */
+function findHeadline(
+  run: Pick<RunState, "hopRecord" | "progress" | "regressions">,
+  error: UpgradeError,
+): string | undefined {
+  const hop = run.hopRecord.current;
+  const { restoredVersions } = run.progress;
+  const rollback = rollbackOf(run, error);
+  const isOfRegression = hasCode(error, "CHANGE_BREAKS_NODE", "CHANGE_BREAKS_PODS");
+  if (hop === undefined || (rollback === undefined && !isOfRegression)) return undefined;
+  const regressions = run.regressions.concluded();
+  // A Talos hop undoes Kubernetes only after its own rollback has not helped.
+  if (hop.kind === "kubernetes" || restoredVersions.size > 0) {
+    const change = `Kubernetes ${(hop.kubernetes ?? hop).to}`;
+    return headlineOf({ change, regressions, rollback, restoredNodes: [] });
+  }
+  const restoredNodes = hop.nodes.map(({ node }) => node).filter((node) => isRolledBack(run, node));
+  const suspects = [...run.regressions.failedNodes(), ...restoredNodes];
+  const changed = hop.nodes.find(({ node }) => suspects.includes(node));
+  const change = changed && describeBoot(changed, hop);
+  return change && headlineOf({ change, regressions, rollback, restoredNodes });
+}
+
+function describeBoot(changed: ChangedNode, { to }: BegunHop): string {
+  const names = recordedParts(changed, to).map(({ kind }) =>
+    kind === "system" ? `Talos ${to}` : "a new machine configuration",
+  );
+  return names.join(" with ") || "a reboot";
+}
+
+/** The headline is the title of the run's own error. The failures of parallel workers each need theirs. */
+function describeCause({ code, explanation }: UpgradeError, own: UpgradeError): string {
+  const title = code === own.code ? "" : catalogue[code].title;
+  // Anyone who may read the Lease would see a hook's output. A refusal is derived again, with its own commands.
+  if (code === "HOOK_FAILED" || code === "PLAN_REFUSED") return title;
+  return `${title} ${redact(render(explanation))}`;
+}
+
+/** Whether the failure has outlasted a counter-test, an automatic rollback or a requested one. */
+function hasPersisted(
+  run: Pick<RunState, "hopRecord" | "regressions">,
+  error: UpgradeError,
+): boolean {
+  const hop = run.hopRecord.current;
+  const rollback = rollbackOf(run, error);
+  const regressions = run.regressions.concluded().filter(isFailing);
+  if (rollback?.hasHelped === false) {
+    // Any node that still has the change can fail a health check.
+    const isOfCheck = regressions.some(({ signal }) => signal === "health-check");
+    if (isOfCheck && rollback.isPartial) return false;
+    if (!rollback.isHeld) return true;
+  }
+  if (
+    regressions.length > 0 &&
+    regressions.every(({ evidence }) => evidence.withoutChange === "keeps-failing")
+  )
+    return true;
+  if (hop?.kind !== "talos" || hop.isUpgrade || hop.failure === undefined) return false;
+  const isBack = upgradesOf(hop).some(({ kind, from }) => kind === "talos" && from === hop.to);
+  return isBack && hasKind(error, "workloads", "regression");
+}
+
+/** The facts as later jobs will find them, with what only this run knows. */
+export function factsOfFailure(
+  run: KnownFacts,
+  error: UpgradeError,
+  { diagnosis, isObserved }: { readonly diagnosis: Diagnosis; readonly isObserved: boolean },
+): FailureFacts {
+  const { request, snapshot, before, planned, hopRecord } = run;
+  return {
+    request,
+    snapshot,
+    before,
+    plan: planned.plan,
+    hop: hopRecord.current && withFailure(hopRecord.current, run, error),
+    diagnosis,
+    failedNow: run.regressions.failedNodes(),
+    isUnreachable: !isObserved || areAllApiServersFailing(run),
+  };
+}
+
+/** A stop and a refusal record no failure, and neither does a run that has met a new request. */
+function withFailure(
+  hop: BegunHop,
+  run: Pick<RunState, "regressions" | "request">,
+  error: UpgradeError,
+): BegunHop {
+  if (hop.kind === "reboot" || isStop(error) || error.code === "PLAN_REFUSED") return hop;
+  const isRequested = hop.goal[hop.kind] === run.request[`${hop.kind}Version`];
+  const failure = hop.failure ?? (isRequested ? {} : undefined);
+  const failed = run.regressions.failedNodes();
+  const nodes = hop.nodes.map((each): ChangedNode =>
+    failed.includes(each.node) ? { ...each, hasFailed: true } : each,
+  );
+  return { ...hop, failure, nodes };
+}

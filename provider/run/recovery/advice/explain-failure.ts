@@ -1,0 +1,167 @@
+import { withAddresses } from "../../../errors/commands";
+import { type Message, joinMessages, msg } from "../../../errors/message";
+import { clusterWideChange } from "../../../model/changes/kubernetes-change";
+import { hasNode } from "../../../model/snapshot";
+import { listed } from "../../../model/text";
+import { type BegunHop, type ChangedNode, changedNodes } from "../../../model/unresolved";
+import { canReturnTo } from "../../../plan/way-back";
+import type { KubernetesApi } from "../../../ports";
+import { isRollback } from "../../../state/repair";
+import { kindOfCode } from "../../job/error-kinds";
+import {
+  type FailureFacts,
+  hasRolledBack,
+  mayBeOfChange,
+  runsPreviousConfiguration,
+  runsPreviousVersion,
+} from "./failure-facts";
+import { explainMinorLimit, readRestoredRollouts, revertKubernetes } from "./kubernetes-reverts";
+import { restoreConfigurations, stagedWarning } from "./previous-configurations";
+import { restoreSystems, isTalosIrreversible } from "./previous-systems";
+import { requestPreviousKubernetes, requestPreviousVersions } from "./previous-versions";
+
+type ObjectReader = Pick<KubernetesApi, "objects">;
+
+/**
+ * What to do first, as the first error, later jobs, `status`, the pull request and webhooks all show it. Undefined if the
+ * advice of the error itself is all there is. It never accepts the failure.
+ */
+export async function explainFailure(
+  facts: FailureFacts,
+  kubernetes: ObjectReader,
+): Promise<Message | undefined> {
+  const { nodes, unreadable } = facts.snapshot;
+  const wayBack = (await nextSteps(facts, kubernetes)).filter((line) => line !== undefined);
+  const lines = facts.diagnosis.isOfGuards ? waitingFirst(wayBack) : wayBack;
+  if (lines.length === 0) return undefined;
+  return withAddresses(joinMessages(lines, "\n"), [...nodes, ...unreadable]);
+}
+
+/** A guard fails for a while after any reboot, and going back takes more of them. */
+function waitingFirst(wayBack: readonly Message[]): readonly Message[] {
+  const wait =
+    "Wait until the check passes. It only guards the next change, and the next run then continues.";
+  if (wayBack.length === 0) return [wait];
+  return [wait, msg`If it keeps failing because of the upgrade: ${joinMessages(wayBack, "\n")}`];
+}
+
+type Steps = readonly (Message | undefined)[];
+
+async function nextSteps(facts: FailureFacts, kubernetes: ObjectReader): Promise<Steps> {
+  const { hop, diagnosis, failedNow = [], isPlanRefused = false } = facts;
+  const needsWayBack = failedNow.length > 0 || isPlanRefused || mayBeOfChange(diagnosis);
+  if (hop === undefined || !needsWayBack) return [];
+  if (diagnosis.failsWithoutChange) {
+    // Such a test says nothing about the parts of Kubernetes that all nodes share.
+    const shared = clusterWideChange(hop);
+    if (shared === undefined)
+      return ["The failure also occurs without the change, so repair it first."];
+    return [
+      `The failure also occurs without the last change. Repair it first, unless the upgrade to Kubernetes ${shared.to} is the cause.`,
+      ...(await undoKubernetes(facts, kubernetes)),
+    ];
+  }
+  if (hop.kind === "kubernetes") return undoKubernetes(facts, kubernetes);
+  if (hasRolledBack(diagnosis)) return completeRollback(facts, hop);
+  const failed = failedNow.length > 0 ? failedNow : unhealthyNodes(facts);
+  const configurations = restoreConfigurations(failed, facts);
+  const systems = hop.kind === "talos" ? restoreSystems(failed, facts) : undefined;
+  if (systems === undefined && isTalosIrreversible(facts))
+    return [configurations, ...(await explainEtcdLimit(facts, hop, kubernetes))];
+  if (configurations === undefined || systems === undefined) return [configurations, systems];
+  return [configurations, msg`If that is not the cause: ${systems}`];
+}
+
+/** No rollback can test Talos then, so an earlier Kubernetes hop remains a suspect. */
+async function explainEtcdLimit(
+  facts: FailureFacts,
+  hop: BegunHop,
+  kubernetes: ObjectReader,
+): Promise<Steps> {
+  const limit = `There is no way back for Talos on the control plane, because etcd cannot return to its previous minor. If Talos ${hop.to} is the cause, request a fixed release.`;
+  if (!suspectsEarlierHop(facts)) return [limit];
+  return [
+    limit,
+    "The upgrade of Kubernetes may also be the cause.",
+    ...(await undoKubernetes(facts, kubernetes)),
+  ];
+}
+
+/** Whether the advice for a Talos hop may undo the Kubernetes hop before it. */
+export function suspectsEarlierHop(facts: FailureFacts): boolean {
+  const { hop, diagnosis } = facts;
+  if (hop?.kind !== "talos" || clusterWideChange(hop) === undefined) return false;
+  if (diagnosis.failsWithoutChange) return true;
+  const kind = kindOfCode(diagnosis.code);
+  const isOfWorkload =
+    kind === "workloads" || kind === "health-check" || diagnosis.code === "CHANGED_NODE_UNHEALTHY";
+  return isOfWorkload && isTalosIrreversible(facts);
+}
+
+/** An edit of the stack where that works, and otherwise commands that change the cluster directly. */
+async function undoKubernetes(facts: FailureFacts, kubernetes: ObjectReader): Promise<Steps> {
+  const { hop, snapshot, diagnosis, isUnreachable } = facts;
+  const edit =
+    hop?.kind === "kubernetes" ? requestPreviousVersions(facts) : requestPreviousKubernetes(facts);
+  const change = hop?.kubernetes;
+  if (edit !== undefined || change === undefined) return [edit];
+  if (diagnosis.code === "ROLLED_BACK")
+    return canReturnTo(snapshot, change.from) ? [] : [explainMinorLimit(change.to)];
+  // A failure of talosctl says nothing against the version.
+  const isOfChange = hop?.failure !== undefined && diagnosis.code !== "KUBERNETES_NOT_UPGRADED";
+  const hasFailed = isOfChange || changedNodes(hop).some((each) => each.hasFailed);
+  const isGoingBack = facts.plan.hops.some(
+    (each) => each.kind === "kubernetes" && isRollback(each),
+  );
+  const needsCommands = isUnreachable === true || diagnosis.code === "COMPONENT_NOT_READY";
+  if (!hasFailed || (isGoingBack && !needsCommands)) return [];
+  return revertKubernetes(facts, await readRestoredRollouts(kubernetes, facts));
+}
+
+/** What a rollback has left alone: the nodes that passed earlier, and what is staged on the others. */
+function completeRollback(facts: FailureFacts, { kind, nodes }: BegunHop): Steps {
+  // A node whose rollback has cleared the change does not count as failed.
+  const isBack = (changed: ChangedNode): boolean =>
+    runsPreviousVersion(changed, facts) || runsPreviousConfiguration(changed, facts);
+  const passed = nodes
+    .filter((each) => hasNode(facts.snapshot, each.node) && !each.hasFailed && !isBack(each))
+    .map(({ node }) => node);
+  const steps: (Message | undefined)[] = [];
+  if (passed.length > 0)
+    steps.push(`These nodes passed earlier, and keep the change: ${listed(passed)}.`);
+  const configurations = restoreConfigurations(passed, facts);
+  if (configurations !== undefined) steps.push(configurations);
+  else if (nodes.some(({ staged }) => staged))
+    steps.push(...stagedWarning(facts, "A configuration"));
+  // The nodes that were rolled back need the override too, or the plan stays refused.
+  const all = nodes.map(({ node }) => node);
+  if (kind === "talos") steps.push(restoreSystems(all, facts));
+  return steps;
+}
+
+/**
+ * For an error that names no node: those that an earlier run failed on, and those that are unhealthy. Any upgraded node
+ * may be why a health check fails.
+ */
+function unhealthyNodes({
+  snapshot: { nodes, unreadable },
+  hop,
+  diagnosis,
+}: FailureFacts): readonly string[] {
+  const unhealthy = nodes.filter(({ fallback, kubernetesReady }) => fallback ?? !kubernetesReady);
+  const names = new Set([...unhealthy, ...unreadable].map(({ name }) => name));
+  const changed = hop?.nodes ?? [];
+  // A configuration can break a service of Talos, such as etcd, while the kubelet stays Ready.
+  for (const { name, machineReady, stage } of nodes)
+    if (
+      (!machineReady || stage !== "running") &&
+      changed.some(({ node, staged }) => staged && node === name)
+    )
+      names.add(name);
+  const known = changed.filter(({ node, hasFailed = names.has(node) }) => hasFailed);
+  const isOfCheck =
+    diagnosis.code === "HEALTH_CHECK_CLOSED" || Boolean(hop?.failure?.checks?.length);
+  const isAny =
+    known.length === 0 && isOfCheck && (hop?.isUpgrade === true || hop?.kind === "reboot");
+  return (isAny ? changed : known).map(({ node }) => node);
+}

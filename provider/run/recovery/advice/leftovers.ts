@@ -1,0 +1,136 @@
+import { pulumiUp } from "../../../errors/commands";
+import { msg } from "../../../errors/message";
+import { shellQuote } from "../../../errors/shell-quote";
+import { kubeProxyWorkload } from "../../../model/changes/kubernetes-change";
+import { isContained } from "../../../model/containment";
+import type { Fields } from "../../../model/fields";
+import { type Node, cordonAnnotation, ownExclusionKeys, waitingTaint } from "../../../model/node";
+import type { Finding } from "../../../model/plan";
+import { templateHashLabel, detachedAnnotation } from "../../../model/surge";
+import { listed, nameOf } from "../../../model/text";
+import { type KubernetesApi, type KubernetesNodeFacts, unlessPortError } from "../../../ports";
+import { type PodFacts, isActive } from "../../../workloads/pod";
+import { revisionOf, templateOf } from "../../../workloads/templates";
+import { workloadName } from "../../../workloads/workload";
+import { withoutScaleDownProtection, annotateCommand } from "../../cluster/cordon/autoscalers";
+import { isPausedByRun, resumePatch } from "../../upgrade/manifests/paused-rollout";
+
+type ClusterReader = Pick<KubernetesApi, "nodes" | "podsOnNode" | "objects">;
+
+/**
+ * What runs have left in the cluster that still changes its behaviour, each with the command that removes it.
+ * `observed` shows which of the cordoned nodes are unverified. An update is about to reboot the `reinstalled` ones and
+ * return them to service, so advice about them would be wrong by the time it is read. Throws PortError.
+ */
+export async function readLeftovers(
+  kubernetes: ClusterReader,
+  observed: readonly Node[] = [],
+  reinstalled: readonly string[] = [],
+): Promise<readonly Finding[]> {
+  const nodes = await kubernetes.nodes();
+  const contained = observed.filter(isContained).map(({ name }) => name);
+  const drained = nodes.filter(({ annotations }) => cordonAnnotation in annotations);
+  const pods = await Promise.all(
+    drained.map(({ name }) => unlessPortError(kubernetes.podsOnNode(name))),
+  );
+  const proxies = await unlessPortError(
+    kubernetes.objects({ apiVersion: "apps/v1", ...kubeProxyWorkload }),
+  );
+  const detached = pods.flatMap((each = []) =>
+    each.filter((pod) => pod.isDetached && isActive(pod)),
+  );
+  return [
+    ...nodes
+      .filter(({ name }) => !reinstalled.includes(name))
+      .flatMap((node) => nodeLeftovers(node, contained.includes(node.name), detached)),
+    ...taintLeftovers(nodes),
+    ...detached.map(detachedPod),
+    ...(proxies ?? []).filter(isPausedByRun).map(pausedRollout),
+  ];
+}
+
+function leftover(message: string, commands: readonly string[]): Finding {
+  const remedy = `The next upgrade cleans that up. To do it now, run: ${commands.join(" && ")}`;
+  return { code: "run-leftover", severity: "warning", message, remedy };
+}
+
+function nodeLeftovers(
+  node: KubernetesNodeFacts,
+  isUnverified: boolean,
+  detached: readonly PodFacts[],
+): readonly Finding[] {
+  const name = shellQuote(node.name);
+  const states: string[] = [];
+  // Only the cordon's annotation leads a run to these pods, so they come before its removal.
+  const commands = detached.filter((pod) => pod.node === node.name).map(reattachCommand);
+  // With the value "true", the cordon was there before the run.
+  if (node.unschedulable && (node.annotations[cordonAnnotation] === "false" || isUnverified)) {
+    states.push("cordoned");
+    commands.push(`kubectl uncordon ${name}`);
+  }
+  const labels = ownExclusionKeys(node.labels).map((key) => `${key}-`);
+  if (labels.length > 0) {
+    states.push("excluded from load balancers");
+    commands.push(`kubectl label node ${name} ${labels.join(" ")}`);
+  }
+  const restored = withoutScaleDownProtection(node);
+  if (Object.keys(restored).length > 0) states.push("protected from autoscalers");
+  // With this annotation, a later run would take a person's cordon for its own, and remove it.
+  const annotations =
+    cordonAnnotation in node.annotations ? { ...restored, [cordonAnnotation]: null } : restored;
+  if (Object.keys(annotations).length > 0) commands.push(annotateCommand(node.name, annotations));
+  if (states.length === 0) states.push("with the annotation of its cordon");
+  if (commands.length === 0) return [];
+  if (!isUnverified)
+    return [
+      leftover(
+        `A run has left ${node.name} ${new Intl.ListFormat("en").format(states)}.`,
+        commands,
+      ),
+    ];
+  return [
+    {
+      code: "node-contained",
+      severity: "warning",
+      message: `${node.name} is out of service (${states.join(", ")}), because no run has seen it healthy since its reboot.`,
+      remedy: msg`Once it is healthy, ${pulumiUp} returns it to service. To use it as it is, run: ${commands.join(" && ")}`,
+    },
+  ];
+}
+
+function taintLeftovers(nodes: readonly KubernetesNodeFacts[]): readonly Finding[] {
+  const names = nodes.filter(({ hasWaitingTaint }) => hasWaitingTaint).map(({ name }) => name);
+  if (names.length === 0) return [];
+  const command = `kubectl taint nodes ${names.map(shellQuote).join(" ")} ${waitingTaint.key}:${waitingTaint.effect}-`;
+  return [
+    leftover(`A run has left a taint on ${listed(names)}, so new pods prefer other nodes.`, [
+      command,
+    ]),
+  ];
+}
+
+function detachedPod(pod: PodFacts): Finding {
+  const message = `A run has left pod ${nameOf(pod)} outside its ReplicaSet, so rollouts and scaling of ${workloadName(pod)} do not reach it.`;
+  const remedy = `The next upgrade cleans that up, and so do the commands for ${pod.node}.`;
+  return { code: "pod-detached", severity: "warning", message, remedy };
+}
+
+function pausedRollout(daemonSet: Fields): Finding {
+  const { namespace, name } = kubeProxyWorkload;
+  const { images } = revisionOf(templateOf(daemonSet));
+  return leftover(
+    `A run has paused the rollout of ${name} (OnDelete). Resuming it installs ${listed(images)} on all nodes, so first check that this image works.`,
+    [
+      `kubectl patch daemonset ${name} --namespace ${namespace} --type merge --patch ${shellQuote(JSON.stringify(resumePatch))}`,
+    ],
+  );
+}
+
+/** With its label, the ReplicaSet adopts the pod again, and deletes the one that it has too many. */
+export function reattachCommand({ namespace, name, labels }: PodFacts): string {
+  const metadata = {
+    labels: { [templateHashLabel]: labels[templateHashLabel] },
+    annotations: { [detachedAnnotation]: null },
+  };
+  return `kubectl patch pod ${shellQuote(name)} -n ${shellQuote(namespace)} --type merge --patch ${shellQuote(JSON.stringify({ metadata }))}`;
+}

@@ -1,0 +1,66 @@
+import type { UpgradeError } from "../../../errors/upgrade-error";
+import { patchStateOn, previousImages } from "../../../model/changes/kubernetes-images";
+import { describePrevious } from "../../../model/changes/part-traits";
+import type { PatchPart } from "../../../model/changes/parts";
+import { patchTraits } from "../../../model/changes/patch-traits";
+import type { Node } from "../../../model/node";
+import { callFailedError } from "../../../verify/wait-for";
+import { checksFailedError } from "../../cluster/checks/checks";
+import type { RunState } from "../../job/run-state";
+import { throwIfStopped } from "../../job/stopping";
+import { patchEffects } from "../../upgrade/kubernetes/patch-effects";
+import { readConfigured } from "../../upgrade/kubernetes/patch-images";
+import { replaceImages } from "../../upgrade/kubernetes/replace-images";
+
+/** A node, and the part of a Kubernetes hop that it has got. */
+export interface PatchedNode {
+  readonly node: Node;
+  readonly part: PatchPart;
+}
+
+/** Such as `3 nodes were rolled back to kubelet 1.34.0`. */
+export function describeReverts(run: Pick<RunState, "summary">): readonly string[] {
+  return [...run.summary.reverts].map(([target, nodes]) => {
+    const subject = nodes.size === 1 ? `${[...nodes].join()} was` : `${nodes.size} nodes were`;
+    return `${subject} rolled back to ${target}`;
+  });
+}
+
+/**
+ * Restores the node's previous images, unless it has them already. That takes only the Talos API. Returns the error if
+ * they do not run either.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST.
+ */
+export async function revertPatch(
+  run: RunState,
+  { node: known, part }: PatchedNode,
+): Promise<UpgradeError | undefined> {
+  const { name } = known;
+  const { reporter } = run.ports;
+  const target = describePrevious([part]);
+  throwIfStopped(run, `before ${name} was rolled back`);
+  const node = await readConfigured(run, known);
+  const state = patchStateOn(part, node);
+  if (state === "replaced")
+    throw callFailedError(`someone else has changed the Kubernetes images of ${name}`);
+  reporter.emit({ kind: "node-rolling-back", node: name });
+  reporter.emit({ kind: "phase-started", of: "node", name, does: "installs" });
+  try {
+    if (state === "applied") {
+      reporter.warn(`${name}: rolling back to ${target}`);
+      await replaceImages(run, node, previousImages(part, node));
+    }
+    run.progress.patched.set(name, "revert");
+    run.summary.noteRevert(name, target);
+    reporter.emit({ kind: "phase-started", of: "node", name, does: "settles" });
+    const reason = await patchEffects[part.kind].awaitReverted(run, node, part);
+    if (reason !== undefined)
+      return checksFailedError({ what: `${target} to run`, node: name }, reason, "");
+    const { component } = patchTraits[part.kind];
+    reporter.emit({ kind: "node-upgraded", node: name, version: part.from, component });
+    return undefined;
+  } finally {
+    reporter.emit({ kind: "phase-started", of: "node", name, does: undefined });
+  }
+}

@@ -1,0 +1,286 @@
+import type { UpgradeError } from "../../../errors/upgrade-error";
+import {
+  begunRollouts,
+  describeRollout,
+  isKubeProxy,
+  isSameWorkload,
+} from "../../../model/changes/kubernetes-change";
+import { describePrevious } from "../../../model/changes/part-traits";
+import { patchKinds, type Rejection } from "../../../model/fallback";
+import { isSameRegression } from "../../../model/regression";
+import { groupBy, listed } from "../../../model/text";
+import type { ChangedNode, KubernetesChange } from "../../../model/unresolved";
+import { patchRejection, templateRejection } from "../../../state/held-kubernetes";
+import { isSystemTemplate, templateKey } from "../../../workloads/workload";
+import { checksFailedError } from "../../cluster/checks/checks";
+import { restoreCordon } from "../../cluster/cordon/cordon";
+import { reattachPods } from "../../cluster/drain/surge";
+import { concludeRegression, reportRegression } from "../../job/regressions";
+import {
+  recordRollback,
+  recordSuspectRollouts,
+  recordUnverifiedControlPlane,
+  updateControlPlane,
+} from "../../job/hop/begun-hop";
+import type { RunState } from "../../job/run-state";
+import { awaitPodNetwork } from "../../upgrade/manifests/data-path";
+import { describeRestored } from "../../upgrade/manifests/restore-add-ons";
+import { awaitRollouts, describeFailure } from "../../upgrade/manifests/verify-rollouts";
+import { setTaints } from "../../cluster/drain/move-pods";
+import type { ObservedRegression } from "../../job/owners/judge";
+import { clearBaselines } from "../../cluster/workloads/stored-baselines";
+import { requireRecovery } from "../../cluster/workloads/workload-baseline";
+import type { UndoneChange, Verdict } from "./end-rollback";
+import { type Round, suspectRollouts } from "./kubernetes-suspects";
+import { problemOf } from "./outcomes";
+import type { PatchedNode } from "./revert-patch";
+import { revertRound } from "./revert-round";
+import {
+  awaitSteadyReplacements,
+  concludeTests,
+  findCrashedPods,
+  restartPods,
+  retestHealthChecks,
+  retestSignals,
+  testedRegressions,
+} from "./rollback-test";
+
+export interface KubernetesRollback {
+  readonly change: KubernetesChange;
+  readonly rounds: readonly Round[];
+  /** The code of the error that has caused it. */
+  readonly code: string;
+  /** What it is meant to end. */
+  readonly regressions: readonly ObservedRegression[];
+  /** Throws if something else that must work afterwards does not. */
+  readonly verify?: () => Promise<void>;
+}
+
+/** What the tests after a round have shown. */
+interface RoundResult {
+  /** The regression that they have confirmed. */
+  readonly confirmed?: UpgradeError | undefined;
+  /** What still fails. */
+  readonly problem: UpgradeError | undefined;
+}
+
+export type KubernetesResult = UndoneChange & RoundResult;
+
+/**
+ * Undoes one round after another, until the regressions have ended.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST.
+ */
+export async function rollBackKubernetes(
+  run: RunState,
+  rollback: KubernetesRollback,
+): Promise<KubernetesResult> {
+  const { change, rounds } = rollback;
+  const latest = (): readonly ObservedRegression[] =>
+    run.regressions
+      .concluded()
+      .filter((each) => rollback.regressions.some((other) => isSameRegression(each, other)));
+  const done: Round[] = [];
+  let result: RoundResult = { problem: undefined };
+  for (const round of rounds) {
+    // An earlier round has cleared only its own part.
+    for (const each of rollback.regressions) reopen(run, each);
+    recordRound(run, rollback, round);
+    const reverted = await revertRound(run, round);
+    done.push(reverted.done);
+    if (reverted.problem !== undefined) {
+      result = { problem: reverted.problem };
+      concludeTests(run, testedRegressions(run), "keeps-failing");
+      break;
+    }
+    result = await testRound(run, rollback);
+    if (latest().every(({ evidence }) => evidence.withoutChange !== "keeps-failing")) break;
+  }
+  closeRecord(run, done);
+  const regressions = latest();
+  const remaining = describeRemaining(run);
+  if (result.problem === undefined)
+    await clearBaselines(run, [...run.progress.workloadBaselines.keys()]);
+  // The next run must see them work, and not take them for broken before.
+  else if (remaining.length > 0)
+    for (const each of rollback.regressions) reopen(run, { ...each, nodes: [] });
+  const withdrawHold = (verdict: Verdict): Promise<void> => {
+    withdrawRejections(run, change);
+    const rejection = done.map((round) => rejectionFor(run, rollback, round)).at(-1);
+    if (verdict === "retried" && rejection?.templates !== undefined)
+      run.record.note({ kind: "rejected", rejection: { ...rejection, isRetried: true } });
+    // The failure has ended without them, so another writer's revert of one must not hold the version.
+    if (verdict === "retried") recordSuspectRollouts(run, []);
+    run.hopRecord.amendKubernetes({ wasRetried: true });
+    return Promise.resolve();
+  };
+  return {
+    ...result,
+    regressions,
+    remaining,
+    undone: done.flatMap(describeRound),
+    wasRetried: change.wasRetried === true,
+    withdrawHold,
+  };
+}
+
+function reopen(run: RunState, regression: ObservedRegression): void {
+  concludeRegression(run, regression);
+  if (regression.signal === "pods") reportRegression(run, regression);
+}
+
+/** After a kill, the next run must finish the round, and must not install the version again. */
+function recordRound(run: RunState, rollback: KubernetesRollback, round: Round): void {
+  const { change, code } = rollback;
+  const record = { code, bootId: "none", version: change.to, hasPassed: true, isRequested: false };
+  const isOfCluster = round.addOns.length + round.controlPlane.length > 0;
+  run.record.note({ kind: "step-started", step: "roll-back" });
+  if (run.hopRecord.current?.kind === "kubernetes")
+    for (const { node } of round.kubelets) recordRollback(run, node.name, record);
+  if (isOfCluster) updateControlPlane(run, (each) => ({ ...each, rollback: record }));
+  withdrawRejections(run, change);
+  run.record.note({ kind: "rejected", rejection: rejectionFor(run, rollback, round) });
+}
+
+function withdrawRejections(run: RunState, change: KubernetesChange): void {
+  for (const kind of patchKinds) {
+    const { node, image } = patchRejection("", { ...change, kind });
+    run.record.note({ kind: "rejection-withdrawn", node, image });
+  }
+}
+
+function rejectionFor(
+  run: Pick<RunState, "request" | "snapshot">,
+  { change, regressions }: KubernetesRollback,
+  round: Round,
+): Rejection {
+  const [first] = [...round.controlPlane, ...round.kubelets];
+  const node = first?.node.name ?? run.snapshot.nodes[0]?.name ?? "";
+  const suspects = suspectRollouts(change, regressions).filter(
+    (each) => !isKubeProxy(each) && round.addOns.some((addOn) => isSameWorkload(addOn, each)),
+  );
+  if (suspects.length === 0)
+    return patchRejection(node, first?.part ?? { ...change, kind: "control-plane" });
+  return {
+    ...templateRejection(node, change, suspects),
+    request: { talosVersion: run.request.talosVersion },
+  };
+}
+
+async function testRound(
+  run: RunState,
+  { change, verify }: KubernetesRollback,
+): Promise<RoundResult> {
+  // Their reverts have waited for them.
+  for (const signal of patchKinds) concludeTests(run, testedRegressions(run, signal), "works");
+  if (run.hopRecord.current?.kind === "kubernetes") await releaseNodes(run);
+  const crashed = await findCrashedPods(run);
+  // The rollouts may need these. Any other pod would start again on an add-on that has yet to be replaced.
+  await restartPods(
+    run,
+    crashed.filter((pod) => isSystemTemplate(templateKey(pod))),
+  );
+  const ofDataPath = await testDataPath(run, change);
+  if (ofDataPath !== undefined) {
+    concludeTests(run, testedRegressions(run), "keeps-failing");
+    return { problem: ofDataPath };
+  }
+  for (const signal of ["data-path", "rollout"] as const)
+    concludeTests(run, testedRegressions(run, signal), "works");
+
+  await restartPods(run, await findCrashedPods(run, crashed));
+  const { confirmed, unconfirmed } = await retestSignals(run, testedRegressions(run));
+  const unrecovered =
+    unconfirmed ??
+    (await problemOf(
+      requireRecovery(run, [...run.progress.workloadBaselines.keys()]).then(verify),
+    ));
+  const problem = unrecovered ?? (await awaitSteadyReplacements(run, crashed));
+  if (problem !== undefined) {
+    concludeTests(run, testedRegressions(run), "keeps-failing");
+    return { confirmed, problem };
+  }
+  for (const signal of ["workloads", "system"] as const)
+    concludeTests(run, testedRegressions(run, signal), "works");
+  return { confirmed, problem: await retestHealthChecks(run) };
+}
+
+async function testDataPath(
+  run: RunState,
+  change: KubernetesChange,
+): Promise<UpgradeError | undefined> {
+  const failure = await awaitRollouts(run, begunRollouts(change));
+  const what = "the workloads of the manifests to work";
+  if (failure !== undefined) return checksFailedError({ what }, describeFailure(failure), "");
+  const [node] = testedRegressions(run, "data-path").flatMap(({ nodes }) => nodes);
+  const ofNode = node === undefined ? undefined : await awaitPodNetwork(run, node);
+  return ofNode ?? awaitPodNetwork(run);
+}
+
+/** Also those that a killed run has cordoned, since the plan is refused from now on. */
+async function releaseNodes(run: RunState): Promise<void> {
+  const { ports, hopRecord, progress, before } = run;
+  await setTaints(run, hopRecord.current?.nodes.map(({ node }) => node) ?? [], "absent");
+  const left = before.nodes
+    .filter((node) => node.cordonState !== undefined)
+    .map(({ name }) => name);
+  for (const node of new Set([...progress.nodes.outOfService, ...left])) {
+    await reattachPods(ports, node);
+    await restoreCordon(ports, node);
+    progress.nodes.returnToService(node);
+  }
+}
+
+/** Ends the rollback in the record, which then has only what is left of the change. */
+function closeRecord(run: RunState, done: readonly Round[]): void {
+  const hop = run.hopRecord.current;
+  if (hop?.kind === "kubernetes") {
+    for (const { node, rollback } of hop.nodes)
+      if (rollback !== undefined) recordRollback(run, node, undefined);
+    run.hopRecord.forgetNodes(done.flatMap(({ kubelets }) => namesOf(kubelets)));
+  }
+  const reverted = done.flatMap(({ controlPlane }) => controlPlane);
+  const restored = done.flatMap(({ addOns }) => addOns);
+  const { controlPlane = [], rollouts = [] } = hop?.kubernetes ?? {};
+  // A reverted component that stayed in the record would look like an operator's revert.
+  const remainder = ({ rollback: _rollback, hasFailed: _failed, ...each }: ChangedNode) => {
+    const undone = reverted.find(({ node }) => node.name === each.node)?.part.previousTags ?? {};
+    const left = Object.entries(each.patched?.previousTags ?? {}).filter(
+      ([name]) => !(name in undone),
+    );
+    const patched = each.patched && { ...each.patched, previousTags: Object.fromEntries(left) };
+    return left.length === 0 ? [] : { ...each, patched };
+  };
+  run.hopRecord.amendKubernetes({
+    controlPlane: controlPlane.flatMap(remainder),
+    rollouts: rollouts.filter((each) => !restored.some((other) => isSameWorkload(each, other))),
+  });
+  if (reverted.length + restored.length > 0) recordUnverifiedControlPlane(run);
+}
+
+function describeRemaining({
+  hopRecord: { current: hop },
+}: Pick<RunState, "hopRecord">): readonly string[] {
+  const { to = "", controlPlane = [] } = hop?.kubernetes ?? {};
+  const kubelets = hop?.nodes.filter(({ patched }) => patched).map(({ node }) => node) ?? [];
+  return [
+    ...(controlPlane.length > 0 ? [`the control plane of Kubernetes ${to}`] : []),
+    ...(kubelets.length > 0 ? [`kubelet ${to} on ${listed(kubelets)}`] : []),
+    ...begunRollouts(hop?.kubernetes).map(describeRollout),
+  ];
+}
+
+function namesOf(patched: readonly PatchedNode[]): readonly string[] {
+  return patched.map(({ node }) => node.name);
+}
+
+/** Such as `w-1, w-2 to kubelet 1.34.1`. */
+function describeRound({ kubelets, addOns, controlPlane }: Round): readonly string[] {
+  const groups = [
+    ...groupBy([...kubelets, ...controlPlane], ({ part }) => describePrevious([part])),
+  ];
+  return [
+    ...addOns.map(describeRestored),
+    ...groups.map(([target, nodes]) => `${listed(namesOf(nodes))} to ${target}`),
+  ];
+}

@@ -1,0 +1,123 @@
+import type { UpgradeError } from "../../../errors/upgrade-error";
+import { type SignalName, updateEvidence } from "../../../model/regression";
+import { describeDuration, nameOf } from "../../../model/text";
+import { unlessPortError } from "../../../ports";
+import { waitFor } from "../../../verify/wait-for";
+import { stallReason } from "../../../workloads/failing-pods";
+import { isActive, type PodFacts } from "../../../workloads/pod";
+import { steadyMsFor } from "../../../workloads/pod-symptoms";
+import { templateKey } from "../../../workloads/workload";
+import { checksFailedError, requireHealthChecks } from "../../cluster/checks/checks";
+import { concludeRegression, recoveryAfterRevert, reportRegression } from "../../job/regressions";
+import { failsHealthCheck } from "../../analysis/blame/blame-health-checks";
+import { retestRegression } from "../../analysis/signals/detect-regressions";
+import { moveFailingPods } from "../../cluster/drain/move-pods";
+import { workingMs } from "../../cluster/workloads/pod-history";
+import { isConfirmed, needsRollbackTest, type ObservedRegression } from "../../job/owners/judge";
+import type { RunState } from "../../job/run-state";
+import { excuseOf } from "../../cluster/workloads/excuses";
+import { problemOf } from "./outcomes";
+
+const restartMs = 120_000;
+const maxSteadyMs = 300_000;
+const intervalMs = 10_000;
+
+/** What the signals have seen after a rollback that was a counter-test. */
+export interface Retest {
+  /** The error of a regression that is now confirmed. */
+  readonly confirmed?: UpgradeError | undefined;
+  /** The error of one that was not seen to end. */
+  readonly unconfirmed?: UpgradeError | undefined;
+}
+
+/** The open regressions for which a rollback is the counter-test. */
+export function testedRegressions(
+  run: Pick<RunState, "regressions">,
+  signal?: SignalName,
+): readonly ObservedRegression[] {
+  return run.regressions
+    .concluded()
+    .filter(needsRollbackTest)
+    .filter((each) => signal === undefined || each.signal === signal);
+}
+
+export function concludeTests(
+  run: RunState,
+  regressions: readonly ObservedRegression[],
+  result: "works" | "keeps-failing",
+): void {
+  for (const each of regressions) {
+    const withoutChange = result === "works" ? recoveryAfterRevert(run, each) : result;
+    concludeRegression(run, updateEvidence(each, { withoutChange }));
+  }
+}
+
+/** Call once the nodes are back in service. */
+export async function retestSignals(
+  run: RunState,
+  regressions: readonly ObservedRegression[],
+): Promise<Retest> {
+  let result: Retest = {};
+  for (const regression of regressions) {
+    const report = await retestRegression(run, regression);
+    if (report === undefined) continue;
+    reportRegression(run, report);
+    concludeRegression(run, report);
+    if (isConfirmed(report)) result = { ...result, confirmed: report.toError("confirmed") };
+    else if (report.evidence.withoutChange !== "recovers-late")
+      result = { ...result, unconfirmed: report.toError("open") };
+  }
+  return result;
+}
+
+/** Waits for the user's health checks, and concludes their regressions. Returns the error if one keeps failing. */
+export async function retestHealthChecks(run: RunState): Promise<UpgradeError | undefined> {
+  const problem = await problemOf(requireHealthChecks(run, "after the rollback"));
+  // The check that fails now may be only a guard.
+  const isFailing = problem !== undefined && (await failsHealthCheck(run));
+  concludeTests(run, testedRegressions(run, "health-check"), isFailing ? "keeps-failing" : "works");
+  return problem;
+}
+
+/** The pods that the kubelet would keep in their backoff for up to five minutes after a revert. */
+export async function findCrashedPods(
+  run: RunState,
+  earlier: readonly PodFacts[] = [],
+): Promise<readonly PodFacts[]> {
+  const pods = (await unlessPortError(run.ports.kubernetes.listPods({}))) ?? [];
+  const isReplaced = (pod: PodFacts): boolean => pod.controller !== undefined && !pod.isMirror;
+  const hasCrashed = (pod: PodFacts): boolean =>
+    stallReason(pod) === "CrashLoopBackOff" || earlier.some(({ uid }) => uid === pod.uid);
+  return pods
+    .filter((pod) => isActive(pod) && isReplaced(pod))
+    .filter((pod) => hasCrashed(pod) && excuseOf(run, pod) === undefined);
+}
+
+export async function restartPods(run: RunState, pods: readonly PodFacts[]): Promise<void> {
+  if (pods.length > 0) await moveFailingPods(run, pods);
+}
+
+/** A pod that crashes some time after each start is ready until then. Returns the error if a replacement does that. */
+export async function awaitSteadyReplacements(
+  run: RunState,
+  crashed: readonly PodFacts[],
+): Promise<UpgradeError | undefined> {
+  if (crashed.length === 0) return undefined;
+  const steadyMs = Math.min(maxSteadyMs, Math.max(...crashed.map(steadyMsFor)));
+  const templates = new Set(crashed.map(templateKey));
+  const what = "the restarted pods to keep running";
+  const result = await waitFor(run.ports, {
+    what,
+    deadlineMs: steadyMs + restartMs,
+    intervalMs,
+    poll: async () => {
+      const unsteady = (await run.ports.kubernetes.listPods({}, "watch"))
+        .filter((pod) => isActive(pod) && pod.node !== "" && templates.has(templateKey(pod)))
+        .find((pod) => excuseOf(run, pod) === undefined && workingMs(run, pod) < steadyMs);
+      if (unsteady === undefined) return { kind: "passed", value: undefined };
+      const reason = `pod ${nameOf(unsteady)} has not been ready for ${describeDuration(steadyMs)}`;
+      return { kind: "waiting", reason };
+    },
+  });
+  return result.kind === "passed" ? undefined : checksFailedError({ what }, result.lastReason, "");
+}

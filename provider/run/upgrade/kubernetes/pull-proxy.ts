@@ -1,0 +1,34 @@
+import { imageAt } from "../../../model/changes/kubernetes-images";
+import type { Version } from "../../../model/version";
+import { requireControlPlaneNode, type RunState } from "../../job/run-state";
+import { pullsAtOnce, runPool } from "../../cluster/images/pool";
+
+/**
+ * Lets the nodes pull the new kube-proxy while `work` runs. Its rollout stops a node's old pod first, so the node would
+ * have no kube-proxy for as long as the pull takes. A pull that fails or outlasts `work` is left to the kubelet.
+ */
+export async function pullingKubeProxy(
+  run: RunState,
+  version: Version,
+  work: () => Promise<void>,
+): Promise<void> {
+  const cancellation = new AbortController();
+  const signal = AbortSignal.any([cancellation.signal, run.stopping.signal]);
+  const options = { namespace: "cri", deadlineMs: run.request.timeouts.nodeMs, signal } as const;
+  const image = imageAt(requireControlPlaneNode(run), "kube-proxy", version);
+  const outdated = run.snapshot.kubeProxy.filter((proxy) => proxy.version !== version);
+  const hosts = new Set(outdated.map(({ node }) => node));
+  const pulls = runPool({
+    items: run.snapshot.nodes.filter(({ name }) => hosts.has(name)),
+    limit: pullsAtOnce,
+    work: async ({ address }) => {
+      if (!signal.aborted) await run.ports.talosctl.pullImage(address, image, options);
+    },
+  });
+  try {
+    await work();
+  } finally {
+    cancellation.abort();
+    await pulls;
+  }
+}

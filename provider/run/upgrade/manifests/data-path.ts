@@ -1,0 +1,213 @@
+import type { UpgradeError } from "../../../errors/upgrade-error";
+import { isKubeProxy } from "../../../model/changes/kubernetes-change";
+import { groupBy } from "../../../model/text";
+import type { DataPathBaseline } from "../../../model/unresolved";
+import { unlessPortError } from "../../../ports";
+import { type Probe, requireAnswer, summarizeProbes } from "../../../verify/pod-network";
+import { waitFor, withRetry } from "../../../verify/wait-for";
+import { isServing, type PodFacts } from "../../../workloads/pod";
+import { workloadName, workloadOf } from "../../../workloads/workload";
+import { overruleCommand, isLossAllowed } from "../../job/allow/overruling";
+import { checksFailedError } from "../../cluster/checks/checks";
+import { concludeRegression } from "../../job/regressions";
+import { hasChangedKubernetes } from "../../job/hop/begun-hop";
+import { nodesAwaitingRepair } from "../../job/hop/damage";
+import { hopPolicy } from "../../job/hop/hop-policy";
+import type { KnownFacts, RunState } from "../../job/run-state";
+import {
+  probeAcrossNodes,
+  probeNewPods,
+  sampleNodes,
+  describeProbe,
+} from "../../cluster/network/network-paths";
+import { hasLostHealthPort, measureHealthPort } from "./proxy-health-port";
+import { readUnsyncedFamilies } from "./proxy-sync";
+import { newestPods } from "./rollout-status";
+import { probeWorkload } from "../../../workloads/probe-pod";
+import { requireCheckableNetwork } from "../../cluster/network/checkable-network";
+
+/**
+ * Measures how kube-proxy and the pod network work before a Kubernetes hop.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED.
+ */
+export async function measureDataPath(run: RunState): Promise<DataPathBaseline> {
+  const request = async (): Promise<DataPathBaseline> => {
+    const pods = await run.ports.kubernetes.listPods({}, "watch");
+    const proxies = pods.filter((pod) => isKubeProxy(workloadOf(pod)));
+    const [unsynced, hasHealthPort, probes] = await Promise.all([
+      readUnsyncedFamilies(run, proxies),
+      measureHealthPort(run, proxies),
+      probeAnyPods(run),
+    ]);
+    const reached = probes.filter(({ result }) => result === "reached");
+    const workloads = [...new Set(reached.map(({ pod }) => workloadName(pod)))];
+    const ofReached = probes.filter(({ pod }) => workloads.includes(workloadName(pod)));
+    const isolatedNodes = failuresByNode(ofReached).map(({ pod }) => pod.node);
+    const reachedNodes = [...new Set(reached.map(({ pod }) => pod.node))];
+    return { unsynced, hasHealthPort, workloads, isolatedNodes, reachedNodes };
+  };
+  const baseline = await withRetry(run.ports, { what: "the pod network to be measured", request });
+  if (baseline.workloads?.length === 0) await requireCheckableNetwork(run);
+  return baseline;
+}
+
+/** Throws PortError. */
+async function probeAnyPods(run: RunState): Promise<readonly Probe[]> {
+  const probes = await probeAcrossNodes(run, () => true);
+  if (probes.some(({ result }) => result === "reached" || result === "forbidden")) return probes;
+  return probeNewPods(run, sampleNodes(run));
+}
+
+/**
+ * Call before a node's kubelet changes. If the node has no pod to probe, or with `needsNewPod`, tries a temporary one. If
+ * that responds, another must do so afterwards.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED.
+ */
+export async function measureKubeletPath(
+  run: RunState,
+  node: string,
+  { needsNewPod }: { readonly needsNewPod: boolean },
+): Promise<void> {
+  run.comparisons.probedKubelets.delete(node);
+  if (run.snapshot.nodes.length === 1 || isLossAllowed(run, "pod-network")) return;
+  const { workloads } = expectedPaths(run);
+  const request = async (): Promise<void> => {
+    const pods = await run.ports.kubernetes.listPods({ node }, "watch");
+    const hasTarget = pods.some((pod) => isServing(pod) && workloads.includes(workloadName(pod)));
+    if (workloads.length === 0 || (hasTarget && !needsNewPod)) return;
+    if (summarizeProbes(await probeNewPods(run, [node])) === "works")
+      run.comparisons.probedKubelets.add(node);
+  };
+  await withRetry(run.ports, { node, what: "its pod network to be measured", request });
+}
+
+/** One probe for each node on which no pod responds. */
+function failuresByNode(probes: readonly Probe[]): readonly Probe[] {
+  return [...groupBy(probes, ({ pod }) => pod.node).values()]
+    .filter((group) => summarizeProbes(group) === "fails")
+    .flatMap((group) => group.find(({ result }) => result === "unreachable") ?? []);
+}
+
+/** A clause, if the newest of these pods of kube-proxy do not work as their predecessors did. Throws PortError. */
+export async function findSyncFailure(
+  run: RunState,
+  pods: readonly PodFacts[],
+): Promise<string | undefined> {
+  if (await hasLostHealthPort(run, newestPods(pods)))
+    return "its pods are ready, but do not open their health port";
+  const { unsynced = [] } = run.hopRecord.current?.kubernetes?.dataPath ?? {};
+  const families = await readUnsyncedFamilies(run, newestPods(pods));
+  const family = families.find((each) => !unsynced.includes(each));
+  return family && `its pods are ready, but cannot sync the ${family} rules of Services`;
+}
+
+/** A clause, if the workloads that could be reached from other nodes no longer can, by default on any node. Throws PortError. */
+export async function findNetworkFailure(
+  run: RunState,
+  node?: string,
+): Promise<string | undefined> {
+  const [failed] = await findFailedProbes(run, node);
+  return failed && describeProbe(failed);
+}
+
+/** What must work now. In a repair, that is what worked when it began, and only its end requires the rest. */
+function expectedPaths(
+  run: KnownFacts,
+): Pick<DataPathBaseline, "workloads" | "isolatedNodes" | "reachedNodes"> {
+  const { excused } = hopPolicy(run);
+  const baseline = (excused ?? run.hopRecord.current?.kubernetes)?.dataPath;
+  const { workloads = [], isolatedNodes = [], reachedNodes = [] } = baseline ?? {};
+  // The broken version may have cut off a node that had no pod to probe.
+  const untested = [...nodesAwaitingRepair(run)].filter((node) => !reachedNodes.includes(node));
+  return { workloads, reachedNodes, isolatedNodes: [...isolatedNodes, ...untested] };
+}
+
+async function findFailedProbes(run: RunState, node?: string): Promise<readonly Probe[]> {
+  const { workloads, isolatedNodes, reachedNodes = [] } = expectedPaths(run);
+  if (workloads.length === 0 || isLossAllowed(run, "pod-network")) return [];
+  // A rollout replaces the pods and their template, so they are recognized by their workload.
+  const probes = await probeAcrossNodes(
+    run,
+    (pod) =>
+      workloads.includes(workloadName(pod)) &&
+      !isolatedNodes.includes(pod.node) &&
+      pod.node === (node ?? pod.node),
+  );
+  const sample = workloads.includes(probeWorkload) ? reachedNodes : [];
+  const hosts =
+    node === undefined ? sample : [node].filter((each) => run.comparisons.probedKubelets.has(each));
+  const ofNewPods = await probeNewPods(run, hosts);
+  for (const each of [probes, ofNewPods]) requireAnswer(each);
+  // The pods that have kept running do not show that a new one works.
+  const failed = [...failuresByNode(probes), ...failuresByNode(ofNewPods)];
+  const areUp = await Promise.all(failed.map(({ pod }) => isNodeUp(run, pod.node)));
+  return failed.filter((_, index) => areUp[index]);
+}
+
+/** The pods of a node that has lost power stay ready for most of a minute. */
+export async function isNodeUp({ ports, snapshot }: RunState, node: string): Promise<boolean> {
+  const { address } = snapshot.nodes.find(({ name }) => name === node) ?? {};
+  return (
+    address !== undefined && (await unlessPortError(ports.talos.services(address))) !== undefined
+  );
+}
+
+/** Time for a network agent that has lost its API server or its kubelet to restart. */
+const recoveryMs = 90_000;
+
+/** Waits until the pod network works as before the hop. Returns the error if it does not. Throws UpgradeError CLUSTER_CALL_FAILED. */
+export async function awaitPodNetwork(
+  run: RunState,
+  node?: string,
+): Promise<UpgradeError | undefined> {
+  const what = "the pod network to work as before";
+  const result = await waitFor(run.ports, {
+    what,
+    deadlineMs: recoveryMs,
+    intervalMs: 5_000,
+    poll: async () => {
+      const reason = await unlessPortError(findNetworkFailure(run, node), "not-permitted");
+      return reason === undefined
+        ? { kind: "passed", value: undefined }
+        : { kind: "waiting", reason };
+    },
+  });
+  if (result.kind === "passed") return undefined;
+  return checksFailedError({ what }, result.lastReason, "", overruleCommand(run, ["pod-network"]));
+}
+
+/** In a Kubernetes hop, requires the pod network of all nodes, or of one with a new kubelet. Throws UpgradeError CHECKS_FAILED. */
+export async function requirePodNetwork(run: RunState, node?: string): Promise<void> {
+  if (run.hopRecord.current?.kind !== "kubernetes") return;
+  const error = await awaitPodNetwork(run, node);
+  if (error === undefined) return;
+  // What an earlier run has verified may have worked for days.
+  if (!hasChangedKubernetes(run) && !wasInterrupted(run)) throw error;
+  const blamed = node ?? (await findIsolatedKubelet(run));
+  concludeRegression(run, {
+    signal: "data-path",
+    subject: blamed ?? "cluster",
+    nodes: blamed === undefined ? [] : [blamed],
+    symptom: "pods cannot be reached from other nodes",
+    impact: blamed === undefined ? "cluster" : "workload",
+    evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
+  });
+  throw error;
+}
+
+/** Whether an earlier run has ended without a verdict on a part of the Kubernetes hop. */
+function wasInterrupted({
+  unresolved: { hopAtStart: hop, failure },
+}: Pick<RunState, "unresolved">): boolean {
+  if (hop?.kind !== "kubernetes" || failure !== undefined) return false;
+  return !hop.isControlPlaneVerified || hop.nodes.some(({ patched }) => !patched?.isWatched);
+}
+
+/** One of the nodes whose pods cannot be reached, if all of them have a new kubelet. */
+async function findIsolatedKubelet(run: RunState): Promise<string | undefined> {
+  const changed = new Set(run.hopRecord.current?.nodes.map(({ node }) => node));
+  const failed = (await unlessPortError(findFailedProbes(run))) ?? [];
+  return failed.every(({ pod }) => changed.has(pod.node)) ? failed[0]?.pod.node : undefined;
+}

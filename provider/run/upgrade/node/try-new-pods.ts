@@ -1,0 +1,190 @@
+import { knownAddOns } from "../../../add-ons/catalogue";
+import { findAddOn } from "../../../add-ons/match";
+import { isServingReplica } from "../../../disruption/surge/plan-surge";
+import { groupBy, listed } from "../../../model/text";
+import { watched } from "../../../ports/requests";
+import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
+import { isApplicationPod } from "../../../workloads/kubelet-watch";
+import { isActive, isServing, type PodFacts } from "../../../workloads/pod";
+import { isKind, workloadName, workloadOf } from "../../../workloads/workload";
+import { listPodsWithRetry } from "../../job/connection/retried-reads";
+import { removeTaints, taintWaitingNodes } from "../../cluster/cordon/taints";
+import { viewOfNodes } from "../../cluster/drain/assess";
+import { createSurgePlanner } from "../../cluster/drain/plan-live-surge";
+import { reattachPods } from "../../cluster/drain/surge";
+import { currentLoadBalancers } from "../../cluster/drain/withdraw-traffic";
+import type { RunState } from "../../job/run-state";
+import { abortError } from "../../job/stopping";
+import { whyProtected } from "../../cluster/drain/move-pods";
+import { excuseOf } from "../../cluster/workloads/excuses";
+
+/** Later nodes keep their pods, so that a patch of a large cluster stays quick. */
+const triedNodes = 2;
+
+/** How a pod gets a replacement without a pause of its workload. */
+export type Restart = "surge" | "evict";
+
+/** What decides that for one pod. */
+export interface RestartFacts {
+  readonly kind: string;
+  /** The workload's pods, including this one. */
+  readonly replicas: number;
+  readonly readyReplicas: number;
+  readonly canSurge: boolean;
+  /** It has data, work or a role that an eviction would end. */
+  readonly isProtected: boolean;
+  /** A load balancer may send traffic to it through this node alone. */
+  readonly hasLocalTraffic: boolean;
+}
+
+/** Undefined if the pod stays. Two members of a StatefulSet may be its quorum. */
+export function chooseRestart(facts: RestartFacts): Restart | undefined {
+  if (facts.isProtected || facts.hasLocalTraffic || facts.readyReplicas < facts.replicas)
+    return undefined;
+  if (facts.kind === "StatefulSet") return facts.replicas > 2 ? "evict" : undefined;
+  if (facts.kind !== "Deployment") return undefined;
+  if (facts.canSurge) return "surge";
+  return facts.replicas > 1 ? "evict" : undefined;
+}
+
+/** Whether this is one of the first nodes with applications that get a kubelet without a drain. Throws UpgradeError CLUSTER_CALL_FAILED. */
+export async function isDueForNewPods(run: RunState, node: string): Promise<boolean> {
+  if (run.snapshot.nodes.length === 1) return false;
+  const changed = changedNodeNames(run).filter((name) => name !== node);
+  const pods = (await listPodsWithRetry(run, {}, "watch")).filter(isApplicationPod);
+  const hosts = new Set(pods.map((pod) => pod.node));
+  if (!hosts.has(node)) return changed.length === 0;
+  return changed.filter((name) => hosts.has(name)).length < triedNodes;
+}
+
+function changedNodeNames({ hopRecord }: Pick<RunState, "hopRecord">): readonly string[] {
+  return hopRecord.current?.nodes.map(({ node }) => node) ?? [];
+}
+
+/**
+ * Running pods survive a kubelet that cannot start any. So this has one pod of each of the node's applications replaced,
+ * where that pauses nothing, and waits until the new pods work.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, and those of `requirePodsHealthy`.
+ */
+export async function tryNewPods(run: RunState, node: string): Promise<void> {
+  const { ports } = run;
+  const all = await listPodsWithRetry(run, {}, "watch");
+  const request = (): Promise<Map<PodFacts, Restart>> => planRestarts(run, node, all);
+  const restarts = await withRetry(ports, { node, what: "its applications to be read", request });
+  if (restarts.size === 0) return;
+  // The replacements then prefer the nodes that have the new kubelet.
+  await taintWaitingNodes(run);
+  try {
+    const replaced = await restart(run, node, restarts);
+    await awaitNewPods(run, node, { replaced, earlier: new Set(all.map(({ uid }) => uid)) });
+  } finally {
+    // Each ReplicaSet then deletes its surplus pod, an unready one first.
+    if ([...restarts.values()].includes("surge")) await reattachPods(ports, node);
+  }
+  await removeTaints(run);
+}
+
+/** One pod of each workload that has not started one under the new kubelet yet. Throws PortError. */
+async function planRestarts(
+  run: RunState,
+  node: string,
+  all: readonly PodFacts[],
+): Promise<Map<PodFacts, Restart>> {
+  const { request, progress } = run;
+  const { kubernetes } = run.ports;
+  const replicas = groupBy(all.filter(isActive), workloadName);
+  const own = all.filter((pod) => pod.node === node && isApplicationPod(pod) && isServing(pod));
+  const pods = [...groupBy(own, workloadName)]
+    .filter(([workload]) => !progress.triedWorkloads.has(workload))
+    .map(([, [pod]]) => pod);
+  if (pods.length === 0) return new Map();
+  const nodes = viewOfNodes(await watched(kubernetes).nodes(), progress.nodes.inFlight);
+  const view = { node, pods: pods.filter(isServingReplica), pdbs: [] };
+  const surges = await createSurgePlanner(kubernetes, { request, nodes }).plan(view, () => true);
+  const local = (await currentLoadBalancers(run)).filter(({ isLocal }) => isLocal);
+  const restarts = new Map<PodFacts, Restart>();
+  for (const pod of pods) {
+    const siblings = replicas.get(workloadName(pod)) ?? [];
+    const chosen = chooseRestart({
+      kind: workloadOf(pod).kind,
+      replicas: siblings.length,
+      readyReplicas: siblings.filter(isServing).length,
+      canSurge: surges.get(workloadName(pod)) === "surges",
+      isProtected: await isProtected(run, pod),
+      hasLocalTraffic: local.some(({ namespace }) => namespace === pod.namespace),
+    });
+    if (chosen !== undefined) restarts.set(pod, chosen);
+  }
+  return restarts;
+}
+
+/** The pod of an add-on may be a primary, and a member's emptyDir may be its data. */
+async function isProtected(run: RunState, pod: PodFacts): Promise<boolean> {
+  return (
+    (await whyProtected(run, pod)) !== undefined ||
+    excuseOf(run, pod) !== undefined ||
+    findAddOn(knownAddOns(run.request), pod) !== undefined ||
+    (isKind(workloadOf(pod), "StatefulSet") && pod.hasLocalData)
+  );
+}
+
+/** Returns the workloads that now owe a pod. A PDB may refuse an eviction. */
+async function restart(
+  run: RunState,
+  node: string,
+  restarts: ReadonlyMap<PodFacts, Restart>,
+): Promise<readonly string[]> {
+  const { kubernetes, reporter } = run.ports;
+  const replaced: string[] = [];
+  for (const [pod, how] of restarts) {
+    const request = async (): Promise<boolean> => {
+      if (how === "evict") return (await kubernetes.evict(pod)).kind !== "refused";
+      await kubernetes.setPodDetached(pod, true);
+      return true;
+    };
+    if (!(await withRetry(run.ports, { node, what: "a pod to be replaced", request }))) continue;
+    if (how === "evict") reporter.emit({ kind: "pod-evicted", workload: workloadName(pod) });
+    replaced.push(workloadName(pod));
+  }
+  if (replaced.length > 0)
+    reporter.info(`${node}: testing the kubelet with a new pod of ${listed(replaced)}`, "progress");
+  return replaced;
+}
+
+/** A pod that fails is a regression, and ends the wait. One without room, or on an unchanged node, shows nothing. */
+async function awaitNewPods(
+  run: RunState,
+  node: string,
+  { replaced, earlier }: { replaced: readonly string[]; earlier: ReadonlySet<string> },
+): Promise<void> {
+  const poll = async (): Promise<PollResult<undefined>> => {
+    // No replacement would follow the eviction of a detached pod, so it cannot be tested.
+    await run.analysis.requirePodsHealthy(run, {
+      stage: "ending",
+      includes: (pod) => !pod.isDetached,
+    });
+    const pods = await run.ports.kubernetes.listPods({}, "watch");
+    const fresh = groupBy(
+      pods.filter((pod) => isActive(pod) && !earlier.has(pod.uid)),
+      workloadName,
+    );
+    const changed = changedNodeNames(run);
+    const pending = replaced.filter((workload) => {
+      const own = fresh.get(workload) ?? [];
+      if (own.some((pod) => pod.ready && changed.includes(pod.node)))
+        run.progress.triedWorkloads.add(workload);
+      return !own.some((pod) => pod.ready || pod.unscheduled || excuseOf(run, pod));
+    });
+    if (pending.length === 0) return { kind: "passed", value: undefined };
+    return { kind: "waiting", reason: listed(pending) };
+  };
+  await waitFor(run.ports, {
+    node,
+    what: "new pods to start under its kubelet",
+    deadlineMs: run.request.timeouts.recoveryMs,
+    intervalMs: 2_000,
+    interruption: () => abortError(run, `while new pods started on ${node}`),
+    poll,
+  });
+}

@@ -1,0 +1,117 @@
+import { startWait } from "../../../model/progress-event";
+import { describeDuration } from "../../../model/text";
+import { findMachine } from "../../../model/unresolved";
+import { pacedMs } from "../../../ports";
+import { withRetry } from "../../../verify/wait-for";
+import { defaultWatchMs, watchDuration } from "../../../workloads/kubelet-watch";
+import { isActive, type PodFacts } from "../../../workloads/pod";
+import { templateKey } from "../../../workloads/workload";
+import { isDeleted } from "../../cluster/cordon/cordon";
+import type { RunState } from "../../job/run-state";
+import { throwIfStopped } from "../../job/stopping";
+import { updatePatch, whyPatchStays } from "../kubernetes/patch-images";
+import { listPodsWithRetry } from "../../job/connection/retried-reads";
+import { reattachPods } from "../../cluster/drain/surge";
+
+const intervalMs = 2_000;
+/** Every kubelet is observed alone for as long as a probe with Kubernetes' defaults needs to fail. */
+const aloneMs = defaultWatchMs;
+
+/**
+ * Observes the pods that have kept running through the restart of a node's kubelet. They stay ready until their probes
+ * have failed several times, so a node that looks healthy right away proves nothing. `runningMs` is how long they have
+ * already run under it. A long period may overlap the next turns, so `finishKubeletWatches` must follow.
+ *
+ * @throws UpgradeError RUN_STOPPED, and those of `requireChangedNodesHealthy`.
+ */
+export async function watchKubelet(run: RunState, node: string, runningMs = 0): Promise<void> {
+  const until = await openWatch(run, node, runningMs);
+  const { clock } = run.ports;
+  const limit = mayOverlap(run, node) ? clock.now() + pacedMs(clock, aloneMs) : Infinity;
+  await observeUntil(run, Math.min(until, limit), node);
+}
+
+/** Observes the kubelets until all their periods have ended. Throws as `watchKubelet`. */
+export async function finishKubeletWatches(run: RunState): Promise<void> {
+  for (const { node, until } of run.inFlight.kubeletWatches()) await observeUntil(run, until, node);
+}
+
+/** Observes the running kubelets whose periods an earlier run has not finished. Throws as `watchKubelet`. */
+export async function resumeKubeletWatches(run: RunState): Promise<void> {
+  const hop = run.hopRecord.current;
+  if (hop?.kind !== "kubernetes" || !hop.isUpgrade) return;
+  // A run that was killed while it tried new pods has left the old ones detached.
+  const detached = (await listPodsWithRetry(run, {}, "watch")).filter((pod) => pod.isDetached);
+  for (const node of new Set(detached.map((pod) => pod.node))) await reattachPods(run.ports, node);
+  for (const changed of hop.nodes.filter(({ patched }) => !patched?.isWatched)) {
+    const isRunning = findMachine(changed, run.snapshot.nodes)?.kubeletVersion === hop.to;
+    if (isRunning) await openWatch(run, changed.node);
+  }
+  await finishKubeletWatches(run);
+}
+
+/** The first kubelet and the first worker go alone. So do all others if no rollback would undo a fault that has spread. */
+function mayOverlap(
+  run: Pick<RunState, "hopRecord" | "request" | "snapshot">,
+  node: string,
+): boolean {
+  const changed = run.hopRecord.current?.nodes ?? [];
+  if (!run.request.rollbackOnFailure || changed.some((each) => whyPatchStays(run, each)))
+    return false;
+  const isWorker = changed.some((each) => each.node === node && !each.isControlPlane);
+  const watched = changed.filter(({ patched }) => patched?.isWatched);
+  return watched.some((each) => !isWorker || !each.isControlPlane);
+}
+
+/** Returns when the period ends. */
+async function openWatch(run: RunState, node: string, runningMs = 0): Promise<number> {
+  const pods = await readPods(run, node);
+  const proven = run.waits.verifiedTemplates(run.hopRecord.current?.to ?? "");
+  const { clock } = run.ports;
+  const until = clock.now() + pacedMs(clock, watchDuration(pods, proven, runningMs));
+  run.inFlight.openKubeletWatch({ node, pods, until });
+  return until;
+}
+
+async function observeUntil(run: RunState, until: number, node: string): Promise<void> {
+  const { clock, reporter } = run.ports;
+  const wait = { node, what: "its pods to stay ready under the new kubelet" };
+  const endWait = startWait(reporter, wait);
+  try {
+    await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
+    for (let left = until - clock.now(); left > 0; left = until - clock.now()) {
+      if (run.stopping.signal.aborted) throwIfStopped(run, `while it observed ${node}`);
+      reporter.emit({
+        kind: "waiting",
+        wait,
+        reason: `${describeDuration(left)} left`,
+        isTimer: true,
+      });
+      await clock.sleep(Math.min(intervalMs, left));
+      await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
+    }
+  } finally {
+    endWait();
+  }
+  for (const watch of run.inFlight.kubeletWatches())
+    if (watch.until <= until) await closeWatch(run, watch.node, watch.pods);
+}
+
+async function closeWatch(run: RunState, node: string, pods: readonly PodFacts[]): Promise<void> {
+  const version = run.hopRecord.current?.to ?? "";
+  run.inFlight.closeKubeletWatch(node);
+  // A node that was removed meanwhile has not shown that the kubelet works.
+  if (await isDeleted(run.ports.kubernetes, node)) return;
+  updatePatch(run, node, { kind: "kubelet", isWatched: true });
+
+  const remaining = new Set((await readPods(run, node)).map(({ uid }) => uid));
+  for (const pod of pods)
+    if (remaining.has(pod.uid)) run.waits.noteVerifiedTemplate(version, templateKey(pod));
+}
+
+async function readPods({ ports }: RunState, node: string): Promise<readonly PodFacts[]> {
+  const request = () => ports.kubernetes.podsOnNode(node);
+  return (await withRetry(ports, { node, what: "its pods to be listed", request })).filter(
+    isActive,
+  );
+}

@@ -1,0 +1,255 @@
+import { UpgradeError } from "../../../errors/upgrade-error";
+import { begunRollouts } from "../../../model/changes/kubernetes-change";
+import {
+  hasClusterChanges,
+  type Plan,
+  type ProfileVersions,
+  type UpdateProfile,
+} from "../../../model/plan";
+import { kubernetesVersionsOf, talosVersionsOf } from "../../../model/snapshot";
+import {
+  checks,
+  controlPlaneComponents,
+  coredns,
+  etcdAlarms,
+  etcdMembers,
+  kubeletVersions,
+  kubeProxy,
+  machinesRunning,
+  nodesReady,
+} from "../../../verify/checks";
+import {
+  continuedHop,
+  hasChangedKubernetes,
+  recordSuspectRollouts,
+  recordVerifiedControlPlane,
+} from "../../job/hop/begun-hop";
+import { requireHealthChecks, waitForChecks } from "../../cluster/checks/checks";
+import { requireExcusedPdbs } from "../../cluster/drain/excused-pdbs";
+import { hopPolicy } from "../../job/hop/hop-policy";
+import { forgetAddOnSettings } from "../manifests/add-on-settings";
+import { requirePodNetwork } from "../manifests/data-path";
+import { undoUnfinishedTrial } from "../manifests/trial-template";
+import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rollouts";
+import { pendingHop, pendingKubelets } from "../../job/progress";
+import { requireBackup, type RunState, type Step } from "../../job/run-state";
+import { ignoringGracefulStops, throwIfStopped } from "../../job/stopping";
+import { clearBaselines } from "../../cluster/workloads/stored-baselines";
+import { probeRecovery, requireRecovery } from "../../cluster/workloads/workload-baseline";
+
+export const verifyCluster: Step = {
+  name: "verify-cluster",
+  title: "Verify the cluster",
+  repeats: "once",
+  changesCluster: false,
+  // A run takes a backup only if it has something to change.
+  isDue: ({ progress, unresolved }) => progress.backup !== undefined || unresolved.isUnverified,
+  precondition: requireNothingPending,
+  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
+  action: () => Promise.resolve(),
+  verify: passAll,
+};
+
+async function passAll(run: RunState, deadlineMs: number): Promise<void> {
+  const what = "the whole cluster to pass every check";
+  const all = await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
+  const results = all.filter(({ result }) => result.kind !== "skipped" || !result.isInapplicable);
+  run.progress.checks = results.map(({ name, result }) =>
+    result.kind === "skipped" ? { name, skipped: result.reason } : { name },
+  );
+  for (const { name, result } of results) {
+    if (result.kind === "skipped") {
+      run.ports.reporter.info(`Not checked: ${name}, because ${result.reason}.`);
+    }
+  }
+  await run.analysis.endObservation(run);
+  await requireEarlierDataPath(run);
+  await requireExcusedPdbs(run);
+  await requireHealthChecks(ignoringGracefulStops(run), "after the last change");
+  if (run.request.healthChecks.length > 0)
+    await run.analysis.requirePodsHealthy(run, { stage: "ending" });
+  await forgetAddOnSettings(run);
+}
+
+/** An earlier run may have failed on it after its last change of Kubernetes. */
+export async function requireEarlierDataPath(run: RunState): Promise<void> {
+  await undoUnfinishedTrial(run);
+  if (!hasChangedKubernetes(run)) await requirePodNetwork(run);
+  if (hopPolicy(run).verifiesEarlierRunsFirst) await requireSuspectRollouts(run);
+}
+
+function requireNothingPending(run: RunState): void {
+  const { plan } = run.planned;
+  if (!hasClusterChanges(plan)) return;
+  // A run that lost its Lease cannot remove its own annotations, so they are still pending. Report the lost Lease.
+  throwIfStopped(run, "before the remaining changes");
+  const lines = plan.lines.join("; ");
+  throw new UpgradeError("STILL_PENDING", { values: { lines } });
+}
+
+/** What the new control plane breaks also fails under an old kubelet, where it would look like someone else's fault. */
+export const verifyControlPlane: Step = {
+  name: "verify-control-plane",
+  title: "Verify the workloads on the new control plane",
+  repeats: "once",
+  changesCluster: false,
+  isDue: (run) => pendingKubelets(run).length > 0 && !continuedHop(run)?.isControlPlaneVerified,
+  precondition: requireBackup,
+  deadlineMs: ({ timeouts }) => timeouts.recoveryMs,
+  action: () => Promise.resolve(),
+  // The health checks are a condition of the first kubelet's turn.
+  verify: async (run) => {
+    await run.analysis.requirePodsHealthy(run, { stage: "under-way" });
+    await requireRecovery(run, [...run.progress.workloadBaselines.keys()]);
+    recordVerifiedControlPlane(run);
+  },
+};
+
+export const verifyKubernetes: Step = {
+  name: "verify-kubernetes",
+  title: "Verify every component and kubelet",
+  repeats: "once",
+  changesCluster: false,
+  isDue: ({ progress }) => progress.hasUnverifiedKubernetes,
+  precondition: requireBackup,
+  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
+  action: () => Promise.resolve(),
+  verify: async (run, deadlineMs) => {
+    const { hopRecord, progress, planned, plannedHop: hop, snapshot } = run;
+    const pending = planned.plan.hops.filter(({ kind }) => kind === "kubernetes");
+    // If a kubelet is ahead, the new plan leaves all kubelets to the next hop, instead of downgrading that one.
+    const leavesKubelets =
+      pending.length > 0 && snapshot.nodes.some(({ kubeletVersion }) => kubeletVersion !== hop?.to);
+    const isReached = !leavesKubelets && pending.every(({ to }) => to !== hop?.to);
+    if (isReached) progress.kubernetesVersion = hop?.to;
+    await run.analysis.endObservation(run);
+    const nodes = [...progress.workloadBaselines.keys()];
+    // Probed early, so that the workloads are confirmed in the same period as the checks.
+    const recoveredAt = await probeRecovery(run, nodes);
+    await requirePodNetwork(run);
+    await requireRollouts(run, begunRollouts(hopRecord.current?.kubernetes));
+    await waitForChecks(run, {
+      what: "Kubernetes to be healthy again",
+      checks: [
+        nodesReady,
+        machinesRunning,
+        kubeletVersions,
+        controlPlaneComponents,
+        kubeProxy,
+        coredns,
+        etcdMembers,
+        etcdAlarms,
+      ],
+      deadlineMs,
+    });
+    await requireHealthChecks(run, "after the upgrade of Kubernetes, before the next change");
+    // The kubelets have restarted, so every device plugin has to register again.
+    await requireRecovery(run, nodes, "NODE_HAS_LESS", { recoveredAt });
+    // If a repair follows, the baselines stay stored, and what it excuses is required after it.
+    const isComplete = hopPolicy(run).excused === undefined;
+    if (isComplete) await clearBaselines(run, nodes);
+    // A pod may have crashed during those waits.
+    await run.analysis.requirePodsHealthy(run, { stage: "ending" });
+    // From now on, the kubelets can go back only together with the control plane.
+    if (isReached)
+      run.hopRecord.forgetNodes(hopRecord.current?.nodes.map(({ node }) => node) ?? []);
+    if (isComplete) recordSuspectRollouts(run, []);
+    progress.hasUnverifiedKubernetes = false;
+  },
+};
+
+/** Between two hops; after the last one `verify-cluster` does the same. */
+export const verifyTalos: Step = {
+  name: "verify-talos",
+  title: "Verify the cluster before the next hop",
+  repeats: "once",
+  changesCluster: false,
+  isDue: ({ progress, planned }) =>
+    progress.hasUnverifiedTalos && pendingHop(planned.plan) !== undefined,
+  precondition: requireBackup,
+  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
+  action: () => Promise.resolve(),
+  verify: requireHealthyCluster,
+};
+
+async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise<void> {
+  const what = "the whole cluster to pass every check before the next hop";
+  await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
+  await run.analysis.endObservation(run);
+  run.progress.hasUnverifiedTalos = false;
+}
+
+/** Configurations that are generated from the profile while the upgrade is stopped must not undo a finished hop. */
+export const updateProfileAfterHop: Step = {
+  name: "update-profile-after-hop",
+  title: "Write the hop's version into the cluster profile",
+  repeats: "once",
+  changesCluster: false,
+  isDue: (run) => profileAfterHop(run) !== undefined,
+  precondition: requireBackup,
+  deadlineMs: () => 0,
+  action: (run) => writeProfile(run, profileAfterHop(run)),
+  // The plan compares the file with the request, so it must be read again.
+  verify: async (run) => {
+    run.planned = await run.plan(run.snapshot);
+  },
+};
+
+/** Only a version that the plan would write anyway: any other one in the profile may be the request itself. */
+function profileAfterHop({
+  plannedHop: hop,
+  planned,
+  snapshot,
+}: Pick<RunState, "planned" | "plannedHop" | "snapshot">): UpdateProfile | undefined {
+  const change = pendingProfile(planned.plan);
+  if (hop === undefined || change === undefined || pendingHop(planned.plan) === undefined)
+    return undefined;
+  if (hop.kind === "reboot") return undefined;
+  const isTalos = hop.kind === "talos";
+  const running = isTalos ? talosVersionsOf(snapshot) : kubernetesVersionsOf(snapshot);
+  const move = change.moves.find(({ component }) => (component === "Talos") === isTalos);
+  if (move === undefined || move.from === hop.to || running.some((version) => version !== hop.to))
+    return undefined;
+  return { ...change, moves: [{ ...move, to: hop.to }] };
+}
+
+export const updateProfile: Step = {
+  name: "update-profile",
+  title: "Write the versions into the cluster profile",
+  repeats: "once",
+  changesCluster: false,
+  isDue: (run) => pendingProfile(run.planned.plan) !== undefined,
+  precondition: requireReachedRequest,
+  deadlineMs: () => 0,
+  action: (run) => writeProfile(run, pendingProfile(run.planned.plan)),
+  verify: requireWritten,
+};
+
+function pendingProfile(plan: Plan): UpdateProfile | undefined {
+  return plan.changes.find((change) => change.kind === "update-profile");
+}
+
+// The profile must never list a version that the cluster does not run.
+function requireReachedRequest({ planned }: RunState): void {
+  if (!hasClusterChanges(planned.plan)) return;
+  throw new UpgradeError("STILL_PENDING", { values: { lines: planned.plan.lines.join("; ") } });
+}
+
+async function writeProfile(run: RunState, change: UpdateProfile | undefined): Promise<void> {
+  if (change === undefined) return;
+  await run.updateProfile(change.path, versionsOf(change));
+  const note = `updated the profile ${change.path}`;
+  if (!run.progress.notes.includes(note)) run.progress.notes.push(note);
+}
+
+function versionsOf({ moves }: UpdateProfile): Partial<ProfileVersions> {
+  const names = { Talos: "talosVersion", Kubernetes: "kubernetesVersion" };
+  return Object.fromEntries(moves.map(({ component, to }) => [names[component], to]));
+}
+
+async function requireWritten(run: RunState): Promise<void> {
+  const path = pendingProfile(run.planned.plan)?.path;
+  run.planned = await run.plan(run.snapshot);
+  if (path === undefined || pendingProfile(run.planned.plan) === undefined) return;
+  throw new UpgradeError("PROFILE_NOT_UPDATED", { values: { path } });
+}

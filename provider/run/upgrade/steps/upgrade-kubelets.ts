@@ -1,0 +1,155 @@
+import { knownAddOns } from "../../../add-ons/catalogue";
+import { willFinish } from "../../../add-ons/match";
+import { hasCode } from "../../../errors/upgrade-error";
+import type { NodePatch } from "../../../model/changes/parts";
+import { type ChangedNode, findMachine } from "../../../model/unresolved";
+import { groupReader } from "../../../plan/requested";
+import { continuedHop, recordSoak } from "../../job/hop/begun-hop";
+import { throwIfDeleted } from "../../cluster/cordon/cordon";
+import { chooseCanary } from "../kubernetes/choose-canary";
+import { upgradeNodeAlone } from "../node/upgrade-node";
+import { finishKubeletWatches, resumeKubeletWatches } from "../node/watch-kubelet";
+import { pendingKubelets, pendingNodeNames, requireAllowed } from "../../job/progress";
+import { recordAdded, replan } from "../../job/replan";
+import { requireBackup, type RunState, type Step } from "../../job/run-state";
+import { detectingRemoval } from "../workers/removed-worker";
+import { dueSoak, soak } from "../workers/soak";
+import { upgradeAllWorkers } from "./upgrade-nodes";
+import { apiServerVersionsOf } from "../../../model/snapshot";
+import { minorDistance } from "../../../model/version";
+import { listPodsWithRetry } from "../../job/connection/retried-reads";
+import { hopPolicy } from "../../job/hop/hop-policy";
+
+/** One node first, then the workers by their settings, and then the control-plane nodes one at a time. */
+export const upgradeKubelets: Step = {
+  name: "upgrade-kubelets",
+  title: "Upgrade the kubelets",
+  repeats: "once",
+  changesCluster: true,
+  isDue: (run) => pendingKubelets(run).length > 0,
+  precondition: requireBackup,
+  deadlineMs: ({ timeouts }) => timeouts.nodeMs,
+  action: upgradeAll,
+  // Each turn verifies its node.
+  verify: () => Promise.resolve(),
+};
+
+async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
+  const started = run.ports.clock.now();
+  const isDrained = pendingKubelets(run).some((change) => change.isDrained);
+  await startWithCanary(run, deadlineMs);
+  for (;;) {
+    const pending = pendingKubelets(run);
+    const [next] = pending;
+    if (next === undefined) break;
+    if (pending.some(isWorker)) {
+      await upgradeAllWorkers(run, deadlineMs);
+    } else {
+      await upgradeAlone(run, next, deadlineMs);
+      recordSoak(run, undefined);
+    }
+  }
+  await finishKubeletWatches(run);
+  // The estimate adds drains, pauses and soaks by itself.
+  const { soakMs, nodePauseMs } = run.request;
+  if (!isDrained && soakMs === 0 && nodePauseMs === undefined) addToHopTiming(run, started);
+}
+
+/** Call before the control plane changes. A rollout cannot finish on a node whose kubelet does not work. */
+export async function repairFailedKubelets(run: RunState): Promise<void> {
+  if (!hopPolicy(run).startsWithFailedParts) return;
+  const failed =
+    run.unresolved.hopAtStart?.nodes.filter(({ patched, hasFailed }) => patched && hasFailed) ?? [];
+  const unready = run.snapshot.nodes.filter(({ kubernetesReady }) => !kubernetesReady);
+  const names = [...failed.map(({ node }) => node), ...unready.map(({ name }) => name)];
+  // No kubelet may have a newer minor than an API server.
+  const isSupported = ({ to }: NodePatch): boolean =>
+    apiServerVersionsOf(run.snapshot).every((version) => minorDistance(version, to) <= 0);
+  for (const change of pendingKubelets(run))
+    if (names.includes(change.node) && isSupported(change))
+      await upgradeAlone(run, change, run.request.timeouts.nodeMs);
+}
+
+/** The run that this one resumes may have ended before its last kubelets were observed for long enough. */
+async function startWithCanary(run: RunState, deadlineMs: number): Promise<void> {
+  const pending = pendingNodeNames(run);
+  const last = continuedHop(run)?.nodes.findLast(
+    (each) => each.patched?.kind === "kubelet" && !pending.has(each.node) && isPresent(run, each),
+  );
+  if (last === undefined) await upgradeCanary(run, deadlineMs);
+  else await resumeKubeletWatches(run);
+  // The roll of the workers has its own soak periods.
+  const remaining = pendingKubelets(run);
+  const due = dueSoak(run);
+  if (due !== undefined && remaining.length > 0 && !remaining.some(isWorker))
+    await soak(run, due.node, due.since);
+}
+
+function isPresent({ snapshot }: Pick<RunState, "snapshot">, changed: ChangedNode): boolean {
+  return findMachine(changed, snapshot.nodes) !== undefined;
+}
+
+/**
+ * A worker that is removed during its turn has shown nothing, so another node takes its place. That happens only once,
+ * because autoscalers also remove a worker whose kubelet does not work.
+ */
+async function upgradeCanary(run: RunState, deadlineMs: number): Promise<void> {
+  try {
+    await tryCanary(run, deadlineMs);
+  } catch (error) {
+    if (!hasCode(error, "NODE_LEFT_KUBERNETES")) throw error;
+    await replan(run);
+    requireAllowed(run.planned);
+    await tryCanary(run, deadlineMs);
+  }
+}
+
+async function tryCanary(run: RunState, deadlineMs: number): Promise<void> {
+  const canary = await findCanary(run);
+  if (canary === undefined) return;
+  if (!isWorker(canary)) return upgradeAlone(run, canary, deadlineMs);
+  await detectingRemoval(run, canary.node, async () => {
+    await upgradeAlone(run, canary, deadlineMs);
+    await throwIfDeleted(run.ports.kubernetes, canary);
+  });
+}
+
+async function findCanary(run: RunState): Promise<NodePatch | undefined> {
+  const { request, snapshot, hopRecord } = run;
+  const pending = pendingKubelets(run);
+  // A repair starts where the version that it replaces does harm.
+  const broken = pending.find(({ from }) => from === hopRecord.current?.replaces);
+  if (broken !== undefined) return broken;
+  const groupOf = groupReader(request.workerGroups);
+  const groups = new Map(snapshot.nodes.map((node) => [node.name, groupOf(node)]));
+  const workers = pending.filter(isWorker);
+  const firstGroup = workers.filter(
+    ({ node }) => groups.get(node) === groups.get(workers[0]?.node ?? ""),
+  );
+  const pods = await listPodsWithRetry(run, {}, "watch");
+  // A pod that runs to completion may end before it has shown a fault.
+  const addOns = knownAddOns(request);
+  const lasting = pods.filter((pod) => !willFinish(addOns, pod));
+  return chooseCanary([...firstGroup, ...pending.filter((each) => !isWorker(each))], lasting);
+}
+
+async function upgradeAlone(run: RunState, change: NodePatch, deadlineMs: number): Promise<void> {
+  await upgradeNodeAlone(run, change, deadlineMs);
+  await replan(run);
+  requireAllowed(run.planned);
+  // A kubelet that keeps returning to its old version must not keep the run going forever.
+  recordAdded(
+    run,
+    pendingKubelets(run).filter(({ node }) => node === change.node),
+  );
+}
+
+function isWorker({ kind }: NodePatch): boolean {
+  return kind === "upgrade-worker";
+}
+
+function addToHopTiming({ progress: { timings }, ports }: RunState, started: number): void {
+  const last = timings.at(-1);
+  if (last?.kind !== "kubernetesMs") return;
+  timings[timings.length - 1] = { ...last, ms: last.ms + ports.clock.now() - started };
+}

@@ -1,0 +1,159 @@
+import { render } from "../../../errors/render";
+import type { UpgradeNode } from "../../../model/plan";
+import { remedyOf } from "../../../errors/catalogue";
+import { listed, withoutNode } from "../../../model/text";
+import { quoteError, reasonOf, UpgradeError } from "../../../errors/upgrade-error";
+import { chooseControlPlaneNode } from "../../cluster/etcd/leadership";
+import { leavesFailedVersion, pendingNodes, pendingHop } from "../../job/progress";
+import { requireBackup, type RunState, type Step } from "../../job/run-state";
+import { locatePrimaries } from "../../cluster/workloads/primaries";
+import { upgradeNodeAlone } from "../node/upgrade-node";
+import { dueSoak, hasUnsoakedPods, soak } from "../workers/soak";
+import { isStop } from "../../job/stopping";
+import { type RollFailure, rollWorkers } from "../workers/roll-workers";
+import { recordSoak } from "../../job/hop/begun-hop";
+import { rankFirstNodes } from "../node/first-node";
+import type { Version } from "../../../model/version";
+import { isHealthyNode } from "../../../model/damage";
+import { hopPolicy } from "../../job/hop/hop-policy";
+
+/** One node at a time. The loop plans again before the next. */
+export const upgradeControlPlaneNodes: Step = {
+  name: "upgrade-control-plane-nodes",
+  title: "Upgrade the next control-plane node",
+  rebootTitle: "Reboot the next control-plane node",
+  repeats: "until-done",
+  changesCluster: true,
+  isDue: (run) => pendingControlPlaneNodes(run).length > 0,
+  precondition: requireBackup,
+  deadlineMs: ({ timeouts }) => timeouts.nodeMs,
+  action: upgradeNextControlPlaneNode,
+  // `upgradeNode` verifies the cluster itself.
+  verify: () => Promise.resolve(),
+};
+
+async function upgradeNextControlPlaneNode(run: RunState, deadlineMs: number): Promise<void> {
+  const [first, ...others] = pendingControlPlaneNodes(run);
+  if (first === undefined) return;
+  const needsSoak = soaksOnControlPlane(run) && !hasUpgradedNodeTo(run, first.to);
+  const unfinishedSoak = needsSoak ? dueSoak(run) : undefined;
+  if (unfinishedSoak !== undefined) await soak(run, unfinishedSoak.node, unfinishedSoak.since);
+
+  const change = await chooseNext(run, [first, ...others]);
+  await upgradeNodeAlone(run, change, deadlineMs);
+
+  // A hop soaks after its first node, if another node follows.
+  const isCanary = needsSoak && unfinishedSoak === undefined && others.length > 0;
+  if (isCanary || (await hasUnsoakedPods(run))) await soak(run, change.node);
+  else recordSoak(run, undefined);
+}
+
+/** A broken or contained node goes first, because the cluster may not tolerate the loss of another. */
+async function chooseNext(
+  run: RunState,
+  changes: readonly [UpgradeNode, ...UpgradeNode[]],
+): Promise<UpgradeNode> {
+  const [first] = changes;
+  const isBroken = run.snapshot.nodes.some(
+    (node) => node.name === first.node && !isHealthyNode(node),
+  );
+  if (first.hasFailedMember ?? (isBroken && hopPolicy(run).startsWithFailedParts)) return first;
+  const contained = changes.find(({ node }) => run.progress.nodes.outOfService.has(node));
+  if (contained !== undefined) return contained;
+  const [failed, ...others] = changes.filter((change) => leavesFailedVersion(run, change));
+  const candidates = await rankFirstNodes(run, failed ? [failed, ...others] : changes);
+  return chooseControlPlaneNode(run.ports.talos, candidates, await locatePrimaries(run));
+}
+
+/** In a cluster with workers, the soak follows the first worker instead. */
+function soaksOnControlPlane({
+  request,
+  snapshot,
+}: Pick<RunState, "request" | "snapshot">): boolean {
+  return request.soakMs > 0 && snapshot.nodes.every(({ role }) => role === "controlplane");
+}
+
+function hasUpgradedNodeTo({ progress }: Pick<RunState, "progress">, version: Version): boolean {
+  return [...progress.upgraded.values()].some(({ to }) => to === version);
+}
+
+function pendingControlPlaneNodes(
+  run: Pick<RunState, "planned" | "plannedHop">,
+): readonly UpgradeNode[] {
+  return pendingNodes(run, "upgrade-control-plane-node");
+}
+
+export const upgradeWorkers: Step = {
+  name: "upgrade-workers",
+  title: "Upgrade the workers",
+  rebootTitle: "Reboot the workers",
+  repeats: "until-done",
+  // `rollWorkers` plans again after each worker, including the last.
+  changesCluster: false,
+  isDue: (run) =>
+    pendingNodes(run, "upgrade-worker").length > 0 &&
+    pendingHop(run.planned.plan)?.changes[0]?.kind === "upgrade-worker",
+  precondition: requireBackup,
+  deadlineMs: ({ timeouts }) => timeouts.nodeMs,
+  action: upgradeAllWorkers,
+  // `upgradeNode` verifies the cluster itself.
+  verify: () => Promise.resolve(),
+};
+
+/** Throws the failure of a worker, or WORKERS_FAILED if there are several with different causes. */
+export async function upgradeAllWorkers(run: RunState, deadlineMs: number): Promise<void> {
+  const results = await rollWorkers(run, deadlineMs);
+  // After a stop, every worker that had not gone down yet reports it. A failure matters more.
+  const failures = results.filter(({ error }) => !isStop(error));
+  // A regression stops every worker with the same error.
+  if (new Set(failures.map(({ error }) => error)).size > 1)
+    throw workersFailedError(failures.toSorted(byNode));
+  const reported = failures[0] ?? results[0];
+  if (reported !== undefined) throw reported.error;
+}
+
+function byNode({ node: left = "" }: RollFailure, { node: right = "" }: RollFailure): number {
+  return left.localeCompare(right, "en");
+}
+
+function workersFailedError(failures: readonly RollFailure[]): UpgradeError {
+  const errors = failures.flatMap(({ error }) => (error instanceof UpgradeError ? error : []));
+  const [first] = errors;
+  const causes = new Set(failures.map(remedyKey));
+  if (first !== undefined && errors.length === failures.length && causes.size === 1)
+    return first.withOtherCauses(describeOthers(failures), errors);
+  return new UpgradeError("WORKERS_FAILED", {
+    values: {
+      nodes: failures.flatMap(({ node }) => node ?? []).join(", "),
+      reasons: failures.map(describeFailure).join(" "),
+    },
+    cause: new AggregateError(failures.map(({ error }) => error)),
+  });
+}
+
+/** Failures have one cause if they have the same code, and the same advice apart from their node. */
+function remedyKey({ node, error }: RollFailure): string {
+  if (!(error instanceof UpgradeError)) return "";
+  return `${error.code} ${withoutNode(render(remedyOf(error.code, error.values)), node ?? "")}`;
+}
+
+/** The advice names the first worker. A cause that differs only in its node is not repeated. */
+function describeOthers([first, ...others]: readonly RollFailure[]): string {
+  const causeOf = ({ error }: RollFailure): string =>
+    error instanceof UpgradeError ? render(error.explanation) : reasonOf(error);
+  const isRepeated = (each: RollFailure): boolean =>
+    first !== undefined &&
+    withoutNode(causeOf(each), each.node) === withoutNode(causeOf(first), first.node);
+  const names = others.filter(isRepeated).flatMap(({ node }) => node ?? []);
+  return [
+    ...(names.length === 0 ? [] : [`The same applies to ${listed(names, 10)}.`]),
+    ...others
+      .filter((each) => !isRepeated(each))
+      .map((each) => `Also${each.node ? ` on ${each.node}` : ""}: ${causeOf(each)}`),
+  ].join(" ");
+}
+
+function describeFailure({ node, error }: RollFailure): string {
+  const text = error instanceof UpgradeError ? render(quoteError(error)) : `${reasonOf(error)}.`;
+  return node === undefined ? text : `${node}: ${text}`;
+}

@@ -1,0 +1,34 @@
+import type { UpgradeError } from "../../../errors/upgrade-error";
+import { requireChecksOfChange } from "../../cluster/checks/checks";
+import { toUpgradeError } from "../../job/run-result";
+import type { RunState } from "../../job/run-state";
+import { ignoringGracefulStops, isGracefulStop } from "../../job/stopping";
+import { requirePodNetwork } from "../manifests/data-path";
+import { finishKubeletWatches } from "../node/watch-kubelet";
+import { requireRecovery } from "../../cluster/workloads/workload-baseline";
+
+/**
+ * A window, a deadline or a pause can end a run between a change and the checks before the next one. This makes those
+ * checks, and returns their failure in place of the stop. Any other error is returned as it is.
+ */
+export async function verifyBeforeStop(run: RunState, error: UpgradeError): Promise<UpgradeError> {
+  if (!isGracefulStop(run, error) || run.progress.begun.length === 0) return error;
+  try {
+    await verifyLastChange(ignoringGracefulStops(run));
+    return error;
+  } catch (failure) {
+    return toUpgradeError(failure);
+  }
+}
+
+async function verifyLastChange(run: RunState): Promise<void> {
+  const { hopRecord, progress } = run;
+  await finishKubeletWatches(run);
+  await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
+  // The turn of a node that reboots has verified these.
+  if (hopRecord.current?.kind === "kubernetes") {
+    await requirePodNetwork(run);
+    await requireRecovery(run, [...progress.workloadBaselines.keys()]);
+  }
+  await requireChecksOfChange(run, "after the last change");
+}
