@@ -2,7 +2,7 @@
 export interface Diagnosis {
   /** The code of the error that `cause` describes. */
   readonly code: string;
-  /** What every screen begins with. Absent in the records of releases up to 0.8.0, whose `cause` includes it. */
+  /** What every screen begins with. If it is absent, `cause` stands alone. */
   readonly headline?: string | undefined;
   /** The evidence: whole sentences on one line, without advice. */
   readonly cause: string;

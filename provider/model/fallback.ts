@@ -46,7 +46,7 @@ export interface Rejection extends Omit<Fallback, "kind"> {
   readonly kind: FallbackKind | "removed";
   /** `allow` already had `retry-fallback:<node>` for an earlier change, so only the version's own name accepts this one. */
   readonly needsOwnName?: true | undefined;
-  /** The entries of `allow` that together accept its failure. Absent if there are none, and in the records of earlier releases. */
+  /** The entries of `allow` that together accept its failure. Absent if there are none. */
   readonly acceptedBy?: readonly string[] | undefined;
   /** Present if `image` is that of a Kubernetes component. Its whole version is then held back. */
   readonly part?: (typeof patchKinds)[number] | undefined;

@@ -28,7 +28,7 @@ export interface PhysicalLink {
   readonly hasCarrier: boolean;
   /** `other`: it has a route or a VLAN, or is a port of a bridge. */
   readonly use: "bond" | "other" | "none";
-  /** Absent in the records of earlier releases. */
+  /** Absent if they are unknown. */
   readonly uses?: LinkUses | undefined;
 }
 

@@ -8,20 +8,20 @@ import type { Pressure } from "./pressure";
 import { lossSignals, type Origin, type Regression, type UnsteadyTemplate } from "./regression";
 import type { Version } from "./version";
 
-/** Identifies a health check in a record: its `checkId`, or its index in the records of earlier releases. */
+/** Identifies a health check in a record: its `checkId`, or its index in the request if only that is known. */
 export type CheckRef = string | number;
 
 /** The last hop in which a run changed the cluster. It stays in the run record until a run succeeds. */
 export interface BegunHop {
   readonly kind: Hop["kind"];
   readonly to: Version;
-  /** The version that its first change started from. Absent in the records of earlier releases, like `stack`. */
+  /** The version that its first change started from, if known. */
   readonly from?: Version | undefined;
-  /** The stack that ran it, as `project/stack`. */
+  /** The stack that ran it, as `project/stack`. Absent if it is unknown. */
   readonly stack?: string | undefined;
   /** Every upgrade that this stack has begun since its last success, including this hop's, oldest first. */
   readonly upgrades?: readonly BegunUpgrade[] | undefined;
-  /** The cluster's time before the first drain or change of the upgrade, in all its hops. Absent in the records of earlier releases. */
+  /** The cluster's time before the first drain or change of the upgrade, in all its hops, if known. */
   readonly upgradeBeganAt?: number | undefined;
   /** False for a rollback, and for a change of the image alone. */
   readonly isUpgrade: boolean;
@@ -43,11 +43,11 @@ export interface BegunHop {
   readonly tolerated: readonly CheckRef[];
   /** `namespace/name` of the PodDisruptionBudgets that a repair has not waited for. They must recover by its end. */
   readonly excusedPdbs?: readonly string[] | undefined;
-  /** Present in a repair, except in the records of earlier releases. */
+  /** Absent outside a repair, and if the record had no room for it. */
   readonly earlierFailures?: EarlierFailures | undefined;
   /**
-   * Present if a run failed on this hop, or on the one that it repairs. `checks` were failing then; earlier releases
-   * did not record them.
+   * Present if a run failed on this hop, or on the one that it repairs. `checks` were failing then. If they are
+   * unknown, a repair may tolerate any.
    */
   readonly failure?: { readonly checks?: readonly CheckRef[] | undefined } | undefined;
   /** What a Kubernetes hop has changed for all nodes. The Talos hop that follows keeps it, because it stays a suspect. */
@@ -131,7 +131,7 @@ export interface KubernetesChange {
   readonly to: Version;
   /** The failed version that it replaces. */
   readonly replaces?: Version | undefined;
-  /** When it began, in milliseconds since 1970. Absent in the records of earlier releases. */
+  /** When it began, in milliseconds since 1970, if known. */
   readonly at?: number | undefined;
   /** The patches of the control plane, oldest first. */
   readonly controlPlane: readonly ChangedNode[];
@@ -183,7 +183,7 @@ export interface DataPathBaseline {
   readonly workloads: readonly string[];
   /** The nodes on which they did not. */
   readonly isolatedNodes: readonly string[];
-  /** The nodes on which they did. Absent in the records of earlier releases. */
+  /** The nodes on which they did, if known. */
   readonly reachedNodes?: readonly string[] | undefined;
 }
 
@@ -191,7 +191,7 @@ export interface DataPathBaseline {
 interface RecordedMachine {
   readonly node: string;
   readonly isControlPlane: boolean;
-  /** Distinguishes the machine from one that replaces it under its name. Absent in the records of earlier releases. */
+  /** Distinguishes the machine from one that replaces it under its name. Absent if it was not observed. */
   readonly systemUuid?: string | undefined;
   /** Identifies a board whose UUID changes with the upgrade. */
   readonly nodeId?: string | undefined;
@@ -211,7 +211,7 @@ interface RecordedBoot {
   readonly extensions?: readonly string[] | undefined;
   /** The `configurationDigest` before the boot. */
   readonly configuration?: string | undefined;
-  /** Absent for a reboot that changes nothing, and in the records of earlier releases. */
+  /** Absent for a reboot that changes nothing, and if no baseline was taken. */
   readonly before?: NodeBaseline | undefined;
   /** The Kubernetes versions with which its rollback was found to be possible. */
   readonly reversibleWith?: string | undefined;
@@ -219,7 +219,7 @@ interface RecordedBoot {
 
 /** What runs have found out about the change of a node. */
 interface RecordedOutcome {
-  /** Present once it has passed its verification. Absent in the records of earlier releases. */
+  /** Present once it has passed its verification. */
   readonly verified?: Verified | undefined;
   /** A run failed because of it, so retries repeat the advice to roll it back. */
   readonly hasFailed?: true | undefined;
@@ -361,7 +361,7 @@ export interface Unresolved {
   readonly hasBegun: boolean;
   /** The versions that unfinished runs have begun to install. */
   readonly begun: TargetVersions;
-  /** Undefined in the records of earlier releases. */
+  /** Undefined unless an unfinished run has recorded a change. */
   readonly hopAtStart?: BegunHop | undefined;
   /** The rejections that hold back pod templates of Talos' manifests. */
   readonly heldTemplates?: readonly Rejection[] | undefined;

@@ -80,7 +80,7 @@ export function revertedRefusals(
   return refusals;
 }
 
-/** Release 0.3.0 recorded only a node's previous configuration, and the fields that its reboot changed. */
+/** Without a recorded rollout, derives one from a node's previous configuration and the fields that its reboot changed. */
 function inferRollouts(
   { nodes }: ClusterSnapshot,
   changed: readonly ChangedNode[],

@@ -138,11 +138,12 @@ function withFewerNodes(hop: BegunHop): StoredHop {
     const stored = toStored({ ...hop, nodes: hop.nodes.filter((each) => kept.has(each)) });
     if (stored !== undefined) return stored;
   }
-  const { kind, to, from, isUpgrade, isRepair, goal, failure } = hop;
+  const { kind, to, from, upgrades, isUpgrade, isRepair, goal, failure } = hop;
   const essentials: StoredHop = {
     kind,
     to,
     from,
+    upgrades,
     isUpgrade,
     isRepair,
     goal,

@@ -3,7 +3,8 @@ import { z } from "zod";
 import { type Fields, fieldsOf } from "../model/fields";
 import { components } from "../model/gate";
 import { type Evidence, lossSignals, type Regression } from "../model/regression";
-import type { BegunHop } from "../model/unresolved";
+import type { BackupPoint, BegunHop, BegunUpgrade } from "../model/unresolved";
+import { isOlder } from "../model/version";
 import { unpackHop } from "./fit-hop";
 import { flag, orAbsent, template, validItems, version, word } from "./lenient-schemas";
 import { patchedNodeSchema } from "./recorded-nodes";
@@ -14,6 +15,9 @@ const maxNodes = 1_000;
 interface Migrated {
   readonly hop?: BegunHop | undefined;
   readonly failure?: string | undefined;
+  readonly step: { readonly name: string } | undefined;
+  readonly backupPoint?: BackupPoint | undefined;
+  readonly hasUnrecordedHop?: true | undefined;
 }
 
 /**
@@ -25,15 +29,35 @@ export function migrateFromVersion1<Parsed extends Migrated>(
   record: Parsed,
   stored: Fields,
 ): Parsed {
-  if (record.hop === undefined) return record;
-  const old = oldHopSchema.parse(fieldsOf(unpackHop(stored["hop"])));
+  const { hop, failure, step, backupPoint } = record;
+  // Releases that recorded no hop recorded no `backupPoint` either.
+  const wasUpgrading = backupPoint === undefined && upgradeSteps.includes(step?.name ?? "");
+  return {
+    ...record,
+    ...(wasUpgrading && { hasUnrecordedHop: true }),
+    ...(hop && { hop: migrateHop(hop, stored["hop"], failure !== undefined) }),
+  };
+}
+
+/** The steps in which releases that recorded no hop changed versions. */
+const upgradeSteps = ["upgrade-kubernetes", "upgrade-control-plane-nodes", "upgrade-workers"];
+
+function migrateHop(shared: BegunHop, stored: unknown, hasRunFailed: boolean): BegunHop {
+  const old = oldHopSchema.parse(fieldsOf(unpackHop(stored)));
   const regressions = old.nodes.flatMap(convertVerdicts);
   const hop = separateControlPlane({
-    ...record.hop,
-    nodes: old.patchedNodes?.slice(-maxNodes) ?? record.hop.nodes,
+    ...shared,
+    nodes: old.patchedNodes?.slice(-maxNodes) ?? shared.nodes,
     ...(regressions.length > 0 && { regressions }),
   });
-  return { ...record, hop: withFailure(hop, old, record.failure !== undefined) };
+  return withFailure({ ...hop, upgrades: hop.upgrades ?? inferUpgrades(hop) }, old, hasRunFailed);
+}
+
+/** For a release that recorded only the last hop of an update. */
+function inferUpgrades({ kind, from, to, nodes }: BegunHop): readonly BegunUpgrade[] {
+  if (kind === "reboot") return [];
+  const starts = new Set([from ?? to, ...nodes.map((node) => node.from)]);
+  return [...starts].filter((start) => isOlder(start, to)).map((start) => ({ kind, from: start, to }));
 }
 
 /** What 0.5.0 stored on a changed node instead of regressions. */

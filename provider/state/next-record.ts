@@ -96,7 +96,7 @@ export function startRecording(
       .filter((node) => isOpen(node, snapshot))
       .map((node) => ({ ...node, cordon: undefined })),
   };
-  // A record without a `backupPoint` is of an earlier release, and is never rewritten.
+  // A failure before this run's backup is added to the previous run's record, if that has a `backupPoint`.
   const current = state.unfinished.find(({ backupPoint }) => backupPoint !== undefined);
   return { own, current, areHooksPending };
 }

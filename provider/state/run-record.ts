@@ -68,20 +68,22 @@ export interface LeaseRecord {
   /** One clause for each earlier record that was unreadable and has been overwritten. At most 4 are stored. */
   readonly unread: readonly string[];
   readonly nodes: readonly AnnotatedNode[];
-  /** The versions and images that are held back. Absent in records of earlier releases. */
+  /** The versions and images that are held back. */
   readonly rejected?: readonly Rejection[] | undefined;
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   /** Present while nodes may have the run's taint. They are not listed, since a hop taints nearly all. */
   readonly hasTaints?: true | undefined;
   /** The Talos patches of its intermediate hops, which a resumed run keeps. Absent if there are none. */
   readonly patches?: readonly Version[] | undefined;
-  /** The versions that it, or a run that it resumed, has begun to install. Absent in records of earlier releases. */
+  /** The versions that it, or a run that it resumed, has begun to install. */
   readonly target?: TargetVersions | undefined;
   /** The last hop in which it, or a run that it resumed, changed the cluster. */
   readonly hop?: BegunHop | undefined;
+  /** It has begun to change versions, although `hop` may be absent. */
+  readonly hasUnrecordedHop?: true | undefined;
   /** The error code with which it, or a retry, failed. Absent after a stop or a kill. */
   readonly failure?: string | undefined;
-  /** Of the last failure. Absent in records of earlier releases. */
+  /** Of the last failure. */
   readonly diagnosis?: Diagnosis | undefined;
   /** The names of the health checks that were failing at the last failure. At most 8 are stored. */
   readonly failedChecks?: readonly string[] | undefined;
@@ -156,6 +158,7 @@ const recordSchema = z.object({
   patches: upTo(maxPatches, version).optional(),
   target: orAbsent(targetSchema),
   hop: orAbsent(hopSchema),
+  hasUnrecordedHop: orAbsent(z.literal(true)),
   failure: orAbsent(name),
   diagnosis: orAbsent(diagnosis),
   failedChecks: upTo(maxChecks, name).optional(),
@@ -220,6 +223,7 @@ function render(record: LeaseRecord): string {
     patches: patches.length === 0 ? undefined : patches.slice(0, maxPatches).map(cut),
     target: record.target,
     hop: hop && fitHop(hop),
+    hasUnrecordedHop: record.hasUnrecordedHop,
     failure: record.failure,
     diagnosis: withoutSecretValues(record.diagnosis),
     failedChecks: withoutSecretValues(record.failedChecks)?.slice(0, maxChecks).map(cut),

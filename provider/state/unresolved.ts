@@ -7,8 +7,8 @@ import type { Plan } from "../model/plan";
 import { failureCodeOf } from "./version-history";
 
 /**
- * Interprets the records of unfinished runs, including those that earlier releases wrote. The stack's own `history`
- * remembers a failure whose record is gone, because the Lease was deleted or another stack's run succeeded.
+ * Interprets the records of unfinished runs. The stack's own `history` remembers a failure whose record is gone,
+ * because the Lease was deleted or another stack's run succeeded.
  */
 export function readUnresolved(
   {
@@ -29,7 +29,7 @@ export function readUnresolved(
     failure: verdictOf(last),
     ...(last?.diagnosis && { diagnosis: last.diagnosis }),
     failedChecks: last?.failedChecks,
-    hasBegun: hop !== undefined || hasVersions(begun) || records.some(wasUpgrading),
+    hasBegun: hop !== undefined || hasVersions(begun) || records.some((each) => each.hasUnrecordedHop),
     begun,
     hopAtStart: hop,
     backupPoint: last?.backupPoint,
@@ -68,21 +68,9 @@ export function pendingLines({ lines }: Plan, isUnverified: boolean): readonly s
     : lines;
 }
 
-/** The steps in which releases that recorded no hop changed versions. */
-const earlierUpgradeSteps = [
-  "upgrade-kubernetes",
-  "upgrade-control-plane-nodes",
-  "upgrade-workers",
-];
-
-/** Those releases recorded no `backupPoint` either. */
-function wasUpgrading({ step, backupPoint }: LeaseRecord): boolean {
-  return backupPoint === undefined && earlierUpgradeSteps.includes(step?.name ?? "");
-}
-
-/** The earliest releases recorded no target, so the newest of mixed versions is used for their runs. */
-function begunBy(record: LeaseRecord, snapshot: ClusterSnapshot): TargetVersions {
-  if (record.target !== undefined || !wasUpgrading(record)) return record.target ?? {};
+/** If the run's target is unknown, the newest of mixed versions stands for it. */
+function begunBy({ target, hasUnrecordedHop }: LeaseRecord, snapshot: ClusterSnapshot): TargetVersions {
+  if (target !== undefined || !hasUnrecordedHop) return target ?? {};
   return highestOf((component) => {
     const versions = runningVersions(snapshot, component);
     return new Set(versions).size > 1 ? versions : [];

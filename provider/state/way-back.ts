@@ -12,13 +12,9 @@ export function findWayBack(hop: BegunHop | undefined, request: Requester): WayB
   return upgrades.length === 0 ? undefined : { kind: hop.kind, upgrades };
 }
 
-/** The upgrades of the unfinished update. Earlier releases recorded only the last hop. */
+/** The upgrades of the unfinished update. */
 export function upgradesOf(hop: BegunHop | undefined): readonly BegunUpgrade[] {
-  if (hop?.upgrades !== undefined) return hop.upgrades;
-  if (hop === undefined || hop.kind === "reboot") return [];
-  const { kind, to } = hop;
-  const starts = new Set([hop.from ?? to, ...hop.nodes.map(({ from }) => from)]);
-  return [...starts].filter((from) => isOlder(from, to)).map((from) => ({ kind, from, to }));
+  return hop?.upgrades ?? [];
 }
 
 interface NextChange {

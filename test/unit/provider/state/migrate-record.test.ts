@@ -49,6 +49,13 @@ const rows: readonly Row[] = [
     "X",
   ],
   ["the indexes of health checks", { tolerated: [0, 2] }, { tolerated: [0, 2] }],
+  ["only the last hop", { upgrades: undefined }, {}],
+  [
+    "only the last hop, which is a downgrade",
+    { upgrades: undefined, to: "1.13.2" },
+    { upgrades: [], to: "1.13.2" },
+  ],
+  ["only a reboot", { upgrades: undefined, kind: "reboot" }, { upgrades: [], kind: "reboot" }],
   [
     "a rollback that names the failed hop",
     {
@@ -99,6 +106,20 @@ describe("a run record of version 1", () => {
       const text = recordText(record);
       assert.equal((JSON.parse(text) as { version: number }).version, 2);
       assert.deepEqual(parseRecord(text), record);
+    });
+
+  const backupPoint = { at: "2026-11-23T10:05:00Z", versions: "digest" };
+  for (const [name, others, expected] of [
+    ["begin-hooks", {}, undefined],
+    ["upgrade-kubernetes", {}, true],
+    ["upgrade-control-plane-nodes", {}, true],
+    ["upgrade-workers", {}, true],
+    ["upgrade-workers", { backupPoint }, undefined],
+  ] as const)
+    it(`has ${expected ? "an" : "no"} unrecorded hop at ${name}, with ${JSON.stringify(others)}`, () => {
+      const record = readVersion1({ step: { name, since: backupPoint.at }, ...others });
+      assert.equal(record.hasUnrecordedHop, expected);
+      assert.deepEqual(parseRecord(recordText(record)), record);
     });
 
   for (const [verdicts, state, contained] of [

@@ -26,20 +26,16 @@ describe("readUnresolved", () => {
       [{ backupPoint, target: { talos: "1.12.9" } }],
       { hasBegun: true, begun: { talos: "1.12.9" } },
     ],
-    ["a legacy record before its first step", [{ step: undefined }], notBegun],
-    ["a legacy record before its first change", [at("begin-hooks")], notBegun],
     [
-      "a legacy record with a target",
-      [{ target: { talos: "1.12.9" } }],
+      "an unrecorded hop with a target",
+      [{ hasUnrecordedHop: true, target: { talos: "1.12.9" } }],
       { begun: { talos: "1.12.9" } },
     ],
-    ...["upgrade-kubernetes", "upgrade-control-plane-nodes", "upgrade-workers"].map(
-      (step): (typeof rows)[number] => [
-        `a legacy record at ${step}, by the mixed versions`,
-        [at(step)],
-        { hasBegun: true, begun: { talos: "1.13.0" } },
-      ],
-    ),
+    [
+      "an unrecorded hop, by the mixed versions",
+      [{ hasUnrecordedHop: true }],
+      { hasBegun: true, begun: { talos: "1.13.0" } },
+    ],
     [
       "several records",
       [
@@ -66,8 +62,8 @@ describe("readUnresolved", () => {
       assert.deepEqual({ ...found, ...expected }, found);
     });
 
-  it("takes a legacy upgrade for begun although no version differs", () => {
-    const unfinished = [buildRecord(at("begin-hooks")), buildRecord()];
+  it("takes an unrecorded hop for begun although no version differs", () => {
+    const unfinished = [buildRecord(at("begin-hooks")), buildRecord({ hasUnrecordedHop: true })];
     const { hasBegun, begun } = readUnresolved(
       { unfinished, pause: undefined },
       uniform,
