@@ -12,46 +12,49 @@ import type { Version } from "./version";
 export type CheckRef = string | number;
 
 /** The last hop in which a run changed the cluster. It stays in the run record until a run succeeds. */
-export interface BegunHop {
-  readonly kind: Hop["kind"];
-  readonly to: Version;
-  /** The version that its first change started from, if known. */
-  readonly from?: Version | undefined;
+export interface BegunHop extends UpgradeFacts, HopFacts, ChangeFacts {}
+
+/** What outlasts a hop: each one takes it over from the last, until a run succeeds. */
+export interface UpgradeFacts {
   /** The stack that ran it, as `project/stack`. Absent if it is unknown. */
   readonly stack?: string | undefined;
   /** Every upgrade that this stack has begun since its last success, including this hop's, oldest first. */
   readonly upgrades?: readonly BegunUpgrade[] | undefined;
-  /** The cluster's time before the first drain or change of the upgrade, in all its hops, if known. */
-  readonly upgradeBeganAt?: number | undefined;
-  /** False for a rollback, and for a change of the image alone. */
-  readonly isUpgrade: boolean;
   /** The newest version of each component that was requested when its last hop began. */
   readonly goal: TargetVersions;
-  /** It rolls nodes back, or replaces the version of a failed upgrade. */
-  readonly isRepair: boolean;
-  /** The version that it replaces. */
-  readonly replaces?: Version | undefined;
-  /** The version of the other component that a later hop will replace. */
-  readonly precedes?: Version | undefined;
-  /** The nodes whose failed machine configuration it replaces, including those that it has yet to reach. */
-  readonly misconfigured?: readonly string[] | undefined;
-  /** In a Kubernetes hop, the Talos version that was planned to follow. */
-  readonly plannedTalos?: Version | undefined;
-  /** The Kubernetes version that the same upgrade installed before this hop. */
-  readonly afterKubernetes?: Version | undefined;
-  /** The health checks that have been failing since before this hop began to repair the cluster. */
-  readonly tolerated: readonly CheckRef[];
-  /** `namespace/name` of the PodDisruptionBudgets that a repair has not waited for. They must recover by its end. */
-  readonly excusedPdbs?: readonly string[] | undefined;
-  /** Absent outside a repair, and if the record had no room for it. */
-  readonly earlierFailures?: EarlierFailures | undefined;
-  /**
-   * Present if a run failed on this hop, or on the one that it repairs. `checks` were failing then. If they are
-   * unknown, a repair may tolerate any.
-   */
-  readonly failure?: { readonly checks?: readonly CheckRef[] | undefined } | undefined;
+  /** The cluster's time before the first drain or change of the upgrade, in all its hops, if known. */
+  readonly upgradeBeganAt?: number | undefined;
   /** What a Kubernetes hop has changed for all nodes. The Talos hop that follows keeps it, because it stays a suspect. */
   readonly kubernetes?: KubernetesChange | undefined;
+  /** What has failed with this change, or with one that it replaces, and has not been cleared. */
+  readonly regressions?: readonly Regression[] | undefined;
+  /** The `templateKey` of pods that have recovered once on an unchanged node, which proved nothing. */
+  readonly rescuedTemplates?: readonly string[] | undefined;
+  /** The `templateKey` of all pods that did not work without the change. Absent if they are unknown, or too many. */
+  readonly failingTemplates?: readonly string[] | undefined;
+  readonly unsteadyTemplates?: readonly UnsteadyTemplate[] | undefined;
+  /** The control-plane nodes whose own API server responded to a run before their change. */
+  readonly respondingServers?: readonly string[] | undefined;
+  /** Present from the first hop of a repair that `repair-from` has declared. */
+  readonly declaredRepair?: DeclaredRepair | undefined;
+  /** `namespace/name` of the PodDisruptionBudgets that a repair has not waited for. They must recover by its end. */
+  readonly excusedPdbs?: readonly string[] | undefined;
+  /** Even compressed, the record had no room for all of its lists. */
+  readonly isIncomplete?: true | undefined;
+}
+
+/** What lasts for one hop, and starts again with the next. */
+export interface HopFacts {
+  readonly kind: Hop["kind"];
+  readonly to: Version;
+  /** The version that its first change started from, if known. */
+  readonly from?: Version | undefined;
+  /** False for a rollback, and for a change of the image alone. */
+  readonly isUpgrade: boolean;
+  /** The version that it replaces. */
+  readonly replaces?: Version | undefined;
+  /** The Kubernetes version that the same upgrade installed before this hop. */
+  readonly afterKubernetes?: Version | undefined;
   /** The nodes whose Talos or kubelet upgrade was started, oldest first. */
   readonly nodes: readonly ChangedNode[];
   /**
@@ -59,19 +62,6 @@ export interface BegunHop {
    * the next entry of `nodes`.
    */
   readonly onNodes?: readonly string[] | undefined;
-  /** Even compressed, the record had no room for all of its lists. */
-  readonly isIncomplete?: true | undefined;
-  /** The control-plane nodes whose own API server responded to a run before their change. */
-  readonly respondingServers?: readonly string[] | undefined;
-  /** Present from the first hop of a repair that `repair-from` has declared. */
-  readonly declaredRepair?: DeclaredRepair | undefined;
-  /** What has failed with this change, or with one that it replaces, and has not been cleared. */
-  readonly regressions?: readonly Regression[] | undefined;
-  /** The `templateKey` of all pods that did not work without the change. Absent if they are unknown, or too many. */
-  readonly failingTemplates?: readonly string[] | undefined;
-  readonly unsteadyTemplates?: readonly UnsteadyTemplate[] | undefined;
-  /** The `templateKey` of pods that have recovered once on an unchanged node, which proved nothing. */
-  readonly rescuedTemplates?: readonly string[] | undefined;
   /** The last soak period had no application's pod to watch, so another one is due. */
   readonly needsSoakWithPods?: true | undefined;
   /** What a rollback in this hop has not cured. From then on, such failures only stop a run. */
@@ -82,6 +72,27 @@ export interface BegunHop {
   readonly isControlPlaneVerified?: true | undefined;
   /** The soak period that the next node must wait for. `since` is absent until it has started. */
   readonly soak?: { readonly node: string; readonly since?: number | undefined } | undefined;
+}
+
+/** What lasts until the next change, which derives it again from its plan. */
+export interface ChangeFacts {
+  /** It rolls nodes back, or replaces the version of a failed upgrade. */
+  readonly isRepair: boolean;
+  /** The version of the other component that a later hop will replace. */
+  readonly precedes?: Version | undefined;
+  /** The nodes whose failed machine configuration it replaces, including those that it has yet to reach. */
+  readonly misconfigured?: readonly string[] | undefined;
+  /** In a Kubernetes hop, the Talos version that was planned to follow. */
+  readonly plannedTalos?: Version | undefined;
+  /** The health checks that have been failing since before this hop began to repair the cluster. */
+  readonly tolerated: readonly CheckRef[];
+  /** Absent outside a repair, and if the record had no room for it. */
+  readonly earlierFailures?: EarlierFailures | undefined;
+  /**
+   * Present if a run failed on this hop, or on the one that it repairs. `checks` were failing then. If they are
+   * unknown, a repair may tolerate any.
+   */
+  readonly failure?: { readonly checks?: readonly CheckRef[] | undefined } | undefined;
 }
 
 /** What had failed before a declared repair. Only the last hop of its component must bring that back. */

@@ -57,7 +57,9 @@ function migrateHop(shared: BegunHop, stored: unknown, hasRunFailed: boolean): B
 function inferUpgrades({ kind, from, to, nodes }: BegunHop): readonly BegunUpgrade[] {
   if (kind === "reboot") return [];
   const starts = new Set([from ?? to, ...nodes.map((node) => node.from)]);
-  return [...starts].filter((start) => isOlder(start, to)).map((start) => ({ kind, from: start, to }));
+  return [...starts]
+    .filter((start) => isOlder(start, to))
+    .map((start) => ({ kind, from: start, to }));
 }
 
 /** What 0.5.0 stored on a changed node instead of regressions. */

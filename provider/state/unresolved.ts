@@ -29,7 +29,8 @@ export function readUnresolved(
     failure: verdictOf(last),
     ...(last?.diagnosis && { diagnosis: last.diagnosis }),
     failedChecks: last?.failedChecks,
-    hasBegun: hop !== undefined || hasVersions(begun) || records.some((each) => each.hasUnrecordedHop),
+    hasBegun:
+      hop !== undefined || hasVersions(begun) || records.some((each) => each.hasUnrecordedHop),
     begun,
     hopAtStart: hop,
     backupPoint: last?.backupPoint,
@@ -69,7 +70,10 @@ export function pendingLines({ lines }: Plan, isUnverified: boolean): readonly s
 }
 
 /** If the run's target is unknown, the newest of mixed versions stands for it. */
-function begunBy({ target, hasUnrecordedHop }: LeaseRecord, snapshot: ClusterSnapshot): TargetVersions {
+function begunBy(
+  { target, hasUnrecordedHop }: LeaseRecord,
+  snapshot: ClusterSnapshot,
+): TargetVersions {
   if (target !== undefined || !hasUnrecordedHop) return target ?? {};
   return highestOf((component) => {
     const versions = runningVersions(snapshot, component);

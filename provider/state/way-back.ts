@@ -1,7 +1,7 @@
 import type { Request } from "../model/request";
 import type { BegunHop, BegunUpgrade, WayBack } from "../model/unresolved";
 import { parseUrn } from "../model/urn";
-import { isOlder, type Version } from "../model/version";
+import { isOlder } from "../model/version";
 
 type Requester = Pick<Request, "urn">;
 
@@ -17,25 +17,18 @@ export function upgradesOf(hop: BegunHop | undefined): readonly BegunUpgrade[] {
   return hop?.upgrades ?? [];
 }
 
-interface NextChange {
-  /** The version that its hop started from. */
-  readonly from: Version | undefined;
-  /** It may also be a downgrade, or keep the version. */
-  readonly change: BegunUpgrade;
-  readonly request: Requester;
-}
-
-/** What the record of the next change needs for `findWayBack`. It replaces the record of the last hop. */
+/** What the record of the next change needs for `findWayBack`. The change may also be a downgrade, or keep the version. */
 export function wayBackFields(
   last: BegunHop | undefined,
-  { from, change, request }: NextChange,
-): Pick<BegunHop, "from" | "stack" | "upgrades"> {
+  change: BegunUpgrade,
+  request: Requester,
+): { readonly stack: string | undefined; readonly upgrades: readonly BegunUpgrade[] } {
   const upgrades = last === undefined || isOfOtherStack(last, request) ? [] : [...upgradesOf(last)];
   const isKnown = upgrades.some(
     (each) => each.kind === change.kind && each.from === change.from && each.to === change.to,
   );
   if (!isKnown && isOlder(change.from, change.to)) upgrades.push(change);
-  return { from, stack: stackOf(request), upgrades };
+  return { stack: stackOf(request), upgrades };
 }
 
 /** A second stack that still requests the old version would undo every retry of the first. */

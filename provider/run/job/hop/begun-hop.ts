@@ -15,7 +15,7 @@ import {
   type UpgradeKubernetes,
   type UpgradeNode,
 } from "../../../model/plan";
-import { type Origin, type Regression, withoutEvidence } from "../../../model/regression";
+import type { Origin } from "../../../model/regression";
 import type { HealthCheck } from "../../../model/request";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../../model/snapshot";
 import { targetOf } from "../../../model/target-versions";
@@ -28,8 +28,8 @@ import {
   type RollbackRecord,
   type WorkloadRollout,
 } from "../../../model/unresolved";
-import { isOlder } from "../../../model/version";
 import { timeOfDay } from "../../../ports";
+import { nextHop } from "../../../state/next-hop";
 import {
   checkId,
   isFailureOfHop,
@@ -38,7 +38,6 @@ import {
   type Repair,
   repairFields,
 } from "../../../state/repair";
-import { wayBackFields } from "../../../state/way-back";
 import { recentMs } from "../../../workloads/past-failures";
 import { clusterNow } from "../cluster-time";
 import { pendingHop } from "../progress";
@@ -55,12 +54,6 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   const hop: Pick<Hop, "kind" | "to"> = isRebootOnly(change)
     ? { kind: "reboot", to: run.plannedHop?.to ?? change.to }
     : { kind, to: change.to };
-  const same = ifSameHop(hopRecord.current, hop);
-  // The run has got past the earlier failure.
-  const others = same?.nodes
-    .filter(({ node }) => !isOfOneNode(change) || node !== change.node)
-    .map(withoutVerdict);
-  const goal = targetOf(planned.plan)[kind];
   const pending = pendingRepair(run);
   const tolerated = checkIds(run, (pending && run.repair.failingChecks) ?? []);
   // A later hop of a declared repair replaces nothing, and is recorded as an ordinary one.
@@ -69,58 +62,25 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
 
   progress.begun.push(change);
   progress.confirmed = undefined;
-  run.hopRecord.replace({
-    ...hop,
-    ...wayBackFields(hopRecord.current, {
-      from: (same ?? change).from,
+  hopRecord.replace(
+    nextHop(hopRecord.current, {
+      hop,
       change: { kind, from: change.from, to: change.to },
+      entry: isOfOneNode(change) ? changedNode(run, change) : undefined,
       request: run.request,
+      goal: targetOf(planned.plan)[kind],
+      repair: repair && { ...repair, earlierFailures: hopPolicy(run).excused },
+      leadsToRepair,
+      tolerated,
+      ...repairFields(planned.plan.hops),
+      kubernetes: kubernetesAfter(run, change, repair),
+      owned: {
+        respondingServers: run.apiServers.stored(),
+        ...run.repair.stored(),
+        ...run.workloads.stored(),
+      },
     }),
-
-    isUpgrade: same?.isUpgrade === true || isOlder(change.from, change.to),
-    goal: { ...hopRecord.current?.goal, ...(goal && { [kind]: goal }) },
-    isRepair: repair !== undefined,
-    replaces: repair?.replaces ?? same?.replaces,
-    precedes: repair?.precedes,
-    ...repairFields(planned.plan.hops),
-    ...(kind === "talos" && followedKubernetes(hopRecord.current, same)),
-    tolerated,
-    earlierFailures: repair && hopPolicy(run).excused,
-    // Any other hop has got past the failure.
-    failure: leadsToRepair ? hopRecord.current?.failure && { checks: tolerated } : undefined,
-    kubernetes: kubernetesAfter(run, change, repair),
-    nodes: [...(others ?? []), ...(isOfOneNode(change) ? [changedNode(run, change)] : [])],
-    onNodes: same?.onNodes,
-    respondingServers: run.apiServers.stored(),
-    ...run.repair.stored(),
-    rescuedTemplates: run.hopRecord.current?.rescuedTemplates,
-    needsSoakWithPods: same?.needsSoakWithPods,
-    regressions: remainingRegressions(
-      hopRecord.current,
-      (node) => others?.some((each) => each.node === node) === true,
-    ),
-    ...run.workloads.stored(),
-    futileTests: same?.futileTests,
-    wasCleared: same?.wasCleared,
-    ...(same?.isControlPlaneVerified && isOfOneNode(change) && { isControlPlaneVerified: true }),
-    soak: soakAfter(run, change, same),
-  });
-}
-
-function withoutVerdict(entry: ChangedNode): ChangedNode {
-  const { hasFailed, isSuspect, rollback, ...rest } = entry;
-  return (hasFailed ?? isSuspect ?? rollback) === undefined ? entry : rest;
-}
-
-/** A new change of a node ends that node's own regressions. Those of pods remain as something to watch for. */
-function remainingRegressions(
-  hop: BegunHop | undefined,
-  keepsChange: (node: string) => boolean,
-): readonly Regression[] | undefined {
-  return hop?.regressions?.flatMap((regression) => {
-    if (regression.nodes.length > 0 && regression.nodes.every(keepsChange)) return regression;
-    return regression.signal === "pods" ? withoutEvidence(regression) : [];
-  });
+  );
 }
 
 function isOfOneNode(change: UpgradeKubernetes | UpgradeNode): change is UpgradeNode {
@@ -155,24 +115,6 @@ function kubernetesAfter(
   if (!isPatch(change) || scopeOf(change.part) === "node") return { ...current, controlPlane };
   const others = controlPlane.filter(({ node }) => node !== change.node);
   return { ...current, controlPlane: [...others, patchedNode(run, change)] };
-}
-
-function followedKubernetes(
-  last: BegunHop | undefined,
-  same: BegunHop | undefined,
-): Pick<BegunHop, "afterKubernetes"> {
-  const afterKubernetes =
-    last?.kind === "kubernetes" && last.isUpgrade ? last.to : same?.afterKubernetes;
-  return afterKubernetes === undefined ? {} : { afterKubernetes };
-}
-
-function soakAfter(
-  { request }: Pick<RunState, "request">,
-  change: UpgradeKubernetes | UpgradeNode,
-  same: BegunHop | undefined,
-): BegunHop["soak"] {
-  if (!isOfOneNode(change)) return same?.soak;
-  return request.soakMs > 0 ? { node: change.node } : undefined;
 }
 
 function patchedNode(
