@@ -6,7 +6,7 @@ import { type KubernetesApi, unlessPortError } from "../ports";
 import type { Reachability } from "../ports/pod-proxy";
 import { uncheckedNetworkFinding } from "../verify/pod-network";
 import { isServing, type PodFacts } from "../workloads/pod";
-import { probeLabel, probeNamespace, probePodManifest } from "../workloads/probe-pod";
+import { probeLabel, probeNamespace, probePodManifest } from "../model/probe-pod";
 import { templateKey } from "../workloads/workload";
 import { type Facts, kubernetesMoves, nodeMoves } from "./facts";
 

@@ -2,7 +2,7 @@ import type { Reachability } from "../ports/pod-proxy";
 import type { PodFacts } from "../workloads/pod";
 import { templateKey } from "../workloads/workload";
 import { PortError } from "../ports";
-import { isProbePod, probeLabel, probeNamespace } from "../workloads/probe-pod";
+import { isProbePod, probeLabel, probeNamespace } from "../model/probe-pod";
 import { type AllowFields, allows } from "../model/allow";
 import { type Finding } from "../model/plan";
 

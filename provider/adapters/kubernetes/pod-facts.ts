@@ -19,7 +19,7 @@ import {
   isWithin,
 } from "../../workloads/pod";
 import { volumeHost } from "../../model/volume-hosts";
-import { isProbePod, probePodFacts } from "../../workloads/probe-pod";
+import { isProbePod, probePodFacts } from "../../model/probe-pod";
 
 const mirrorAnnotation = "kubernetes.io/config.mirror";
 

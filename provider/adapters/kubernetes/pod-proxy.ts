@@ -9,7 +9,7 @@ import type { KubernetesApiOptions, LazyClient } from "./lazy-client";
 import { podFacts } from "./pod-facts";
 import { type Clock, PortError } from "../../ports";
 import { nameOf } from "../../model/text";
-import { isProbePod } from "../../workloads/probe-pod";
+import { isProbePod } from "../../model/probe-pod";
 
 /** Added to the probe's own timeout, for the way to the API server. */
 const marginMs = 2_000;

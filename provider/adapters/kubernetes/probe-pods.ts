@@ -2,7 +2,7 @@ import type { V1Pod } from "@kubernetes/client-node";
 import { fieldsOf, parseJson, textIn } from "../../model/fields";
 import { isPortError } from "../../ports";
 import type { ProbePods } from "../../ports/pod-proxy";
-import { probeLabel, probeNamespace, probePodManifest } from "../../workloads/probe-pod";
+import { probeLabel, probeNamespace, probePodManifest } from "../../model/probe-pod";
 import { checkPermission } from "./kubernetes-inspection";
 import { type LazyClient, writeOnce } from "./lazy-client";
 import { podFacts } from "./pod-facts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { probeLabel } from "../../../provider/workloads/probe-pod";
+import { probeLabel } from "../../../provider/model/probe-pod";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { cutPodNetwork } from "../../../simulator/cluster/kubernetes/pod-network";

@@ -2,7 +2,7 @@ import { getOrCreate } from "../../../model/memoize";
 import type { Node } from "../../../model/node";
 import { controlPlaneOf } from "../../../model/snapshot";
 import type { ChangedNode, NodeBaseline } from "../../../model/unresolved";
-import { probeWorkload } from "../../../workloads/probe-pod";
+import { probeWorkload } from "../../../model/probe-pod";
 import { unrecordedNodes } from "../../job/hop/changed-nodes";
 import { clusterNow } from "../../job/cluster-time";
 import { jobCache, type RunState } from "../../job/run-state";

@@ -11,7 +11,7 @@ import { unchangedNodes } from "../../job/hop/changed-nodes";
 import { jobCache, type KnownFacts, type RunState } from "../../job/run-state";
 import { exemptionOf } from "../../job/owners/excuse";
 import { withProbePods } from "./probe-pods";
-import { isProbePod, probeWorkload } from "../../../workloads/probe-pod";
+import { isProbePod, probeWorkload } from "../../../model/probe-pod";
 
 // These bound the requests for one node, in a cluster of any size.
 const maxPods = 4;

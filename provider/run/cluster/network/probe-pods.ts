@@ -1,7 +1,7 @@
 import { reasonOf } from "../../../errors/upgrade-error";
 import { unlessPortError } from "../../../ports";
 import { hasFinished, type PodFacts } from "../../../workloads/pod";
-import { findPauseImage, probeLabel, probeNamespace } from "../../../workloads/probe-pod";
+import { findPauseImage, probeLabel, probeNamespace } from "../../../model/probe-pod";
 import { findNode } from "../cordon/cordon";
 import type { RunState } from "../../job/run-state";
 

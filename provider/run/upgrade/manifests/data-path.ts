@@ -23,7 +23,7 @@ import {
 import { hasLostHealthPort, measureHealthPort } from "./proxy-health-port";
 import { readUnsyncedFamilies } from "./proxy-sync";
 import { newestPods } from "./rollout-status";
-import { probeWorkload } from "../../../workloads/probe-pod";
+import { probeWorkload } from "../../../model/probe-pod";
 import { requireCheckableNetwork } from "../../cluster/network/checkable-network";
 
 /**

@@ -1,6 +1,5 @@
-import type { Fields } from "../model/fields";
-import type { PodFacts } from "./pod";
-import { describeWorkload } from "./workload";
+import type { Fields } from "./fields";
+import type { PodFacts } from "../workloads/pod";
 
 /** The label of the temporary pods with which a run checks a node's pod network. */
 export const probeLabel = "talos-upgrade.pulumi.com/probe";
@@ -10,8 +9,8 @@ export const probeNamespace = "kube-system";
 
 const controller = { kind: "Probe", name: "pulumi-talos-upgrade" };
 
-/** The name and the template key of all probe pods. Baselines store it. */
-export const probeWorkload = describeWorkload({ ...controller, namespace: probeNamespace });
+/** The `templateKey` of all probe pods. Baselines store it. */
+export const probeWorkload = `${controller.kind} ${probeNamespace}/${controller.name}`;
 
 /** Nothing listens in the pod. A refused connection shows that the request has crossed the network. */
 export const probePodFacts = {
