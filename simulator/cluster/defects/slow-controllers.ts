@@ -1,7 +1,6 @@
 import { internalsOf, reconcileAfter } from "../internals";
 import type { SimulatedCluster } from "../types";
 import type { DefectOf } from "./defect";
-import type { ClearDefect } from "./workload-defects";
 
 const busyUntil = new WeakMap<SimulatedCluster, number>();
 
@@ -13,7 +12,7 @@ export function areControllersBusy(sim: SimulatedCluster): boolean {
 export function injectSlowControllers(
   sim: SimulatedCluster,
   { delayMs }: DefectOf<"slow-controllers">,
-): ClearDefect {
+): () => void {
   let isCleared = false;
   internalsOf(sim).store.onChange((kind, { object: { metadata } }) => {
     if (isCleared) return;
