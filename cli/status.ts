@@ -18,7 +18,7 @@ import {
 import { describeFailures } from "./backup/list-backups";
 import { findBackups } from "../provider/backup/archive/find-backups";
 import { oldBackupFindings } from "../provider/backup/archive/old-backups";
-import type { UnknownRecord } from "../provider/state/read-lease";
+import type { UnknownRecord } from "../provider/state/record-version";
 import { refuse } from "../provider/plan/refusal";
 import { readState, type UpgradeState } from "../provider/state/read-state";
 import { choosePatches, type PatchDependencies } from "../provider/lifecycle/engine/choose-patches";

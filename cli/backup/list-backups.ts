@@ -12,9 +12,9 @@ import { readStackStores } from "./stack-stores";
 import type { StoreSetting } from "../../provider/model/backup-settings";
 import { counted, printable } from "../../provider/model/text";
 import type { Request } from "../../provider/model/request";
-import { describeUnread } from "../../provider/backup/archive/find-backups";
 import type { Listing, LocatedBackup } from "../../provider/backup/archive/read-backups";
 import type { StackSource } from "../plan/find-stack";
+import { describeUnread } from "../../provider/backup/archive/describe-unread";
 
 export const listBackupsCommand: Command = {
   name: "list-backups",

@@ -5,7 +5,7 @@ import { awaitTurn, type LeasePorts, type LeaseWait } from "./await-turn";
 import { hasHolderEnded, inFlightOn, withoutHolder } from "./lease";
 import { releaseLease } from "./hold-lease";
 import { type Holder, holderIdentity, holderOf } from "../model/holder";
-import { unknownRecordOn } from "../state/read-lease";
+import { unknownRecordOn } from "../state/record-version";
 
 export interface Claim extends LeaseWait {
   readonly holder: Holder;

@@ -23,7 +23,7 @@ import {
   withoutHolder,
 } from "./lease";
 import { readPause } from "../state/pause";
-import { unknownRecordOn } from "../state/read-lease";
+import { unknownRecordOn } from "../state/record-version";
 import { holderOf } from "../model/holder";
 import { createQueue } from "../ports/waiting";
 import type { Stopping } from "../ports/external";

@@ -1,15 +1,6 @@
 import { holderIdentity } from "../model/holder";
 import { type LeaseFacts, recordAnnotation } from "../ports/leases";
-import { type LeaseRecord, parseRecord, unknownVersionOf } from "./run-record";
-
-/** A run record that this release cannot read. It may hold versions back, so it blocks runs and is never overwritten. */
-export type UnknownRecord = Readonly<Record<"namespace" | "name" | "version", string>>;
-
-export function unknownRecordOn(lease: LeaseFacts | undefined): UnknownRecord | undefined {
-  const version = unknownVersionOf(lease?.annotations[recordAnnotation]);
-  if (lease === undefined || version === undefined) return undefined;
-  return { namespace: lease.namespace, name: lease.name, version };
-}
+import { type LeaseRecord, parseRecord } from "./run-record";
 
 /** The record on the Lease, unless an earlier run left it. */
 export function recordOfHolder({ holder, annotations }: LeaseFacts): LeaseRecord | undefined {

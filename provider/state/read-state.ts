@@ -33,7 +33,7 @@ import {
 } from "./legacy-journal";
 import { readLoggedInstallations } from "./logged-installations";
 import { readPause } from "./pause";
-import { type UnknownRecord, unknownRecordOn } from "./read-lease";
+import { type UnknownRecord, unknownRecordOn } from "./record-version";
 import { withEntriesOfNodes } from "./recorded-nodes";
 import { findRejections } from "./rejections";
 import { openRollbacks } from "./rollbacks";

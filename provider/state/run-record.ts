@@ -16,17 +16,13 @@ import { migrateFromVersion1 } from "./migrate-record";
 import { hopSchema, targetSchema } from "./recorded-hop";
 import { fitRejections, rejectionsSchema } from "./rejections";
 import { fitRollouts, rolloutsSchema } from "./rollouts";
+import { currentVersion, knownVersions } from "./record-version";
 
 /**
  * In characters of up to 3 bytes each. An object's annotations are limited to 256 KiB in total (Kubernetes:
  * ValidateAnnotationsSize).
  */
 export const maxRecordLength = 65_536;
-
-/** Raise it, and add a migration, when the last release would misread the record or drop a field that it must not. */
-const currentVersion = 2;
-const knownVersions = [1, currentVersion];
-const maxVersionLength = 16;
 
 const maxNodes = 64;
 const maxNameLength = 253;
@@ -189,13 +185,6 @@ export function parseRecord(text: string | undefined): LeaseRecord | undefined {
     ...(hop && { hop }),
   };
   return storedVersion === 1 ? migrateFromVersion1(record, stored) : record;
-}
-
-/** The version of a record that this release cannot read, printable. A text without a version is merely corrupt. */
-export function unknownVersionOf(text: string | undefined): string | undefined {
-  const { version: stored } = fieldsOf(parseJson(text ?? ""));
-  if (typeof stored === "string") return boundedLine(JSON.stringify(stored), maxVersionLength);
-  return typeof stored === "number" && !knownVersions.includes(stored) ? String(stored) : undefined;
 }
 
 function render(record: LeaseRecord): string {

@@ -1,7 +1,8 @@
-import { describeUnread, type FoundBackups } from "../../../provider/backup/archive/find-backups";
+import type { FoundBackups } from "../../../provider/backup/archive/find-backups";
 import type { BackupManifest } from "../../../provider/backup/manifest";
 import { counted } from "../../../provider/model/text";
 import { isOlder, minorDistance, type Version } from "../../../provider/model/version";
+import { describeUnread } from "../../../provider/backup/archive/describe-unread";
 
 /** The lowest versions that the control-plane nodes are configured with. Undefined if they cannot be read. */
 export interface RunningVersions {

@@ -94,8 +94,3 @@ function listInTime(
 function backupsIn(listings: readonly Listing[]): readonly LocatedBackup[] {
   return listings.flatMap((listing) => (listing.kind === "listed" ? listing.backups : []));
 }
-
-/** A sentence without its period: a store's message may already contain the location. */
-export function describeUnread({ place, reason }: FoundBackups["unread"][number]): string {
-  return `${place} cannot be read: ${reason.replace(`${place}: `, "").replace(/\.$/, "")}`;
-}

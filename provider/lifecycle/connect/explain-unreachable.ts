@@ -1,6 +1,5 @@
 import {
   type BackupSettings,
-  describeUnread,
   findBackups,
   type FindPorts,
 } from "../../backup/archive/find-backups";
@@ -11,6 +10,7 @@ import { discoverControlPlane } from "../../observe/discovered-members";
 import { type ServiceFacts, type TalosApi, isPortError } from "../../ports";
 import { lineOf } from "../../model/text";
 import { unreachableAfter } from "../../ports/waiting";
+import { describeUnread } from "../../backup/archive/describe-unread";
 
 interface DiagnosisPorts extends FindPorts {
   readonly talos: Pick<TalosApi, "members" | "services" | "etcdStatus">;

@@ -227,7 +227,8 @@ describe("a workload whose new pods admission would deny", () => {
     const { sim, job } = stackWith("Deployment", 6);
     let requests = 0;
     addPodPolicy(sim, { ...policy, validate: () => `request ${(requests += 1)}` });
-    assert.deepEqual(await job({ ...versions, kubernetesVersion: "1.35.4" }), done);
+    const drain = { kubelets: "never" };
+    assert.deepEqual(await job({ ...versions, kubernetesVersion: "1.35.4", drain }), done);
     assert.equal(requests, 0);
     const { code } = await job({ ...request, kubernetesVersion: "1.35.4" });
     assert.deepEqual([code, requests], ["pod-cannot-restart", 1]);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { isPodReady } from "../../../simulator/cluster/kubernetes/read-objects";
 import { hourMs, type KubeletStack, kubeletStack, old, patch } from "./kubelet-stack";
+import { addPodPolicy } from "../../../simulator/cluster/kubernetes/pod-policies";
 
 const upgrade = { kubernetesVersion: patch };
 
@@ -61,6 +62,16 @@ describe("a Kubernetes patch without drains", () => {
       assert.equal((await stack.up({ ...upgrade, drain })).code, "done");
       assert.deepEqual(uids(), before);
       assert.doesNotMatch(stack.lines.join("\n"), /testing the kubelet/);
+    });
+
+  for (const kind of ["Deployment", "StatefulSet"] as const)
+    it(`leaves a ${kind} alone whose new pods admission would deny`, async () => {
+      const stack = await kubeletStack({ kind });
+      const policy = { name: "policy.example", namespace: "default", operation: "CREATE" } as const;
+      addPodPolicy(stack.sim, { ...policy, validate: () => "the image is not signed" });
+      assert.equal((await stack.up(upgrade)).code, "done");
+      assert.ok(stack.logged("evict").every(({ detail }) => !detail.startsWith("default/")));
+      stack.assertInService();
     });
 
   it("leaves no additional pod after a kill during its test", async () => {

@@ -23,7 +23,7 @@ describe("selecting files for mutation tests", () => {
   });
 
   it("runs a directory against the one that mirrors it", () => {
-    assert.ok(select("provider/run/etcd/").specs.includes(quorumSpec));
+    assert.ok(select("provider/run/cluster/etcd/").specs.includes(quorumSpec));
   });
 
   it("refuses a path that does not exist or has no source", () => {

@@ -70,7 +70,7 @@ async function chooseSurges(run: RunState, node: string): Promise<readonly Surge
   );
   if (pods.length === 0) return [];
   const namespaces = namespacesOf(pods);
-  const neighbours = await Promise.all(namespaces.map((name) => kubernetes.podsIn(name)));
+  const neighbours = await Promise.all(namespaces.map((name) => readNeighbours(run, name, pods)));
   const ready = groupBy(neighbours.flat().filter(isServingReplica), workloadName);
   const isLast = (workload: string): boolean =>
     (ready.get(workload) ?? []).every(
@@ -99,6 +99,22 @@ async function chooseSurges(run: RunState, node: string): Promise<readonly Surge
       "progress",
     );
   return surges;
+}
+
+/** A watch may lag, so it is enough only if each of the node's Deployments has two ready pods elsewhere. Throws PortError. */
+async function readNeighbours(
+  { ports: { kubernetes }, progress }: RunState,
+  namespace: string,
+  onNode: readonly PodFacts[],
+): Promise<readonly PodFacts[]> {
+  const pods = await kubernetes.podsIn(namespace, "watch");
+  const ready = groupBy(pods.filter(isServingReplica), workloadName);
+  const hasSpare = (pod: PodFacts): boolean =>
+    (ready.get(workloadName(pod)) ?? []).filter(
+      ({ node }) => node !== pod.node && !progress.nodes.inFlight.has(node),
+    ).length >= 2;
+  const isEnough = onNode.filter((pod) => pod.namespace === namespace).every(hasSpare);
+  return isEnough ? pods : kubernetes.podsIn(namespace);
 }
 
 /**

@@ -17,6 +17,9 @@ import type { RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
 import { whyProtected } from "../../cluster/drain/move-pods";
 import { excuseOf } from "../../cluster/workloads/excuses";
+import { findStartObstacles } from "../../../disruption/startup/start-obstacles";
+import { type CachedReads, newCachedReads } from "../../cluster/workloads/cached-reads";
+import { clusterNow } from "../../job/cluster-time";
 
 /** Later nodes keep their pods, so that a patch of a large cluster stays quick. */
 const triedNodes = 2;
@@ -103,6 +106,7 @@ async function planRestarts(
   const view = { node, pods: pods.filter(isServingReplica), pdbs: [] };
   const surges = await createSurgePlanner(kubernetes, { request, nodes }).plan(view, () => true);
   const local = (await currentLoadBalancers(run)).filter(({ isLocal }) => isLocal);
+  const reads = newCachedReads(run);
   const restarts = new Map<PodFacts, Restart>();
   for (const pod of pods) {
     const siblings = replicas.get(workloadName(pod)) ?? [];
@@ -114,9 +118,16 @@ async function planRestarts(
       isProtected: await isProtected(run, pod),
       hasLocalTraffic: local.some(({ namespace }) => namespace === pod.namespace),
     });
-    if (chosen !== undefined) restarts.set(pod, chosen);
+    if (chosen !== undefined && (await canStartAgain(run, reads, pod))) restarts.set(pod, chosen);
   }
   return restarts;
+}
+
+/** No preview has checked that for a patch, and a pod that admission denies says nothing about the kubelet. */
+async function canStartAgain(run: RunState, reads: CachedReads, pod: PodFacts): Promise<boolean> {
+  const kubernetes = { ...run.ports.kubernetes, ...reads.kubernetes };
+  const view = { ...reads, kubernetes, now: clusterNow(run), suspects: new Set<string>() };
+  return (await findStartObstacles(view, [pod])).length === 0;
 }
 
 /** The pod of an add-on may be a primary, and a member's emptyDir may be its data. */

@@ -37,7 +37,6 @@ const rows: Record<string, Row> = {
       lengthMs: 500 * secondMs,
     },
     jobs: 2,
-    reverts: { talos: 1 },
   },
   "a drain restarts an application whose ConfigMap is broken": {
     disturbance: { who: "single replica with Recreate", ...brokenConfigMap },

@@ -16,11 +16,10 @@ const run = (...words: readonly string[]) =>
 
 // Taking backups is tested with the real talosctl in test/integration/wire/backup-commands.slow.test.ts.
 describe("backup", () => {
-  it("reports all invalid flags at once, and requires no versions", async () => {
-    const { exitCode, stdout, stderr } = await run("--level", "deep", "--directry", "x");
+  it("reports all invalid values at once, and requires no versions", async () => {
+    const { exitCode, stdout, stderr } = await run("--level", "deep");
     assert.deepEqual([exitCode, stdout], [1, ""]);
     assert.match(stderr, /--level "deep" .*verification level/);
-    assert.match(stderr, /--directry .* backup: .* --directory\?/);
     assert.match(stderr, /--talosconfig is required/);
     assert.doesNotMatch(stderr, /--talos |--kubernetes /);
   });

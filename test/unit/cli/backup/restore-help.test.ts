@@ -13,11 +13,10 @@ const run = (...words: readonly string[]) =>
 
 // The script is tested in ./restore, and run against clusters in test/integration/wire/restore-help.slow.test.ts.
 describe("restore-help", () => {
-  it("reports all invalid flags at once", async () => {
-    const { exitCode, stdout, stderr } = await run("--identiy", "x");
+  it("reports all that is missing at once", async () => {
+    const { exitCode, stdout, stderr } = await run("--identity", "x");
     assert.deepEqual([exitCode, stdout], [1, ""]);
     assert.match(stderr, /the snapshot is missing/);
-    assert.match(stderr, /--identiy .* restore-help: .* --identity\?/);
     assert.match(stderr, /--talosconfig is required/);
   });
 

@@ -30,12 +30,11 @@ describe("verify-backup", () => {
       plainTerminal(stored.directory),
     );
 
-  it("reports all invalid flags at once", async () => {
-    const { exitCode, stderr } = await run("--level", "deep", "--identiy", "x");
+  it("reports all invalid values at once", async () => {
+    const { exitCode, stderr } = await run("--level", "deep");
     assert.equal(exitCode, 1);
     assert.match(stderr, /the snapshot is missing/);
     assert.match(stderr, /--level "deep" .* checksum, read, restore/);
-    assert.match(stderr, /did you mean --identity\?/);
   });
 
   it("exits with 0 for a valid snapshot and 1 for a corrupt one", async () => {

@@ -6,10 +6,10 @@ import {
   maxRecordLength,
   parseRecord,
   recordText,
-  unknownVersionOf,
 } from "../../../../provider/state/run-record";
 import { judge } from "../../../../provider/run/job/owners/judge";
 import { buildRecord } from "./build-record";
+import { unknownVersionOf } from "../../../../provider/state/record-version";
 
 const node = { node: "worker-1", isControlPlane: false, from: "1.13.4", image: "installer" };
 const hop: BegunHop = {

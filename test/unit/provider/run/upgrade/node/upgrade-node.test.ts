@@ -152,7 +152,7 @@ describe("upgradeNode", () => {
     assert.deepEqual(mutations(sim), []);
     clear();
     await upgradeUnprepared(simulation, run, "upgrade-worker");
-    const [first, second] = mutations(sim).filter((line) => !line.includes(" Event "));
+    const [first, second] = mutations(sim).filter((line) => !/ (Event|Pod) /.test(line));
     assert.match(first ?? "", /^demo-worker-1 pull-image /);
     assert.match(second ?? "", /^demo-worker-1 cordon /);
   });
