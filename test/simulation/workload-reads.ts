@@ -1,3 +1,4 @@
+import type { V1Pod } from "@kubernetes/client-node";
 import { HttpFailure } from "../../provider/adapters/kubernetes/http-exchange";
 import { kubernetesApi } from "../../provider/adapters/kubernetes/kubernetes-api";
 import type { KubernetesClient } from "../../provider/adapters/kubernetes/kubernetes-client";
@@ -11,6 +12,7 @@ import {
 import type { RunState } from "../../provider/run/job/run-state";
 import { type ClusterObject, largeWorkloads, range } from "../support/large-cluster";
 import { simulate } from "./simulate";
+import { podFacts } from "../../provider/adapters/kubernetes/pod-facts";
 
 export interface WorkloadSize {
   readonly nodes: number;
@@ -70,7 +72,22 @@ export async function countWorkloadReads(
       read: (call, send) => readWithRetries(clock, call, () => send(client)),
     },
   });
-  const run: RunState = { ...begun, ports: { ...begun.ports, kubernetes } };
+  // The static cluster has no watch, whose reads cost no request.
+  const listPods: typeof kubernetes.listPods = async (selection, source) => {
+    if (source !== "watch") return kubernetes.listPods(selection);
+    const pods = objects.filter(({ kind }) => kind === "Pod") as V1Pod[];
+    return pods
+      .map(podFacts)
+      .filter(({ namespace }) => namespace === selection.namespace)
+      .map((pod) => ({
+        ...pod,
+        labels: { "pod-template-hash": pod.controller?.name.slice(-10) ?? "" },
+      }));
+  };
+  const run: RunState = {
+    ...begun,
+    ports: { ...begun.ports, kubernetes: { ...kubernetes, listPods } },
+  };
   const count = async (work: () => Promise<unknown>): Promise<Reads> => {
     reads = { requests: 0, objects: 0 };
     await settle(work());

@@ -33,7 +33,6 @@ describe("engine: preflight checks in a preview", function () {
     const codes = healthy.messages.match(/\((?:[a-z]+-)+[a-z]+\)$/gm);
     assert.deepEqual(codes?.toSorted(), [
       "(backup-planned)",
-      "(kubelets-not-drained)",
       "(no-rollback)",
       "(parallel-statefulsets-stuck)",
       "(pod-network-unchecked)",

@@ -7,10 +7,10 @@ import { mutationsOf, openFixture, runningOn, secretsOf, type Fixture } from "./
 const request = { talosVersion: "v1.13.0", kubernetesVersion: "1.35.1" };
 const move = "Talos 1.12.0 → 1.13.0, reboot, ~3 min";
 const pending = [
-  "2 hops, 5 reboots, ~28 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
+  "2 hops, 5 reboots, ~30 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
   "back up etcd before the first change",
   "upgrade control-plane nodes one at a time, database primaries and the etcd leader last",
-  "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~13 min",
+  "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~15 min",
   "hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~15 min",
   `[demo-control-plane-1 10.5.0.2] ${move}`,
   `[demo-control-plane-2 10.5.0.3] ${move}`,
@@ -62,7 +62,7 @@ describe("engine: the lifecycle of a cluster in a stack", function () {
   it("shows every pending step in the preview, as text and as JSON, and changes nothing", async () => {
     fixture.configure(request);
     const text = succeed(await run("preview", "--diff")).output;
-    for (const line of pending) assert.ok(text.includes(line.slice(0, 80)), line);
+    for (const line of pending) assert.ok(text.includes(line.slice(0, 80)), `${line}\n${text}`);
     assert.match(text, /~ talosVersion\s*: "1\.12\.0" => "v1\.13\.0"/);
     const digest = await fixture.engine.preview("dev");
     assert.deepEqual(clusterIn(digest).newState?.inputs?.["plan"], pending);
@@ -94,7 +94,8 @@ describe("engine: the lifecycle of a cluster in a stack", function () {
     const { backup, from, to } = exported["lastUpgrade"] as LastUpgrade;
     assert.deepEqual(from, { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" });
     assert.deepEqual(to, { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
-    assert.equal(statSync(backup.path).size, backup.size);
+    // The size is that of the snapshot, and encryption adds a little.
+    assert.ok(backup.size > 0 && statSync(backup.path).size > backup.size);
     assert.equal(statSync(backup.path).mode & 0o777, 0o600);
     assert.match(backup.sha256, /^[0-9a-f]{64}$/);
   });

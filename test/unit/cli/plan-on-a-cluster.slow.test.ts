@@ -106,10 +106,10 @@ describe("plan, on a cluster", () => {
     assert.deepEqual([exitCode, stderr], [2, ""]);
     assert.equal(
       stdout.split("\n\n")[0],
-      `2 hops, 5 reboots, ~28 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0
+      `2 hops, 5 reboots, ~30 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0
 back up etcd before the first change
 upgrade control-plane nodes one at a time, database primaries and the etcd leader last
-hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~13 min
+hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~15 min
 hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~15 min
 [demo-control-plane-1 10.5.0.2] Talos 1.12.0 → 1.13.0, reboot, ~3 min
 [demo-control-plane-2 10.5.0.3] Talos 1.12.0 → 1.13.0, reboot, ~3 min
@@ -158,7 +158,9 @@ hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~15 min
   cluster:upgradeType: os
   cluster:talosconfigPath: sandbox/talosconfig
   cluster:nodes: [demo-worker-2]
-  cluster:backup: { directory: /srv/backups }
+  cluster:backup:
+    directory: /srv/backups
+    encryption: { recipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p] }
 `,
     );
     const { exitCode, stdout } = await run(
@@ -167,7 +169,7 @@ hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~15 min
       "stacks/Pulumi.dev.yaml",
       "--json",
     );
-    assert.equal(exitCode, 2);
+    assert.equal(exitCode, 2, stdout);
     const { hops } = planSchema.parse(JSON.parse(stdout));
     assert.deepEqual(
       hops.map(({ to, nodes }) => [to, nodes]),

@@ -150,6 +150,8 @@ describe("requireRecovery", () => {
     ...ready("False"),
     containerStatuses: [{ state: { waiting: { reason: "CrashLoopBackOff" } } }],
   };
+  const twoReady = (kind: string) =>
+    [1, 2].map(() => podOf(kind, ready("True"), { spec: { nodeName: "demo-worker-2" } }));
   const set = { desired: 3, ready: 3 };
   const short = { desired: 3, ready: 2 };
   const nodeSelectorTerms = [{ matchFields: [{ key: "metadata.name", values: [node] }] }];
@@ -202,7 +204,10 @@ describe("requireRecovery", () => {
       "a replica that is not ready on its new node",
       { pods: [podOf("ReplicaSet")], workload: set },
       {
-        pods: [podOf("ReplicaSet", crashing, { spec: { nodeName: "demo-worker-2" } })],
+        pods: [
+          ...twoReady("ReplicaSet"),
+          podOf("ReplicaSet", crashing, { spec: { nodeName: "demo-worker-2" } }),
+        ],
         workload: short,
       },
       "ReplicaSet a/x: 2 of 3 replicas are ready, pod ReplicaSet-1 is not ready (CrashLoopBackOff)",
@@ -210,7 +215,7 @@ describe("requireRecovery", () => {
     [
       "replicas that were missing before",
       { pods: [podOf("StatefulSet")], workload: short },
-      { workload: short },
+      { pods: twoReady("StatefulSet"), workload: short },
       undefined,
     ],
     [
@@ -269,6 +274,10 @@ describe("workloads across rollouts and operators", () => {
   };
   const pods = (count: number, owner: string, state = "Ready"): Objects =>
     Array.from({ length: count }, (_, at) => pod(`${state}-${at}`, owner, state));
+  const readyElsewhere = (count: number, owner: string): Objects =>
+    Array.from({ length: count }, (_, at) =>
+      pod(`other-${at}`, owner, "Ready", { nodeName: "demo-worker-2" }),
+    );
   const nodeWith = (allocatable: Fields = {}, annotations: Fields = {}): Fields =>
     object("Node", node, {}, { metadata: { annotations }, status: { allocatable } });
   const deleted = object("Node", "another");
@@ -355,6 +364,7 @@ describe("workloads across rollouts and operators", () => {
   const [down, fewer] = ["LAST_REPLICA_NOT_BACK", "NODE_HAS_LESS"];
   const four = [...deployment(4, 4), ...pods(4, oldSet)];
   const statefulSet = [workload("StatefulSet", 3, 3), ...pods(3, "StatefulSet web")];
+  const otherMembers = readyElsewhere(2, "StatefulSet web");
   const updating = { status: { currentRevision: "1", updateRevision: "2" } };
   const daemonSet = [workload("DaemonSet", 9, 9), ...pods(1, "DaemonSet web")];
   const daemonSetWith = (ready: number, updatedNumberScheduled: number): Objects => [
@@ -374,7 +384,11 @@ describe("workloads across rollouts and operators", () => {
       },
     };
     const status = { phase: "Running", containerStatuses: [container] };
-    return [workload("StatefulSet", 3, 2), { ...pod("web-0", "StatefulSet web"), status }];
+    return [
+      workload("StatefulSet", 3, 2),
+      ...otherMembers,
+      { ...pod("web-0", "StatefulSet web"), status },
+    ];
   };
   const cloning = [
     object("Job", "join", {}, { metadata: owned(database) }),
@@ -460,6 +474,12 @@ describe("workloads across rollouts and operators", () => {
       undefined,
       rollback,
     ],
+    [
+      "a status that still counts an evicted member",
+      statefulSet,
+      [workload("StatefulSet", 3, 3), ...otherMembers],
+      fewer,
+    ],
     ["a finished rollout", four, [...deployment(4, 4), ...pods(4, newSet)]],
     [
       "a rollout that left no ready pod",
@@ -503,12 +523,12 @@ describe("workloads across rollouts and operators", () => {
     [
       "an autoscaler that scaled up without room",
       four,
-      [...deployment(9, 4), ...pods(5, oldSet, "Pending")],
+      [...deployment(9, 4), ...pods(4, oldSet), ...pods(5, oldSet, "Pending")],
     ],
     [
       "a replica that was Pending before",
       [...deployment(2, 1), ...pods(1, oldSet)],
-      [...deployment(2, 1), ...pods(1, oldSet, "Pending")],
+      [...deployment(2, 1), ...readyElsewhere(1, oldSet), ...pods(1, oldSet, "Pending")],
     ],
     [
       "an Argo Rollout that was promoted",
@@ -524,12 +544,15 @@ describe("workloads across rollouts and operators", () => {
     [
       "a StatefulSet that is replacing a pod",
       statefulSet,
-      [workload("StatefulSet", 3, 2, updating)],
+      [workload("StatefulSet", 3, 2, updating), ...otherMembers],
     ],
     [
       "a StatefulSet with two revisions that replaces no pod",
       statefulSet,
-      [workload("StatefulSet", 3, 2, { ...updating, updateStrategy: { type: "OnDelete" } })],
+      [
+        workload("StatefulSet", 3, 2, { ...updating, updateStrategy: { type: "OnDelete" } }),
+        ...otherMembers,
+      ],
       fewer,
     ],
     ["a rolling DaemonSet, over many nodes", daemonSet, daemonSetWith(8, 4), undefined, manyNodes],
@@ -608,7 +631,7 @@ describe("workloads across rollouts and operators", () => {
     [
       "a deleted node whose pods moved",
       [...four, ...daemonSet],
-      [deleted, ...deployment(4, 3), ...daemonSetWith(8, 9)],
+      [deleted, ...deployment(4, 3), ...readyElsewhere(3, oldSet), ...daemonSetWith(8, 9)],
     ],
     ["a deleted node whose workload is down", four, [deleted, ...deployment(4, 0)], down],
     [
