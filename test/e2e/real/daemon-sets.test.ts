@@ -16,7 +16,7 @@ describe("a DaemonSet whose controller is in backoff on a real Talos node", func
     for (let failures = 0; failures < 9; failures += 1) await replaceProxy(kubectl);
     upgrades.request(
       { talos: "1.13.4", kubernetes: "1.35.0" },
-      { nodes: [worker], rollbackOnFailure: true, timeouts: { verifySeconds: 120 } },
+      { nodes: [worker], timeouts: { verifySeconds: 120 } },
     );
     assert.match(succeed(await upgrades.up().ended).output, /removing the failed pod kube-proxy/);
     assert.match(await kubectl(`get node ${worker} --output wide`), / Ready .*v1\.13\.4/);

@@ -78,7 +78,7 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
   function request(kubernetes: string, kubelets: string): void {
     upgrades.request(
       { talos, kubernetes },
-      { rollbackOnFailure: true, drain: { surge: true, kubelets } },
+      { drain: { kubelets } },
     );
   }
 

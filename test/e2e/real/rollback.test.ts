@@ -53,7 +53,6 @@ describe("rollbackOnFailure on real Talos nodes", function () {
   after(() => void server.close());
 
   const settings = () => ({
-    rollbackOnFailure: true,
     timeouts: { verifySeconds: 120, recoverySeconds: 60 },
     hooks: {
       afterRun: [{ webhook: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }],

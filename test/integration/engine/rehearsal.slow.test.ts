@@ -35,7 +35,6 @@ describe("engine: preflight checks in a preview", function () {
       "(backup-planned)",
       "(no-rollback)",
       "(parallel-statefulsets-stuck)",
-      "(pod-network-unchecked)",
       "(stored-configurations)",
       "(talos-patch-newer)",
     ]);

@@ -59,9 +59,9 @@ describe("a node that had the new Talos before the upgrade", () => {
     assert.equal((await stack.job({ nodes: "demo-worker-4" })).code, "done");
     stack.program("agent", crashesIf(hasNewTalos));
     stack.add("DaemonSet", "agent");
-    assert.equal((await stack.job()).code, "ROLLED_BACK");
+    assert.equal((await stack.job()).code, "CHANGED_NODE_UNHEALTHY");
     assert.deepEqual(
-      stack.workers.filter(hasNewTalos).map(({ name }) => name),
+      stack.logged("down").map(({ node }) => node),
       ["demo-worker-4"],
     );
   });

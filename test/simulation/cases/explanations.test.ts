@@ -32,10 +32,13 @@ describe("the explanation of a failure", () => {
     assert.deepEqual([first.code, later.code], ["ROLLED_BACK", "NODE_FELL_BACK_BEFORE"]);
     const posts = stack.posts.filter((post) => /ROLLED_BACK|NODE_FELL_BACK_BEFORE/.test(post));
     assert.equal(posts.length, 2);
-    const cause = /^Why: (.*)/m.exec(first.text)?.[1] ?? assert.fail();
+    const evidence = /^Why: (.*)/m.exec(first.text)?.[1] ?? assert.fail();
+    // A refusal that would not fit its screen has only the first sentence.
+    const [cause = ""] = evidence.split(/(?<=\.) /);
     const [headline = ""] = first.text.split("\n");
     assert.match(headline, /^Talos 1\.13\.4 .*pod network/);
     const commands = [await printStatus(stack, request), await printPullRequest(stack, request)];
+    for (const text of commands) assert.ok(text.includes(evidence), text);
     for (const text of [first.text, later.text, ...commands, ...posts]) {
       assert.ok(text.includes(headline) && text.indexOf(headline) < text.indexOf(cause), text);
       assert.equal(settingsIn(text)[0], "talosVersion", text);
