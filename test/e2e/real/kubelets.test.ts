@@ -76,10 +76,7 @@ describe("a Kubernetes upgrade on real Talos nodes, with default timeouts and no
   }
 
   function request(kubernetes: string, kubelets: string): void {
-    upgrades.request(
-      { talos, kubernetes },
-      { drain: { kubelets } },
-    );
+    upgrades.request({ talos, kubernetes }, { drain: { kubelets } });
   }
 
   async function assertKubelets(version: string): Promise<void> {

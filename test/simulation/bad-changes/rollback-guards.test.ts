@@ -66,6 +66,25 @@ describe("the rollback of a broken node", () => {
     });
 });
 
+describe("a job that fails its first health check, and so has no backup", () => {
+  it("changes nothing on the node that an earlier job has broken", async () => {
+    const stack = await stackWithBadRelease();
+    const request = { talosVersion, nodes: [worker], timeouts, rollbackOnFailure: false };
+    stack.at("up", 1, stack.kill);
+    assert.equal((await stack.up(request)).code, "killed");
+    await stack.wait(hourMs);
+    const { store } = internalsOf(stack.sim);
+    const node = store.peek("Node", undefined, worker) ?? assert.fail();
+    store.write({ ...node, spec: { ...(node.spec as object), unschedulable: false } });
+    const earlier = stack.sim.log.length;
+    assert.equal((await stack.up(request)).code, "HEALTH_CHECK_FAILED");
+    const changes = stack.sim.log
+      .slice(earlier)
+      .filter(({ isMutation, detail }) => isMutation && !detail.startsWith("Lease"));
+    assert.deepEqual(changes, []);
+  });
+});
+
 describe("the retry of a run whose installer has failed", () => {
   for (const [hours, backups] of [
     [1, 1],

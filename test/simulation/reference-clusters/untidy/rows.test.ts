@@ -27,14 +27,14 @@ interface Row extends Partial<UntidyScenario> {
 }
 
 const rows: Record<string, Row> = {
-  "a shared dependency recovers between two tests, without a Kubernetes hop": {
+  "a shared dependency is down for longer than a surge waits, without a Kubernetes hop": {
     request: "Talos",
     disturbance: {
       who: "workloads with a shared dependency",
       what: "unable to start",
       when: "once",
       atMs: 30 * secondMs,
-      lengthMs: 500 * secondMs,
+      lengthMs: 850 * secondMs,
     },
     jobs: 2,
   },
