@@ -81,7 +81,7 @@ export interface Retention {
 }
 
 /** The user's key file: one age identity for all clusters, generated before the first backup. */
-export function keyPathIn({ configuration }: UserDirectories): string {
+export function keyPathIn({ configuration }: Pick<UserDirectories, "configuration">): string {
   return join(configuration, "backup-key.txt");
 }
 

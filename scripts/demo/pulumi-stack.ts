@@ -1,8 +1,10 @@
 import { spawn, type ChildProcess, type StdioOptions } from "node:child_process";
+import { existsSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { stringify } from "yaml";
-import type { VerificationLevel } from "../../provider/model/backup-settings";
+import { openCipher } from "../../provider/backup/encryption/age";
+import { keyPathIn, type VerificationLevel } from "../../provider/model/backup-settings";
 import { projectRoot } from "../project-root";
 
 import type { EtcdTools } from "./real-tools";
@@ -54,6 +56,7 @@ export function pulumiStack(options: PulumiStackOptions): PulumiStack {
     configFile,
     create: async (talosconfig) => {
       await writeFirstConfiguration(configDirectory, options);
+      await provideBackupKey(environment.XDG_CONFIG_HOME);
       await engine(configDirectory, ["stack", "init", stack, "--non-interactive"], "");
       const secret = ["config", "set", "--secret", "talosconfig", ...onStack];
       await engine(projectRoot(), secret, talosconfig);
@@ -94,6 +97,15 @@ function environmentOf({
         }),
     ...variables,
   };
+}
+
+/** A run in CI or a container generates no key, and would refuse the demo's directory. Earlier demos keep theirs. */
+async function provideBackupKey(configHome: string): Promise<void> {
+  const configuration = join(configHome, "pulumi-talos-upgrade");
+  const path = keyPathIn({ configuration });
+  if (existsSync(path)) return;
+  await mkdir(configuration, { recursive: true, mode: 0o700 });
+  await writeFile(path, `${await (await openCipher()).generateIdentity()}\n`, { mode: 0o600 });
 }
 
 // `stack init` always writes the configuration file next to Pulumi.yaml, even with --config-file.
