@@ -4,7 +4,7 @@ import { fromYaml, maxResponseLength, yamlDocuments } from "../../model/parse-ya
 import type { BackupPorts } from "../../ports";
 import { withinDeadline } from "../../ports/waiting";
 
-// The cluster's key is derived from the private key of etcd's CA. A restored etcd needs nodes with that CA, so whoever
+// The cluster's key is derived from the private key of etcd's CA. A restored etcd needs nodes with that CA, so anyone who
 // can restore a backup can also decrypt it. `talosctl rotate-ca` replaces the other authorities, but not this one.
 //
 // The derivation is a storage format: a change would make every existing backup unreadable.

@@ -26,7 +26,7 @@ export async function readKeyRecipients(
 }
 
 /**
- * Generates the user's key file unless it exists, and tells the user to copy it. If it cannot be written, the backup
+ * Generates the user's key file unless it exists, and prints a warning to copy it. If it cannot be written, the backup
  * still has the cluster's key, so that is only a warning.
  */
 export async function generateKeyFile(
