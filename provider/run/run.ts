@@ -60,13 +60,14 @@ import { containmentAdvice } from "./upgrade/node/containment";
 import { withEvidence } from "./upgrade/node/evidence";
 import { removeCopies } from "./upgrade/node/node-copies";
 import { resumeKubeletWatches } from "./upgrade/node/watch-kubelet";
-import { factsOfEnd, runCommandHooks, runHooks } from "./job/notify/hooks";
+import { recordHooks, factsOfEnd, runCommandHooks, runHooks } from "./job/notify/hooks";
 import { areAlertsExpected, withOverdueWatch } from "./job/notify/overdue";
 import { finishNotifications, notifyFailure } from "./job/notify/run-messages";
 import { maintainSilence } from "./job/notify/silence";
 import { endEarlierObservation } from "./analysis/signals/detect-regressions";
 import { refusedRollbacks } from "./recovery/rollback/outcomes";
 import { finishRollbacks, rollBackAfter } from "./recovery/rollback/roll-back";
+import { forgetTriedWorkloads } from "./upgrade/node/try-new-pods";
 import { hopSteps, steps } from "./upgrade/steps";
 import { requireEarlierDataPath } from "./upgrade/steps/finish";
 import { verifyBeforeStop } from "./upgrade/steps/verify-before-stop";
@@ -204,8 +205,8 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   if (completed === 0) await endEarlierObservation(run);
   if (completed === 0 && hop.kind !== "kubernetes") await requireEarlierDataPath(run);
   run.plannedHop = hop;
-  run.progress.patched.clear();
-  run.progress.triedWorkloads.clear();
+  run.progress.patched.startHop();
+  forgetTriedWorkloads(run);
   reportHop(run, hop, completed);
   const { verifiesEarlierRunsFirst } = hopPolicy(run);
   for (const step of hopSteps(hop)) await runStep(run, step);
@@ -276,8 +277,7 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
   } else if (progress.areHooksOpen) {
     if (error === undefined) await runHooks(run, factsOfEnd(run, error));
     else await runCommandHooks(run, factsOfEnd(run, error));
-    progress.areHooksOpen = false;
-    run.record.note({ kind: "hooks-changed", areOpen: false });
+    recordHooks(run, { areOpen: false });
     if (unresolved.areHooksPending) run.planned = await run.plan(run.snapshot);
   }
 }
@@ -344,11 +344,11 @@ function factsOf(run: RunState, started: number): RunFacts {
     talosctl: progress.talosctl,
     started,
     finished: run.ports.clock.now(),
-    durations: meanDurations(progress.timings),
+    durations: meanDurations(progress.timings.all),
     checks: progress.checks,
     overruled: overruledIn(run),
     fallbacks: [...progress.fallbacks.values()],
-    cleared: [...progress.cleared],
+    cleared: [...progress.fallbacks.cleared],
     hop: hopRecord.current,
   };
 }

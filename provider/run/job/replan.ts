@@ -86,7 +86,7 @@ function warnOfRemovedNodes({ ports, snapshot: before }: RunState, now: ClusterS
 function forgetReplaced({ progress, snapshot: before }: RunState, now: ClusterSnapshot): void {
   for (const node of before.nodes) {
     const other = now.nodes.find(({ name }) => name === node.name);
-    if (other === undefined || !isSameMachine(node, other)) progress.upgraded.delete(node.name);
+    if (other === undefined || !isSameMachine(node, other)) progress.upgraded.forget(node.name);
   }
 }
 
@@ -110,7 +110,7 @@ export function recordAdded(run: RunState, added: readonly PendingChange[]): voi
   const times = ++run.progress.timesGrown;
   // A node with a different kubelet has joined, so the cluster no longer runs one Kubernetes version.
   if (added.some(({ kind }) => kind === "upgrade-kubernetes"))
-    run.progress.kubernetesVersion = undefined;
+    run.progress.verification.expectKubernetes(undefined);
   const nodes = added.map((change) => ("node" in change ? change.node : "Kubernetes")).join(", ");
   run.ports.reporter.info(`The cluster changed, so the plan grew: ${nodes}.`);
   const limit = Math.max(minGrowthLimit, run.before.nodes.length);

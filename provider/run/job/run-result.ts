@@ -15,7 +15,7 @@ import { counted, groupBy } from "../../model/text";
 import type { BegunHop } from "../../model/unresolved";
 import { PortError } from "../../ports";
 import { FileError, unusableFile } from "../../ports/file-error";
-import type { Timing } from "./run-state";
+import type { Timing } from "./owners/timings";
 
 /** The state after a run, however it ended. */
 export interface RunFacts {

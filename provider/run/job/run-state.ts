@@ -1,7 +1,7 @@
 import type { CurrentStack } from "../../errors/render";
 import { unreadableNodeError, UpgradeError } from "../../errors/upgrade-error";
 import type { LeaseAnnotation } from "../../lease/lease-annotation";
-import type { Fallback, Rejection, WorkloadBaseline } from "../../model/fallback";
+import type { Rejection, WorkloadBaseline } from "../../model/fallback";
 import type { Fields } from "../../model/fields";
 import { getOrCreate } from "../../model/memoize";
 import type { Node } from "../../model/node";
@@ -27,9 +27,16 @@ import type { ImageRegistry } from "../../ports/images";
 import type { KubernetesInspection, TalosInspection } from "../../ports/inspection";
 import type { Leases } from "../../ports/leases";
 import type { RunEvent } from "../../state/next-record";
+import { ChangeNotes } from "./owners/change-notes";
+import { HealthConfirmation } from "./owners/health-confirmation";
 import { HopRecord } from "./owners/hop-record";
+import { HopVerification } from "./owners/hop-verification";
+import { NewFallbacks } from "./owners/new-fallbacks";
 import { NodeStatuses } from "./owners/node-status";
 import { createOwners, type Owners } from "./owners/owners";
+import { PatchedNodes } from "./owners/patched-nodes";
+import { Timings } from "./owners/timings";
+import { UpgradedNodes } from "./owners/upgraded-nodes";
 import { type NodeClocks } from "./node-clocks";
 import { type Analysis } from "./analysis";
 
@@ -98,36 +105,12 @@ export interface UpgradeRun {
   readonly updateProfile: (path: string, versions: Partial<ProfileVersions>) => Promise<void>;
 }
 
-/** How long one change took, from its first safety check until it was verified. */
-export interface Timing {
-  readonly kind: keyof StepDurations;
-  readonly ms: number;
-}
-
 /** Problems that predate the run, and are therefore not waited for. */
 interface Baseline {
   /** `namespace/name` of the PodDisruptionBudgets that allowed no disruption. */
   readonly blockingPdbs: ReadonlySet<string>;
   /** UIDs of the pods that were not ready. */
   readonly unreadyPods: ReadonlySet<string>;
-}
-
-/** A healthy etcd, and possibly a healthy cluster, that was seen twice in a row. */
-interface Confirmation {
-  /** When it was seen the second time. */
-  readonly at: number;
-  readonly leaderAndTerm: string;
-  /** Every check passed, and not only those of etcd. */
-  readonly isComplete: boolean;
-}
-
-/** A node that has rebooted in this run. */
-interface UpgradedNode {
-  readonly to: Version;
-  /** The last image that this run has installed on it, unless it was rolled back. */
-  readonly image?: string | undefined;
-  readonly previousBootId: string;
-  readonly isRolledBack?: true;
 }
 
 /** One of Talos' add-ons as this run has read it before the manifests. */
@@ -143,63 +126,59 @@ interface BackupRenewal {
   subject?: ClusterSnapshot;
 }
 
-/** What this job has done so far that a snapshot does not show. What a later job must know belongs to one of the `Owners`. */
+/**
+ * What this job has done so far that a snapshot does not show. What a later job must know belongs to one of the `Owners`.
+ * Each field has one writer: the methods of its class, or else the module that is named in brackets.
+ */
 interface Progress {
-  backup: BackupState | undefined;
-  readonly backupRenewal: BackupRenewal;
-  talosctl: TalosctlState | undefined;
-  /** Sentences about changes that leave no trace in a snapshot. */
-  readonly notes: string[];
-  /** The changes for which talosctl was started, whatever the result. */
-  readonly begun: (UpgradeKubernetes | UpgradeNode)[];
-  readonly upgraded: Map<string, UpgradedNode>;
-  /** The nodes whose Kubernetes images this run has set in the current hop, and in which direction. */
-  readonly patched: Map<string, Direction["kind"]>;
-  /** The workloads that have started a pod under the kubelet of the current hop. */
-  readonly triedWorkloads: Set<string>;
-  /** The digests of the configurations that this run has staged again, by node. */
-  readonly restaged: Map<string, string>;
-  /** The Kubernetes versions to which a rollback has returned a component. */
-  readonly restoredVersions: Set<Version>;
-  /** Nodes that fell back in this run, by name. */
-  readonly fallbacks: Map<string, Fallback>;
-  /** Names of the nodes whose earlier fallback this run cleared. */
-  readonly cleared: Set<string>;
-  /** What each node must have again after its upgrade. */
-  readonly workloadBaselines: Map<string, WorkloadBaseline>;
-  /** What each node had before its drain, until the hop records it. */
-  readonly nodeBaselines: Map<string, NodeBaseline>;
-  /** By the digest of their template. After a kill, only the revisions that Kubernetes keeps are left. */
-  readonly savedAddOns: Map<string, SavedAddOn>;
-  /** The holds of templates that this job has added, which its later hops must respect too. */
-  readonly addedHolds: Rejection[];
-  /** The first change of Kubernetes versions that this job did not make, such as `from 1.35.1 to 1.34.1 on w-1`. */
-  foreignChanges?: string;
-  /** How often the plan has grown. */
-  timesGrown: number;
-  /** How far the cluster's clock is ahead of this machine's. */
-  clockOffsetMs: number;
-  nodeClocks: NodeClocks;
-  /** The values of `jobCache`. */
-  readonly caches: Map<object, object>;
-  /** How the data path worked before a Kubernetes hop, until the hop records it. */
-  dataPath?: DataPathBaseline;
   readonly nodes: NodeStatuses;
+  readonly upgraded: UpgradedNodes;
+  readonly patched: PatchedNodes;
+  readonly fallbacks: NewFallbacks;
+  readonly health: HealthConfirmation;
+  readonly verification: HopVerification;
+  readonly notes: ChangeNotes;
+  readonly timings: Timings;
 
-  /** The latest result that passed twice in a row; undefined after a failed poll or a change. */
-  confirmed?: Confirmation | undefined;
-  /** The cluster before the run's first change; undefined until it has been read. */
+  /** [etcd/backup] */
+  backup: BackupState | undefined;
+  /** [etcd/backup] */
+  readonly backupRenewal: BackupRenewal;
+  /** [steps/prepare] */
+  talosctl: TalosctlState | undefined;
+  /** The changes for which talosctl was started, whatever the result. [begun-hop] */
+  readonly begun: (UpgradeKubernetes | UpgradeNode)[];
+  /** The workloads that have started a pod under the kubelet of the current hop. [try-new-pods] */
+  readonly triedWorkloads: Set<string>;
+  /** The digests of the configurations that this run has staged again, by node. [keep-staged] */
+  readonly restaged: Map<string, string>;
+  /** The Kubernetes versions to which a rollback has returned a component. [revert-round] */
+  readonly restoredVersions: Set<Version>;
+  /** What each node must have again after its upgrade. [workload-baseline] */
+  readonly workloadBaselines: Map<string, WorkloadBaseline>;
+  /** What each node had before its drain, until the hop records it. [node-losses] */
+  readonly nodeBaselines: Map<string, NodeBaseline>;
+  /** By the digest of their template. After a kill, only the revisions that Kubernetes keeps are left. [record-rollouts] */
+  readonly savedAddOns: Map<string, SavedAddOn>;
+  /** The holds of templates that this job has added, which its later hops must respect too. [held-templates] */
+  readonly addedHolds: Rejection[];
+  /** The first change of Kubernetes versions that this job did not make, such as `from 1.35.1 to 1.34.1 on w-1`. [other-writers] */
+  foreignChanges?: string;
+  /** How often the plan has grown. [replan] */
+  timesGrown: number;
+  /** How far the cluster's clock is ahead of this machine's. [cluster-time] */
+  clockOffsetMs: number;
+  /** [cluster-time] */
+  nodeClocks: NodeClocks;
+  /** The values of `jobCache`. [run-state] */
+  readonly caches: Map<object, object>;
+  /** How the data path worked before a Kubernetes hop, until the hop records it. [upgrade-kubernetes] */
+  dataPath?: DataPathBaseline;
+  /** The cluster before the run's first change; undefined until it has been read. [check-drains] */
   baseline: Baseline | undefined;
-  /** The Kubernetes version that this run has reached; undefined before and during an upgrade. */
-  kubernetesVersion: Version | undefined;
-  /** Kubernetes was upgraded, and the checks have not passed yet. */
-  hasUnverifiedKubernetes: boolean;
-  /** Nodes were upgraded in this hop, and the cluster-wide checks have not passed yet. */
-  hasUnverifiedTalos: boolean;
-  /** The beforeRun hooks have started, and the afterRun hooks have not finished. */
+  /** The beforeRun hooks have started, and the afterRun hooks have not finished. [notify/hooks] */
   areHooksOpen: boolean;
-  readonly timings: Timing[];
-  /** The results of the final cluster verification. */
+  /** The results of the final cluster verification. [steps/finish] */
   checks: readonly ReportedCheck[];
 }
 
@@ -257,13 +236,19 @@ export function isReverting({ direction }: Pick<RunState, "direction">): boolean
 
 export function newProgress(): Progress {
   return {
+    nodes: new NodeStatuses(),
+    upgraded: new UpgradedNodes(),
+    patched: new PatchedNodes(),
+    fallbacks: new NewFallbacks(),
+    health: new HealthConfirmation(),
+    verification: new HopVerification(),
+    notes: new ChangeNotes(),
+    timings: new Timings(),
+
     backup: undefined,
     backupRenewal: { isDue: false },
     talosctl: undefined,
-    notes: [],
     begun: [],
-    upgraded: new Map(),
-    patched: new Map(),
     triedWorkloads: new Set(),
     restaged: new Map(),
     restoredVersions: new Set(),
@@ -275,16 +260,8 @@ export function newProgress(): Progress {
     clockOffsetMs: 0,
     nodeClocks: new Map(),
     caches: new Map(),
-    fallbacks: new Map(),
-    cleared: new Set(),
-    nodes: new NodeStatuses(),
-
     baseline: undefined,
-    kubernetesVersion: undefined,
-    hasUnverifiedKubernetes: false,
-    hasUnverifiedTalos: false,
     areHooksOpen: false,
-    timings: [],
     checks: [],
   };
 }

@@ -169,7 +169,11 @@ const cacheSyncMs = 135_000;
 
 /** Whether the pod has restarted under the new API servers. That is waited for last, when the time has usually passed. */
 function mayFailToSync(run: KnownFacts, pod: PodFacts): boolean {
-  if (pod.isMirror || !run.pods.hasTemplateRestarted(pod) || !run.progress.hasUnverifiedKubernetes)
+  if (
+    pod.isMirror ||
+    !run.pods.hasTemplateRestarted(pod) ||
+    !run.progress.verification.isPending("kubernetes")
+  )
     return false;
   return isClusterObserved(run) && pendingKubernetes(run) === undefined;
 }

@@ -84,7 +84,7 @@ export function isRecentlyConfirmed(
   { progress, ports }: KnownFacts,
   leaderAndTerm: string,
 ): boolean {
-  const { confirmed } = progress;
+  const confirmed = progress.health.latest;
   return (
     confirmed?.leaderAndTerm === leaderAndTerm &&
     timeOfDay(ports.clock) - confirmed.at <= maxPassAgeMs
@@ -113,7 +113,7 @@ export async function waitForChecks(
     intervalMs: checkIntervalMs,
     consecutivePasses,
     passedAt: ({ leaderAndTerm }) =>
-      isRepeated && progress.confirmed?.isComplete && isRecentlyConfirmed(run, leaderAndTerm)
+      isRepeated && progress.health.latest?.isComplete && isRecentlyConfirmed(run, leaderAndTerm)
         ? -Infinity
         : undefined,
     sameIn: ({ leaderAndTerm }) => leaderAndTerm,
@@ -134,7 +134,7 @@ export async function waitForChecks(
     const { results, leaderAndTerm } = result.value;
     // The checks skip nodes in flight.
     if (checks === allChecks && consecutivePasses > 1 && progress.nodes.skipped.size === 0)
-      progress.confirmed = { at: timeOfDay(clock), leaderAndTerm, isComplete: true };
+      progress.health.confirm({ at: timeOfDay(clock), leaderAndTerm, isComplete: true });
     return results;
   }
   const accept = offerToOverrule(run, (await findFailingChecks(run, checks)) ?? []);
@@ -172,12 +172,12 @@ export async function pollChecks(
   { checks, focus, toleratesLag = false }: Polled,
 ): Promise<PollResult<Checked>> {
   const checked = await checkNow(run, checks, focus).catch((error: unknown) => {
-    run.progress.confirmed = undefined;
+    run.progress.health.invalidate();
     throw error;
   });
   const failures = failuresOf(checked.results);
   if (failures.length === 0) return { kind: "passed", value: checked };
-  run.progress.confirmed = undefined;
+  run.progress.health.invalidate();
   const reason = failures.join("; ");
   const lagging = checked.results.flatMap(({ result }) =>
     result.kind === "failed" ? result.laggingNodes : [],
@@ -255,7 +255,7 @@ export function expectationOf(run: KnownFacts, now: ClusterSnapshot = run.snapsh
     replacedExtensions: run.progress.begun
       .filter((change) => "image" in change)
       .findLast((change) => !isRebootOnly(change) && !isPatch(change))?.replacedExtensions,
-    kubernetesVersion: run.progress.kubernetesVersion ?? requestedIfReached(run),
+    kubernetesVersion: run.progress.verification.kubernetesVersion ?? requestedIfReached(run),
     inFlight: withNewNodes(new Set(run.progress.nodes.skipped), run.snapshot, now),
     damage: pendingDamage(run, now),
     overruled: overruledIn(run),
@@ -385,7 +385,8 @@ export async function healthChecksPass(
   // When each check started failing, kept for two polls so that a flapping check still counts as failing.
   let last = new Map<HealthCheck, number>();
   let beforeLast = last;
-  const isLastWait = !hasClusterChanges(run.planned.plan) && !progress.hasUnverifiedKubernetes;
+  const isLastWait =
+    !hasClusterChanges(run.planned.plan) && !progress.verification.isPending("kubernetes");
   // Earlier waits are confirmed by the next one. The last confirms the verification of a Kubernetes hop.
   let needsConfirmation = isLastWait && run.plannedHop?.kind !== "kubernetes";
   const isOverdue = timeoutTracker(run);

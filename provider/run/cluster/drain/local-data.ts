@@ -128,6 +128,6 @@ export async function announceLosses(run: RunState, node: string): Promise<void>
   for (const [pod, lost] of losses ?? []) {
     const loss = `${workloadName(pod)} loses ${describeLosses(lost)}`;
     run.ports.reporter.warn(`${node}: with the rollback, ${loss}`);
-    run.progress.notes.push(`with the rollback of ${node}, ${loss}`);
+    run.progress.notes.add(`with the rollback of ${node}, ${loss}`);
   }
 }

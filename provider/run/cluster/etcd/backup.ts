@@ -147,6 +147,6 @@ export async function continueUnverified(run: RunState, error: UpgradeError): Pr
     `The etcd snapshot ${path} is NOT verified: ${problem}. Continuing, because allow has "unproven-backup".`,
   );
   noteEffect(run, "unproven-backup", path);
-  run.progress.notes.push(`the etcd snapshot ${path} was not verified: ${problem}`);
+  run.progress.notes.add(`the etcd snapshot ${path} was not verified: ${problem}`);
   return { path, size, sha256: await files.sha256(path, size), etcdRevision: 0, problem };
 }

@@ -120,12 +120,12 @@ function etcdCondition(run: RunState, guard: Guard): Condition {
     },
     probe: async () => {
       const verdict = await probe().catch(asWaiting);
-      if (verdict.kind !== "passed") progress.confirmed = undefined;
+      if (verdict.kind !== "passed") progress.health.invalidate();
       return verdict;
     },
     onPassed: () => {
       const leaderAndTerm = leadershipFingerprint(seen.etcd);
-      progress.confirmed = { at: timeOfDay(ports.clock), leaderAndTerm, isComplete: false };
+      progress.health.confirm({ at: timeOfDay(ports.clock), leaderAndTerm, isComplete: false });
       return guard.prepare(seen);
     },
   };

@@ -118,7 +118,9 @@ export async function storeAwaited(
 export async function clearBaselines(run: RunState, nodes: readonly string[]): Promise<void> {
   // The snapshot may be from before this run upgraded and verified the node.
   const kept = run.snapshot.nodes.filter(
-    (node) => (hasUnverifiedAttempt(node) || node.fallback) && !run.progress.cleared.has(node.name),
+    (node) =>
+      (hasUnverifiedAttempt(node) || node.fallback) &&
+      !run.progress.fallbacks.cleared.has(node.name),
   );
   for (const node of nodes) {
     if (kept.some(({ name }) => name === node) || !hasStoredBaseline(run, node)) continue;

@@ -123,6 +123,23 @@ export async function recordBaseline(
   }
 }
 
+/** Like `recordBaseline` with replicas, but what has broken since the run started stays required. */
+export async function extendBaseline(run: RunState, nodes: readonly string[]): Promise<void> {
+  const { workloadBaselines } = run.progress;
+  const earlier = new Map(workloadBaselines);
+  await recordBaseline(run, nodes, { withReplicas: true });
+  for (const [node, baseline] of earlier)
+    workloadBaselines.set(node, merge(baseline, workloadBaselines.get(node) ?? {}));
+}
+
+/** Returns a function that restores the node's current baseline, if it has one. */
+export function saveBaseline({ progress }: Pick<RunState, "progress">, node: string): () => void {
+  const baseline = progress.workloadBaselines.get(node);
+  return () => {
+    if (baseline !== undefined) progress.workloadBaselines.set(node, baseline);
+  };
+}
+
 /** Only the first list of all pods shows the cluster as this run has found it. */
 function noteEarlierProblems(run: RunState, nodes: readonly LiveNode[]): void {
   if (run.workloads.hasStarted || run.progress.begun.length > 0) return;

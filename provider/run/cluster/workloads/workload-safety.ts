@@ -116,7 +116,7 @@ function abandon(run: RunState, node: string, busy: readonly AddOnResource[]): v
   const limit = describeDuration(run.request.drain.waitMs);
   const note = `${listed(busy.map(describeResource))} did not finish in ${limit}, and may fail`;
   run.ports.reporter.warn(`${node}: ${note}`);
-  run.progress.notes.push(note);
+  run.progress.notes.add(note);
 }
 
 function describeAwaited(resource: AddOnResource): string {

@@ -61,7 +61,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   const leadsToRepair = repair !== undefined || planned.plan.hops.some(isRollback);
 
   progress.begun.push(change);
-  progress.confirmed = undefined;
+  progress.health.invalidate();
   hopRecord.replace(
     nextHop(hopRecord.current, {
       hop,

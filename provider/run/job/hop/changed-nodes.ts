@@ -75,7 +75,10 @@ export function isClusterObserved(run: KnownFacts): boolean {
   if (hop?.kind !== "kubernetes" || clusterWideChange(hop) === undefined) return false;
   if (hopPolicy(run).excused === undefined) return true;
   // Until then, a repair has not replaced what all pods depend on.
-  return run.progress.hasUnverifiedKubernetes || continuedHop(run)?.isControlPlaneVerified === true;
+  return (
+    run.progress.verification.isPending("kubernetes") ||
+    continuedHop(run)?.isControlPlaneVerified === true
+  );
 }
 
 /** The parallel workers whose change has begun, and that are not under observation yet. */

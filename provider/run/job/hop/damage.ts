@@ -34,7 +34,8 @@ export function nodesAwaitingRepair(run: KnownFacts): ReadonlySet<string> {
   const damage = damageOf(run, { nodes, before: [] });
   if (damage === undefined) return new Set();
   const hasNewControlPlane =
-    progress.hasUnverifiedKubernetes || continuedHop(run)?.isControlPlaneVerified === true;
+    progress.verification.isPending("kubernetes") ||
+    continuedHop(run)?.isControlPlaneVerified === true;
   const awaits = (name: string): boolean =>
     hasNewControlPlane
       ? damage.nodes.has(name)

@@ -67,7 +67,7 @@ function earlierFailures(run: KnownFacts): EarlierFailures {
   const { planned, hopRecord, progress, before, unresolved, plannedHop } = run;
   const [next] = planned.plan.hops;
   // A Kubernetes hop is verified when it has left the plan already.
-  const current = progress.hasUnverifiedKubernetes ? plannedHop : next;
+  const current = progress.verification.isPending("kubernetes") ? plannedHop : next;
   return {
     nodes: before.nodes.filter((node) => !isHealthyNode(node)).map(({ name }) => name),
     regressions: unresolved.hopAtStart?.regressions?.map(({ subject }) => subject) ?? [],

@@ -28,6 +28,12 @@ export async function runHooks(run: RunState, facts: HookFacts): Promise<void> {
   }
 }
 
+/** Records that the beforeRun hooks are about to start, or that the afterRun hooks have finished. */
+export function recordHooks(run: RunState, { areOpen }: { readonly areOpen: boolean }): void {
+  run.progress.areHooksOpen = areOpen;
+  run.record.note({ kind: "hooks-changed", areOpen });
+}
+
 /** Like `runHooks`, without the webhooks. */
 export async function runCommandHooks(run: RunState, facts: HookFacts): Promise<void> {
   for (const hook of run.request.hooks[facts.moment])

@@ -73,7 +73,7 @@ async function watchAbsence(run: RunState, node: string, absence: Absence): Prom
   const { absences } = run;
   const { address, role } = run.snapshot.nodes.find(({ name }) => name === node) ?? {};
   const kind = role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
-  const measuredMs = meanDurations(run.progress.timings)[kind] ?? run.durations?.[kind] ?? 0;
+  const measuredMs = meanDurations(run.progress.timings.all)[kind] ?? run.durations?.[kind] ?? 0;
   const limitMs = Math.min(Math.max(measuredMs, minExpectedMs), maxExpectedMs) + graceMs;
   while (timeOfDay(clock) - absence.since < limitMs || absence.isInHook) {
     await clock.sleep(pollMs);

@@ -25,10 +25,10 @@ export function rememberRollouts(run: RunState): void {
 export function changedSoFar(run: RunState): readonly string[] {
   const { before, snapshot, progress } = run;
   return [
-    ...describeChanges(before, snapshot, progress.upgraded),
+    ...describeChanges(before, snapshot, new Map(progress.upgraded)),
     ...describeRollouts(run),
     ...describeEvictions(run.summary.evictions),
-    ...progress.notes,
+    ...progress.notes.all,
     ...describeReverts(run),
   ];
 }
@@ -59,12 +59,12 @@ export async function observeAfterFailure(run: RunState): Promise<boolean> {
   try {
     run.snapshot = await run.observe();
     run.planned = await run.plan(run.snapshot);
-    run.progress.notes.push(...describeUnfinished(run));
+    run.progress.notes.add(...describeUnfinished(run));
     return true;
   } catch (error) {
     warnOfError(run, "Cannot read the final state of the cluster:", toUpgradeError(error));
     run.snapshot = { ...run.snapshot, nodes: await readPatchedNodes(run) };
-    run.progress.notes.push(...describeUnseen(run));
+    run.progress.notes.add(...describeUnseen(run));
     return false;
   }
 }

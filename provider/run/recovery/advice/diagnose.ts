@@ -56,7 +56,7 @@ export async function recordDiagnosis(
     recordSuspectRollouts(run, begunRollouts(run.hopRecord.current?.kubernetes));
   // The removal of a failed node holds its version, and autoscalers remove a node that its rollback has emptied.
   const isReleased = (node: string): boolean =>
-    rollbackOf(run, error)?.isHeld === false && run.progress.cleared.has(node);
+    rollbackOf(run, error)?.isHeld === false && run.progress.fallbacks.cleared.has(node);
   const nodes = run.regressions.failedNodes().filter((node) => !isReleased(node));
   await recordFailure(run, error, { diagnosis, nodes });
 }

@@ -47,7 +47,10 @@ function failsToStart(run: KnownFacts, pod: PodFacts): boolean {
   const { progress } = run;
   if (pod.ready || !isActive(pod) || !needsEviction(pod) || isPullFailing(pod)) return false;
   // A retry finds the victims of the first run among the pods that were unready at its start.
-  if (progress.kubernetesVersion !== undefined && progress.baseline?.unreadyPods.has(pod.uid))
+  if (
+    progress.verification.kubernetesVersion !== undefined &&
+    progress.baseline?.unreadyPods.has(pod.uid)
+  )
     return false;
   return isStalled(pod) || clusterNow(run) - (pod.readyChangedAt ?? Infinity) >= startMs;
 }

@@ -51,7 +51,7 @@ export async function revertPatch(
       reporter.warn(`${name}: rolling back to ${target}`);
       await replaceImages(run, node, previousImages(part, node));
     }
-    run.progress.patched.set(name, "revert");
+    run.progress.patched.noteRevert(name);
     run.summary.noteRevert(name, target);
     reporter.emit({ kind: "phase-started", of: "node", name, does: "settles" });
     const reason = await patchEffects[part.kind].awaitReverted(run, node, part);

@@ -345,8 +345,7 @@ async function withdrawHold(turn: NodeTurn): Promise<void> {
   await recordAttempt(turn, undefined);
   const reason = await annotate(run.ports, node, { [fallbackAnnotation]: null });
   if (reason !== undefined) throw callFailedError(reason);
-  run.progress.fallbacks.delete(node);
-  run.progress.cleared.add(node);
+  run.progress.fallbacks.clear(node);
   const image = findPart(turn.parts, "system")?.image ?? "";
   run.record.note({ kind: "rejection-withdrawn", node, image });
   recordClearedChange(run, node);
@@ -357,7 +356,7 @@ async function rollBackNode(rollback: NodeRollback): Promise<UpgradeError | unde
   const { open, turn } = rollback;
   const { node } = open;
   const { progress, ports } = turn.run;
-  progress.confirmed = undefined;
+  progress.health.invalidate();
   progress.nodes.startUpgrade(node);
   ports.reporter.emit({ kind: "node-rolling-back", node });
   try {

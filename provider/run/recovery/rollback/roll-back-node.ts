@@ -138,7 +138,7 @@ export async function stagePrevious(rollback: NodeRollback): Promise<void> {
     throw callFailedError(
       `${node} did not accept its previous machine configuration: ${describeRedactedOutcome(result)}`,
     );
-  progress.notes.push(`the previous machine configuration was applied to ${node}`);
+  progress.notes.add(`the previous machine configuration was applied to ${node}`);
 }
 
 /**
@@ -164,11 +164,11 @@ export async function revertNode(rollback: NodeRollback): Promise<void> {
     throw callFailedError(`${node} does not run ${describeTarget(rollback.open)}`);
   turn.hasBooted = true;
   const previousBootId = turn.bootId;
-  run.progress.upgraded.set(node, { to: from, previousBootId, isRolledBack: true });
-  run.progress.notes.push(`${node} was rolled back to ${describeTarget(rollback.open)}`);
+  run.progress.upgraded.noteRollback(node, { to: from, previousBootId });
+  run.progress.notes.add(`${node} was rolled back to ${describeTarget(rollback.open)}`);
   const { staged } = turn.node;
   if (staged !== undefined && staged.digest === live.configurationDigest)
-    run.progress.notes.push(
+    run.progress.notes.add(
       `the rollback of ${node} activated its staged change of ${describeFields(staged)}`,
     );
   const { image } = findPart(turn.parts, "system") ?? {};

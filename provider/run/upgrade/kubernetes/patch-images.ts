@@ -78,7 +78,7 @@ export async function applyPatch(run: RunState, node: Node, change: NodePatch): 
     const missing = `the new images in the machine configuration of ${node.name}`;
     throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values: { from, to, outcome, missing } });
   }
-  run.progress.patched.set(node.name, "apply");
+  run.progress.patched.notePatch(node.name);
   updatePatch(run, node.name, { kind: part.kind, isApplied: true });
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
 }

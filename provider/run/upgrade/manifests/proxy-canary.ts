@@ -69,7 +69,7 @@ export async function tryNewProxy(
   if (!needsTrial(run, change) && (await findPausedProxy(run)) === undefined) return;
   const node = await startTrial(run, change, { version: change.to, isHeld });
   if (node === undefined) return undoUnfinishedTrial(run);
-  run.progress.notes.push(pauseNote);
+  run.progress.notes.add(pauseNote);
   const failure = await findFailure(run, node);
   if (failure !== undefined) throw concludeRollout(run, failure);
   await requireNoPodDown(run);

@@ -78,7 +78,7 @@ async function restoreOnce(run: RunState, rollout: RestorableRollout): Promise<b
   const template = await withoutPrunedVolumes(run, previous, templateOf(live));
   await writeAsTalos(run, rollout, resumed(withTemplate(live, template)));
   run.ports.reporter.warn(`Rolling back ${describeRestored(rollout)}`);
-  run.progress.notes.push(
+  run.progress.notes.add(
     `${describeWorkload(rollout)} was rolled back to ${listed(before.images)}`,
   );
   await handOverFields(run, rollout);
@@ -155,8 +155,7 @@ export async function writeAsTalos(
 ): Promise<void> {
   const { apiVersion = "apps/v1", kind } = reference;
   await ports.kubernetes.replaceObject({ ...object, apiVersion, kind }, "talos");
-  if (isKubeProxy(reference) && !isPausedByRun(object) && notes.includes(pauseNote))
-    notes.splice(notes.indexOf(pauseNote), 1);
+  if (isKubeProxy(reference) && !isPausedByRun(object)) notes.withdraw(pauseNote);
 }
 
 /** A newer API server may have added defaults to the template, so its images identify it too. */
@@ -204,7 +203,7 @@ async function restoreSettings(run: RunState, rollout: WorkloadRollout): Promise
   for (const configMap of changed) {
     const reference = configMapReference(metadataOf(configMap, "name"));
     await writeAsTalos(run, reference, configMap);
-    run.progress.notes.push(`${describeWorkload(reference)} was restored`);
+    run.progress.notes.add(`${describeWorkload(reference)} was restored`);
   }
   return changed.length > 0;
 }

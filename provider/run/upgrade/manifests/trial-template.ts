@@ -118,5 +118,5 @@ async function restoreOldestImage(run: RunState): Promise<void> {
   const version = lowestVersion(run.snapshot.kubeProxy.map((each) => each.version));
   if (version === undefined) return;
   await setKubeProxyImage(run, imageAt(requireControlPlaneNode(run), "kube-proxy", version));
-  run.progress.notes.push(`kube-proxy was rolled back to ${version}`);
+  run.progress.notes.add(`kube-proxy was rolled back to ${version}`);
 }

@@ -44,7 +44,7 @@ export async function bootImage(turn: NodeTurn): Promise<"booted" | "not-install
     const isInconclusive = turn.installation === "unconfirmed" && !turn.isSecondInstallation;
     if (!isInconclusive || !hasCode(error, "NODE_FELL_BACK")) throw error;
     turn.change = await followNode(run.ports, turn.change);
-    run.progress.notes.push(`${node.name} was rebooted into Talos ${turn.change.from}`);
+    run.progress.notes.add(`${node.name} was rebooted into Talos ${turn.change.from}`);
     run.ports.reporter.info(
       `${node.name}: the unfinished installation had no effect; installing again`,
     );
@@ -54,11 +54,11 @@ export async function bootImage(turn: NodeTurn): Promise<"booted" | "not-install
   turn.isAttemptOpen = false;
   turn.hasBooted = true;
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
-  const image = installedImage(turn) ?? run.progress.upgraded.get(node.name)?.image;
-  run.progress.upgraded.set(node.name, { to: change.to, image, previousBootId: turn.bootId });
+  const boot = { to: change.to, previousBootId: turn.bootId };
+  run.progress.upgraded.noteBoot(node.name, boot, installedImage(turn));
   if (!changesBootEntry(turn.parts) && !isReverting(run))
-    run.progress.notes.push(`${node.name} was rebooted`);
-  run.progress.hasUnverifiedTalos = true;
+    run.progress.notes.add(`${node.name} was rebooted`);
+  run.progress.verification.schedule("talos");
   return "booted";
 }
 

@@ -109,7 +109,7 @@ async function movePods(turn: NodeTurn, traffic: TrafficWithdrawal): Promise<Rep
     run.summary.countEvictions(node, evicted.size);
     if (deleted.size > 0) {
       const names = [...deleted].toSorted().join(", ");
-      notes.push(`pods deleted from ${node} despite disruption budgets: ${names}`);
+      notes.add(`pods deleted from ${node} despite disruption budgets: ${names}`);
     }
   }
 }

@@ -82,7 +82,7 @@ export async function recordFailedAttempt(turn: NodeTurn, error: unknown): Promi
     return;
   }
   const verb = turn.installation === "complete" ? "is" : "may be";
-  run.progress.notes.push(
+  run.progress.notes.add(
     `Talos ${change.to} ${verb} installed on ${change.node} for its next boot`,
   );
 }
@@ -113,8 +113,7 @@ export async function writeFallback(
   { keepsAttempt = false }: { readonly keepsAttempt?: boolean } = {},
 ): Promise<void> {
   const { node, ...details } = fallback;
-  run.progress.fallbacks.set(node, fallback);
-  run.progress.cleared.delete(node);
+  run.progress.fallbacks.record(fallback);
   const annotations: Record<string, string | null> = {
     [fallbackAnnotation]: JSON.stringify({ ...details, image: storableImage(details.image) }),
   };
@@ -128,8 +127,7 @@ export async function clearFallback(
   node: string,
   { keepsAttempt = false }: { readonly keepsAttempt?: boolean } = {},
 ): Promise<string | undefined> {
-  run.progress.cleared.add(node);
-  run.progress.fallbacks.delete(node);
+  run.progress.fallbacks.clear(node);
   const reason = await releaseBaseline(run, node).catch(reasonOf);
   if (typeof reason === "string") return reason;
   const annotations: Record<string, string | null> = {

@@ -12,6 +12,7 @@ import {
   confirmRecovery,
   probeRecovery,
   recordBaseline,
+  saveBaseline,
 } from "../../cluster/workloads/workload-baseline";
 import { saveEvidence } from "./evidence";
 import { successOutcome } from "./return-to-service";
@@ -23,10 +24,9 @@ import { successOutcome } from "./return-to-service";
  * @throws UpgradeError NODE_HAS_LESS, CORDON_NOT_RESTORED, and those of `requireNoLoss`.
  */
 export async function releaseNodes(run: RunState, nodes: readonly Node[]): Promise<void> {
-  const { workloadBaselines } = run.progress;
   let failure: UpgradeError | undefined;
   for (const node of nodes) {
-    const baseline = workloadBaselines.get(node.name);
+    const restoreBaseline = saveBaseline(run, node.name);
     // The other waits of a run do not expect what a node had before its fallback.
     if (node.fallback !== undefined) await recordBaseline(run, [node.name], { isRetry: true });
     try {
@@ -38,7 +38,7 @@ export async function releaseNodes(run: RunState, nodes: readonly Node[]): Promi
         throw error;
       failure ??= error;
     }
-    if (baseline !== undefined) workloadBaselines.set(node.name, baseline);
+    restoreBaseline();
   }
   if (failure !== undefined) throw failure;
 }

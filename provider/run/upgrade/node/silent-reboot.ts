@@ -44,6 +44,6 @@ function giveUp(turn: NodeTurn): UpgradeError {
   const error = notBack(turn, reason);
   const fallback = fallbackOf(error);
   if (fallback !== undefined)
-    turn.run.progress.fallbacks.set(fallback.node, { ...fallback, ...previousSystem(turn) });
+    turn.run.progress.fallbacks.recordUnannotated({ ...fallback, ...previousSystem(turn) });
   return error;
 }

@@ -163,7 +163,7 @@ export async function upgradeNode(
   const kind = turn.node.role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
   // A reboot says little about how long the next upgrade will take.
   if (hasPart(turn.parts, "system"))
-    progress.timings.push({ kind, ms: timeOfDay(ports.clock) - started });
+    progress.timings.add({ kind, ms: timeOfDay(ports.clock) - started });
 }
 
 /** What a turn does after its checks, and how it cleans up after a failure. */

@@ -110,7 +110,7 @@ export const verifyKubernetes: Step = {
   title: "Verify every component and kubelet",
   repeats: "once",
   changesCluster: false,
-  isDue: ({ progress }) => progress.hasUnverifiedKubernetes,
+  isDue: ({ progress }) => progress.verification.isPending("kubernetes"),
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),
@@ -121,7 +121,7 @@ export const verifyKubernetes: Step = {
     const leavesKubelets =
       pending.length > 0 && snapshot.nodes.some(({ kubeletVersion }) => kubeletVersion !== hop?.to);
     const isReached = !leavesKubelets && pending.every(({ to }) => to !== hop?.to);
-    if (isReached) progress.kubernetesVersion = hop?.to;
+    if (isReached) progress.verification.expectKubernetes(hop?.to);
     await run.analysis.endObservation(run);
     const nodes = [...progress.workloadBaselines.keys()];
     // Probed early, so that the workloads are confirmed in the same period as the checks.
@@ -154,7 +154,7 @@ export const verifyKubernetes: Step = {
     if (isReached)
       run.hopRecord.forgetNodes(hopRecord.current?.nodes.map(({ node }) => node) ?? []);
     if (isComplete) recordSuspectRollouts(run, []);
-    progress.hasUnverifiedKubernetes = false;
+    progress.verification.complete("kubernetes");
   },
 };
 
@@ -165,7 +165,7 @@ export const verifyTalos: Step = {
   repeats: "once",
   changesCluster: false,
   isDue: ({ progress, planned }) =>
-    progress.hasUnverifiedTalos && pendingHop(planned.plan) !== undefined,
+    progress.verification.isPending("talos") && pendingHop(planned.plan) !== undefined,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),
@@ -176,7 +176,7 @@ async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise
   const what = "the whole cluster to pass every check before the next hop";
   await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
   await run.analysis.endObservation(run);
-  run.progress.hasUnverifiedTalos = false;
+  run.progress.verification.complete("talos");
 }
 
 /** Configurations that are generated from the profile while the upgrade is stopped must not undo a finished hop. */
@@ -238,8 +238,7 @@ function requireReachedRequest({ planned }: RunState): void {
 async function writeProfile(run: RunState, change: UpdateProfile | undefined): Promise<void> {
   if (change === undefined) return;
   await run.updateProfile(change.path, versionsOf(change));
-  const note = `updated the profile ${change.path}`;
-  if (!run.progress.notes.includes(note)) run.progress.notes.push(note);
+  run.progress.notes.addOnce(`updated the profile ${change.path}`);
 }
 
 function versionsOf({ moves }: UpdateProfile): Partial<ProfileVersions> {

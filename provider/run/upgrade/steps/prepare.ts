@@ -4,7 +4,7 @@ import { highestVersion, minorDistance, minorOf, type Version } from "../../../m
 import { requireBackup, requireNothing, type RunState, type Step } from "../../job/run-state";
 import { recordBaseline } from "../../cluster/workloads/workload-baseline";
 import { hasClusterChanges } from "../../../model/plan";
-import { factsOfRun, runHooks } from "../../job/notify/hooks";
+import { recordHooks, factsOfRun, runHooks } from "../../job/notify/hooks";
 import { requireHealthChecks } from "../../cluster/checks/checks";
 
 export const checkTalosctl: Step = {
@@ -106,8 +106,7 @@ export const beginHooks: Step = {
     // Undo a killed run's hooks first. Otherwise a hook that saves the current state would save their changes.
     if (run.progress.areHooksOpen)
       await runHooks(run, { moment: "afterRun", ...factsOfRun(run), outcome: "interrupted" });
-    run.progress.areHooksOpen = true;
-    run.record.note({ kind: "hooks-changed", areOpen: true });
+    recordHooks(run, { areOpen: true });
     // Before a hook runs, so that the next run can undo its effects.
     await run.record.flush();
     await runHooks(run, { moment: "beforeRun", ...factsOfRun(run) });

@@ -80,7 +80,7 @@ export const removeLeftoverTaints: Step = {
   action: async (run) => {
     const nodes = leftoverTaints(run);
     if (await removeTaints(run, nodes))
-      run.progress.notes.push(
+      run.progress.notes.add(
         `removed the taint of an interrupted run from ${counted(nodes.length, "node")}`,
       );
   },
@@ -107,7 +107,7 @@ export const restoreAutoscalerAnnotations: Step = {
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: async (run) => {
     await releaseWorkers(run);
-    run.progress.notes.push("restored the autoscaler annotations of an interrupted run");
+    run.progress.notes.add("restored the autoscaler annotations of an interrupted run");
   },
   // Kubernetes has accepted each patch, and the loop plans again afterwards.
   verify: () => Promise.resolve(),
@@ -139,6 +139,6 @@ async function clearAll(run: RunState): Promise<void> {
     if (reason !== undefined) {
       throw new UpgradeError("CLUSTER_CALL_FAILED", { values: { reason } });
     }
-    run.progress.notes.push(`removed the annotations of an earlier upgrade from ${node}`);
+    run.progress.notes.add(`removed the annotations of an earlier upgrade from ${node}`);
   }
 }

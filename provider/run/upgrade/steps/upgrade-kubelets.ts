@@ -149,7 +149,5 @@ function isWorker({ kind }: NodePatch): boolean {
 }
 
 function addToHopTiming({ progress: { timings }, ports }: RunState, started: number): void {
-  const last = timings.at(-1);
-  if (last?.kind !== "kubernetesMs") return;
-  timings[timings.length - 1] = { ...last, ms: last.ms + ports.clock.now() - started };
+  timings.extendLast({ kind: "kubernetesMs", ms: ports.clock.now() - started });
 }

@@ -24,8 +24,8 @@ import { measureDataPath, requirePodNetwork } from "../manifests/data-path";
 import { requireNoPodDown } from "../manifests/pods-down";
 import { recordedRollouts } from "../manifests/record-rollouts";
 import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
-import { merge, storeBaselines } from "../../cluster/workloads/stored-baselines";
-import { listMissingKeys, recordBaseline } from "../../cluster/workloads/workload-baseline";
+import { storeBaselines } from "../../cluster/workloads/stored-baselines";
+import { listMissingKeys, extendBaseline } from "../../cluster/workloads/workload-baseline";
 import { backUpEtcd } from "./back-up";
 import { recordEarlierProblems } from "./check-drains";
 import { repairFailedKubelets } from "./upgrade-kubelets";
@@ -54,7 +54,7 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   await renewBackup(run);
   await guardEtcd(run);
   await recordWorkloads(run);
-  run.progress.kubernetesVersion = undefined;
+  run.progress.verification.expectKubernetes(undefined);
   await measureEarlierFailures(run, change.to);
   if (hasOnlyKubeletsLeft(run, change.to)) return requirePodNetwork(run);
   run.progress.dataPath = hopPolicy(run).excused?.dataPath ?? (await measureDataPath(run));
@@ -85,7 +85,7 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   recordChange(run, change);
   await applyManifests(run, manifests, deadlineMs);
   if (isFullUpgrade)
-    run.progress.timings.push({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });
+    run.progress.timings.add({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });
 }
 
 async function checkBeforeChange(run: RunState, node: Node): Promise<void> {
@@ -103,12 +103,7 @@ async function recordWorkloads(run: RunState): Promise<void> {
     await recordEarlierProblems(run, { hasLeftoverCordon: false });
   // Also learns which pods work, and which fail already.
   await run.analysis.requireChangedNodesHealthy(run);
-  const { workloadBaselines } = run.progress;
-  const earlier = new Map(workloadBaselines);
-  await recordBaseline(run, nodes, { withReplicas: true });
-  // What has broken since the run started stays required.
-  for (const [node, baseline] of earlier)
-    workloadBaselines.set(node, merge(baseline, workloadBaselines.get(node) ?? {}));
+  await extendBaseline(run, nodes);
   await storeBaselines(run, nodes);
 }
 
@@ -176,7 +171,7 @@ function versionOfLeftManifests({
 
 /** The action has waited for each component and rollout. `verify-kubernetes` checks them together. */
 function scheduleVerification(run: RunState): Promise<void> {
-  run.progress.hasUnverifiedKubernetes = true;
+  run.progress.verification.schedule("kubernetes");
   return Promise.resolve();
 }
 

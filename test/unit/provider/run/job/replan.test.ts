@@ -52,9 +52,8 @@ describe("replan", () => {
   it("drops the record of a replaced machine", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
-    run.progress.upgraded
-      .set("demo-worker-1", { to: "1.13.0", previousBootId: "" })
-      .set("demo-worker-2", { to: "1.13.0", previousBootId: "" });
+    for (const node of ["demo-worker-1", "demo-worker-2"])
+      run.progress.upgraded.noteBoot(node, { to: "1.13.0", previousBootId: "" });
     armFault(sim, { kind: "operator-replaces-worker", node: "demo-worker-1" });
     await settle(replan(run));
     assert.deepEqual([...run.progress.upgraded.keys()], ["demo-worker-2"]);
@@ -130,10 +129,10 @@ describe("limitPlanGrowth", () => {
 
   it("resets the reached Kubernetes version if a node with another kubelet joins", async () => {
     const run = await simulate({ sim: onlyTalos }).start().begin();
-    run.progress.kubernetesVersion = "1.35.1";
+    run.progress.verification.expectKubernetes("1.35.1");
     limitPlanGrowth(run, planFor(2), planFor(3));
-    assert.equal(run.progress.kubernetesVersion, "1.35.1");
+    assert.equal(run.progress.verification.kubernetesVersion, "1.35.1");
     limitPlanGrowth(run, planFor(2), makePlan(buildSnapshot(), buildRequest()).plan);
-    assert.equal(run.progress.kubernetesVersion, undefined);
+    assert.equal(run.progress.verification.kubernetesVersion, undefined);
   });
 });

@@ -12,10 +12,10 @@ import { simulate } from "../../../../simulation/simulate";
 describe("newProgress", () => {
   it("shares nothing with the progress of another run", () => {
     const first = newProgress();
-    first.notes.push("moved");
+    first.notes.add("moved");
     first.nodes.startUpgrade("cp-1");
     const second = newProgress();
-    assert.deepEqual(second.notes, []);
+    assert.deepEqual(second.notes.all, []);
     assert.equal(second.nodes.inFlight.size, 0);
     assert.equal(second.backup, undefined);
   });

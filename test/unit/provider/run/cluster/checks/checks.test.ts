@@ -134,7 +134,7 @@ describe("expectationOf", () => {
 
   it("expects the Kubernetes version of the last hop, not the requested one", async () => {
     const run = await simulate().start().begin();
-    run.progress.kubernetesVersion = "1.34.11";
+    run.progress.verification.expectKubernetes("1.34.11");
     assert.equal(expectationOf(run).kubernetesVersion, "1.34.11");
     run.planned = done;
     assert.equal(expectationOf(run).kubernetesVersion, "1.34.11");
@@ -183,8 +183,8 @@ describe("expectationOf", () => {
     const run = await simulate({ request: { allow: allowing("generic-image:gvisor") } })
       .start()
       .begin();
-    run.progress.upgraded.set("demo-worker-1", { to: "1.12.11", previousBootId: "" });
-    run.progress.upgraded.set("demo-worker-1", { to: "1.13.0", previousBootId: "" });
+    run.progress.upgraded.noteBoot("demo-worker-1", { to: "1.12.11", previousBootId: "" });
+    run.progress.upgraded.noteBoot("demo-worker-1", { to: "1.13.0", previousBootId: "" });
     run.progress.nodes.startUpgrade("demo-worker-2");
     const expected = expectationOf(run);
     assert.equal(expected.before, run.before);

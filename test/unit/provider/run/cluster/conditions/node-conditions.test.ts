@@ -166,7 +166,7 @@ describe("awaitNodeConditions", () => {
     const cluster = await begin(worker, { storage: "off", healthChecks: [] });
     const { run, clock } = cluster;
     faults.storage(cluster);
-    run.progress.confirmed = undefined;
+    run.progress.health.invalidate();
     const started = clock.now();
     assert.deepEqual(
       [await cluster.at("before"), await cluster.at("drained")],

@@ -111,7 +111,7 @@ describe("keepsQuorum", () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     await guard(simulation, run);
-    assert.equal(run.progress.confirmed?.isComplete, false);
+    assert.equal(run.progress.health.latest?.isComplete, false);
     run.stopping.requestStop({ cause: "cancelled", reason: "the user cancelled it" });
     await assert.rejects(guard(simulation, run), /before demo-control-plane-1 went down/);
     await assert.rejects(simulation.settle(guardEtcd(run)), /before Kubernetes was changed/);

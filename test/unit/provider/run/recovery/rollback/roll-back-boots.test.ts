@@ -27,7 +27,7 @@ describe("applyRemedies", () => {
       tolerated: [],
       nodes: [entry],
     } as never);
-    run.progress.upgraded.set(name, { to: talosVersion, previousBootId: before.bootId });
+    run.progress.upgraded.noteBoot(name, { to: talosVersion, previousBootId: before.bootId });
     const evidence = { withChange: "keeps-failing", withoutChange: "works" } as const;
     const regression = {
       signal: "pod-network",

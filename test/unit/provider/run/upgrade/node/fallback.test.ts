@@ -81,14 +81,14 @@ describe("recordFailedAttempt", () => {
       const simulation = simulate();
       const turn = { ...(await workerTurn(simulation)), installation };
       await simulation.settle(recordAttempt(turn, installation));
-      turn.run.progress.cleared.add(node);
+      turn.run.progress.fallbacks.clear(node);
       await simulation.settle(recordFailedAttempt(turn, error));
       const annotations = nodeAnnotations(simulation.sim, node);
       const fallback = readFallback(node, annotations[fallbackAnnotation]);
       assert.equal(attemptAnnotation in annotations, keepsAttempt);
       assert.deepEqual([fallback?.kind, fallback?.from], [kind, kind && "1.12.0"]);
       assert.deepEqual(turn.run.progress.fallbacks.get(node), fallback);
-      assert.equal(turn.run.progress.cleared.has(node), kind === undefined);
+      assert.equal(turn.run.progress.fallbacks.cleared.has(node), kind === undefined);
     });
   }
 
@@ -170,7 +170,7 @@ describe("clearFallback", () => {
       Object.keys(initial).map((name) => annotations[name]),
       [undefined, undefined, "1"],
     );
-    assert.deepEqual([...run.progress.cleared], [node]);
+    assert.deepEqual([...run.progress.fallbacks.cleared], [node]);
   });
 
   it("returns the reason if the patch is rejected", async () => {

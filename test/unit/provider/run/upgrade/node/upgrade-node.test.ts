@@ -268,7 +268,7 @@ describe("upgradeNode", () => {
     assert.deepEqual(cordonedNodes(simulation.sim), []);
     assert.ok(!simulation.sim.log.some(({ action }) => /upgrade|reboot|down/.test(action)));
     assert.equal(run.progress.nodes.inFlight.size, 0);
-    assert.deepEqual(run.progress.timings, []);
+    assert.deepEqual(run.progress.timings.all, []);
   });
 
   it("deletes pods that a PDB blocks with force-drain, and records their names", async () => {
@@ -283,11 +283,11 @@ describe("upgradeNode", () => {
     });
     const run = await simulation.start().begin();
     await upgradeFirst(simulation, run, "upgrade-worker");
-    const notes = run.progress.notes.filter((note) => /despite disruption budgets/.test(note));
+    const notes = run.progress.notes.all.filter((note) => /despite disruption budgets/.test(note));
     assert.equal(notes.length, 1);
     assert.match(notes[0] ?? "", /^pods deleted from demo-worker-1 [^:]+: default\/web-/);
     assert.deepEqual(
-      run.progress.timings.map(({ kind }) => kind),
+      run.progress.timings.all.map(({ kind }) => kind),
       ["workerMs"],
     );
   });
@@ -305,6 +305,6 @@ describe("upgradeNode", () => {
     const run = await simulation.start().begin();
     await upgradeFirst(simulation, run, "upgrade-worker");
     assert.deepEqual([...expectationOf(run).schematics], [["demo-worker-1", id]]);
-    assert.equal(run.progress.hasUnverifiedTalos, true);
+    assert.equal(run.progress.verification.isPending("talos"), true);
   });
 });

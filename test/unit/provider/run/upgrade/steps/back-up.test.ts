@@ -51,7 +51,7 @@ describe("step back-up-etcd", () => {
     assert.match(backup?.path ?? "", /\.bad\.age$/);
     assert.match(backup?.problem ?? "", /checksum/);
     assert.equal(engine.ports.files.contents.get(backup?.path ?? "")?.length, backup?.size);
-    assert.equal(notes.length, 1);
+    assert.equal(notes.all.length, 1);
   });
 
   it("cancels an upload on a stop request, and reports that nothing was changed", async () => {
@@ -135,7 +135,7 @@ describe("continueUnverified", () => {
       etcdRevision: 0,
       problem: "it is cut off",
     });
-    assertLike(run.progress.notes, [`… ${path} … not verified: it is cut off`]);
+    assertLike(run.progress.notes.all, [`… ${path} … not verified: it is cut off`]);
     const { kind, text } = engine.ports.reporter.lines.at(-1) ?? {};
     assertLike(
       [kind, text],
@@ -148,6 +148,6 @@ describe("continueUnverified", () => {
     await assert.rejects(continueUnverified(run, error), error);
     await run.ports.files.writeText(path, "", 0o600);
     await assert.rejects(continueUnverified(run, error), error);
-    assert.deepEqual(run.progress.notes, []);
+    assert.deepEqual(run.progress.notes.all, []);
   });
 });

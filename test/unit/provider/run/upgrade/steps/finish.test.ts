@@ -64,7 +64,7 @@ describe("step verify-kubernetes", () => {
   it("is due only after Kubernetes was upgraded", async () => {
     const run = await simulate().start().begin();
     assert.equal(verifyKubernetes.isDue(run), false);
-    run.progress.hasUnverifiedKubernetes = true;
+    run.progress.verification.schedule("kubernetes");
     assert.equal(verifyKubernetes.isDue(run), true);
   });
 
@@ -88,7 +88,7 @@ describe("step verify-talos", () => {
   it("is due after nodes were upgraded, if another hop is left", async () => {
     const run = await simulate().start().begin();
     assert.equal(verifyTalos.isDue(run), false);
-    run.progress.hasUnverifiedTalos = true;
+    run.progress.verification.schedule("talos");
     assert.equal(verifyTalos.isDue(run), true);
     run.planned = { kind: "plan", plan: { changes: [], hops: [], hazards: [], lines: [] } };
     assert.equal(verifyTalos.isDue(run), false);
@@ -98,7 +98,7 @@ describe("step verify-talos", () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     run.progress.backup = backup;
-    run.progress.hasUnverifiedTalos = true;
+    run.progress.verification.schedule("talos");
     await perform(simulation, run, verifyTalos);
     assert.equal(verifyTalos.isDue(run), false);
   });
@@ -107,7 +107,7 @@ describe("step verify-talos", () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     run.progress.backup = backup;
-    run.progress.upgraded.set("demo-worker-2", { to: "1.12.11", previousBootId: "" });
+    run.progress.upgraded.noteBoot("demo-worker-2", { to: "1.12.11", previousBootId: "" });
     await assert.rejects(
       perform(simulation, run, verifyTalos),
       /before the next hop; talos-versions: demo-worker-2 runs 1\.12\.0, not 1\.12\.11[^]*Code: CHECKS_FAILED$/,

@@ -72,7 +72,7 @@ describe("step lift-fallbacks", () => {
     run.progress.backup = backup;
     await perform(simulation, run, clearFallbacks);
     assert.equal(nodeAnnotations(sim, node)[fallbackAnnotation], undefined);
-    assertLike(run.progress.notes, [`removed the annotations … from ${node}`]);
+    assertLike(run.progress.notes.all, [`removed the annotations … from ${node}`]);
   });
 
   it("is not due for a fallback that nothing clears", async () => {

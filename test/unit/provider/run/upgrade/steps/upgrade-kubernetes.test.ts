@@ -39,7 +39,7 @@ async function performWith(
     () => "",
     (thrown: unknown) => (thrown instanceof Error ? thrown.message : String(thrown)),
   );
-  return { error, tries, lines: engine.ports.reporter.lines, timings: run.progress.timings };
+  return { error, tries, lines: engine.ports.reporter.lines, timings: run.progress.timings.all };
 }
 
 const secret = "c2VjcmV0";
