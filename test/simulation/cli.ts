@@ -1,12 +1,7 @@
+import { appendFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { replayRow, scoreSeeds } from "./bad-changes/promises/report";
-import {
-  drawRow,
-  type OptionalDimension,
-  parseOptionalDimensions,
-  type Row,
-  writeRow,
-} from "./bad-changes/promises/row";
+import { drawRow, type Row, rowOptions, writeRow } from "./bad-changes/promises/row";
 import { runDrawnSeed } from "./bad-changes/run-drawn-seed";
 import { runLateFaultSeed } from "./bad-changes/run-late-fault-seed";
 import { compareRows, compareUntidy } from "./cuts/compare-seeds";
@@ -25,6 +20,8 @@ import { runScenario, tryScenario } from "./runner/run-scenario";
 import { timelineOf, type TraceEvent } from "./runner/timeline";
 import { generateScenario } from "./scenario/generate-scenario";
 import type { Scenario } from "./scenario/scenario";
+import { parseOptions, type SharedOption, sharedOptions } from "./scores/options";
+import { describeOutage } from "./scores/outages";
 import { groupFailures } from "./search/group-failures";
 import { searchSeeds, type SeedResult } from "./search/search";
 import { commandFor, shrink } from "./search/shrink";
@@ -47,12 +44,12 @@ const usage = `Simulates cluster upgrades, generated from seeds.
   npm run simulate -- --promise-seed N         replay one of those and print its log
   npm run simulate -- --promise-row '{"culprit": "CNI", "next": "reverted commit"}'
                                                the same for a written row; omitted dimensions have their default
-  npm run simulate -- --promises N --with repair
-                                               also draw this optional dimension, here or for --promise-seed
-  npm run simulate -- --promises N --with condition
-                                               also draw an imperfect connection or clock, here or for --untidy
-
+  npm run simulate -- --promises N --with NAME also draw an option, here or for --promise-seed and --cut; can be repeated:
+                                               ${rowOptions.join(", ")}
+  npm run simulate -- --untidy N --with NAME   the same, here or for --untidy-seed and --cut: ${sharedOptions.join(", ")}
   npm run simulate -- --promises N --cut       run each seed whole and cut into jobs, here or for --untidy, and compare the outcomes
+  npm run simulate -- --promises N --results FILE
+                                               append the figures of each seed as a line of JSON, here or for --untidy and --cut
   npm run simulate -- --interrupt "3+2 legacy both one hop" --by "kill -9" [--event N]
                                                interrupt this run at every event, or print the timeline for one
 `;
@@ -75,6 +72,7 @@ const options = {
   promises: { type: "string" },
   "promise-seed": { type: "string" },
   with: { type: "string", multiple: true },
+  results: { type: "string" },
   "promise-row": { type: "string" },
   runs: { type: "string" },
   minutes: { type: "string" },
@@ -110,21 +108,17 @@ async function main(): Promise<number> {
   if (values.interrupt !== undefined) return interrupt(values.interrupt, values.by, values.event);
   if (values.reference !== undefined)
     return reference(Number(values.from), Number(values.reference));
-  if (values.cut === true) return compareCuts(Number(values.from), values);
-  const optional = parseOptionalDimensions(values.with ?? []);
-  const hasCondition = optional.includes("condition");
-  if (values.untidy !== undefined)
-    return untidy(Number(values.from), Number(values.untidy), hasCondition);
+  const names = values.with ?? [];
+  if (values.untidy !== undefined) return scoreUntidy(Number(values.untidy), values);
   if (values["untidy-seed"] !== undefined)
-    return replayUntidy(Number(values["untidy-seed"]), hasCondition);
+    return replayUntidy(Number(values["untidy-seed"]), parseOptions(names, sharedOptions));
   if (values.fleet !== undefined) return fleet(Number(values.from), Number(values.fleet));
   if (values["fleet-seed"] !== undefined) return replayFleet(Number(values["fleet-seed"]));
   if (values["late-faults"] !== undefined)
     return lateFaults(Number(values.from), Number(values["late-faults"]));
-  if (values.promises !== undefined)
-    return promises(Number(values.from), Number(values.promises), optional);
+  if (values.promises !== undefined) return scorePromises(Number(values.promises), values);
   if (values["promise-seed"] !== undefined)
-    return replayPromises(drawRow(Number(values["promise-seed"]), optional));
+    return replayPromises(drawRow(Number(values["promise-seed"]), parseOptions(names, rowOptions)));
   if (values["promise-row"] !== undefined)
     return replayPromises(writeRow(JSON.parse(values["promise-row"]) as Partial<Row>));
   const scenario = values.scenario ?? values.story;
@@ -238,14 +232,11 @@ async function reference(first: number, count: number): Promise<number> {
   return tally.stoppedHalfWay.length + tally.otherFailures.length === 0 ? 0 : 1;
 }
 
-async function untidy(first: number, count: number, hasCondition: boolean): Promise<number> {
-  return (await scoreUntidySeeds(first, count, print, hasCondition)).length === 0 ? 0 : 1;
-}
-
-async function replayUntidy(seed: number, hasCondition: boolean): Promise<number> {
-  const scenario = drawUntidyScenario(seed, hasCondition);
+async function replayUntidy(seed: number, names: readonly SharedOption[]): Promise<number> {
+  const scenario = drawUntidyScenario(seed, names);
   print(`Scenario: ${JSON.stringify(scenario)}\n`);
-  const { errors } = await runUntidy(scenario, print);
+  const { errors, outage } = await runUntidy(scenario, print);
+  print(`Workloads without a ready pod: ${describeOutage(outage)}.`);
   print(errors.length === 0 ? "PASSED" : `FAILED: ${errors.join("; ")}`);
   return errors.length === 0 ? 0 : 1;
 }
@@ -271,25 +262,36 @@ async function lateFaults(first: number, count: number): Promise<number> {
   return counts.has("wrong") ? 1 : 0;
 }
 
-async function promises(
-  first: number,
-  count: number,
-  optional: readonly OptionalDimension[],
-): Promise<number> {
-  const seeds = Array.from({ length: count }, (_, index) => first + index);
-  return (await scoreSeeds(seeds, print, optional)) ? 0 : 1;
+interface ScoreArguments {
+  readonly from: string;
+  readonly with?: readonly string[];
+  readonly cut?: boolean;
+  readonly results?: string;
 }
 
-async function compareCuts(
-  first: number,
-  counts: { untidy?: string; promises?: string },
-): Promise<number> {
-  const seeds = Array.from(
-    { length: Number(counts.untidy ?? counts.promises ?? 0) },
-    (_, index) => first + index,
-  );
-  const compare = counts.untidy === undefined ? compareRows : compareUntidy;
-  return (await compare(seeds, print)) ? 0 : 1;
+function readScoreArguments<Name extends string>(
+  count: number,
+  { from, with: names = [], results }: ScoreArguments,
+  known: readonly Name[],
+) {
+  const onSeed = (figures: object): void => {
+    if (results !== undefined) appendFileSync(results, `${JSON.stringify(figures)}\n`);
+  };
+  const seeds = Array.from({ length: count }, (_, index) => Number(from) + index);
+  return { seeds, options: parseOptions(names, known), onSeed };
+}
+
+async function scorePromises(count: number, values: ScoreArguments): Promise<number> {
+  const { seeds, ...settings } = readScoreArguments(count, values, rowOptions);
+  const score = values.cut === true ? compareRows : scoreSeeds;
+  return (await score(seeds, print, settings)) ? 0 : 1;
+}
+
+async function scoreUntidy(count: number, values: ScoreArguments): Promise<number> {
+  const { seeds, ...settings } = readScoreArguments(count, values, sharedOptions);
+  if (values.cut === true) return (await compareUntidy(seeds, print, settings)) ? 0 : 1;
+  const failing = await scoreUntidySeeds(Number(values.from), count, print, settings);
+  return failing.length === 0 ? 0 : 1;
 }
 
 async function replayPromises(row: Row): Promise<number> {

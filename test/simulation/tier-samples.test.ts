@@ -8,16 +8,19 @@ import { tallySeeds } from "./reference-clusters/tally";
 import { scoreUntidySeeds } from "./reference-clusters/untidy/score";
 
 describe("a sample of the long simulations", () => {
-  it("npm run simulate -- --promises 3 --with condition", async () => {
-    const lines: string[] = [];
-    const areKept = await scoreSeeds([1, 2, 3], (line) => lines.push(line), ["condition"]);
-    assert.ok(areKept, lines.join("\n"));
-  });
-
-  for (const hasCondition of [false, true])
-    it(`npm run simulate -- --untidy 3${hasCondition ? " --with condition" : ""}`, async () => {
+  for (const option of ["condition", "lag", "even-guilt"] as const)
+    it(`npm run simulate -- --promises 3 --with ${option}`, async () => {
       const lines: string[] = [];
-      const failing = await scoreUntidySeeds(1, 3, (line) => lines.push(line), hasCondition);
+      const areKept = await scoreSeeds([1, 2, 3], (line) => lines.push(line), {
+        options: [option],
+      });
+      assert.ok(areKept, lines.join("\n"));
+    });
+
+  for (const options of [[], ["condition"], ["lag"]] as const)
+    it(["npm run simulate -- --untidy 3", ...options].join(" --with "), async () => {
+      const lines: string[] = [];
+      const failing = await scoreUntidySeeds(1, 3, (line) => lines.push(line), { options });
       assert.deepEqual(failing, [], lines.join("\n"));
     });
 

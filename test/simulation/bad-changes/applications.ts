@@ -31,9 +31,13 @@ export const shapes = {
   "1+2": { controlPlanes: 1, workers: 2, parallel: 1 },
   "3+3": { controlPlanes: 3, workers: 3, parallel: 1 },
   "1+5, two at once": { controlPlanes: 1, workers: 5, parallel: 2 },
+  "3+12": { controlPlanes: 3, workers: 12, parallel: undefined },
 };
 
 export type Shape = keyof typeof shapes;
+
+/** Those that seeds draw. The large one is slow to simulate. */
+export const smallShapes = (Object.keys(shapes) as Shape[]).filter((shape) => shape !== "3+12");
 
 /** A container with a readiness probe that exits at once. */
 export const crash = { exitsAfter: 2, readyAfter: Infinity };
@@ -67,7 +71,7 @@ export async function stackWithApplications(
   const request = {
     talosVersion: badVersion,
     allow: ["control-plane-downtime"],
-    workers: { parallel },
+    ...(parallel !== undefined && { workers: { parallel } }),
     ...settings,
   };
   return {

@@ -2,13 +2,7 @@ import assert from "node:assert/strict";
 import type { ContainerStart } from "../../../simulator/cluster/kubernetes/container-programs";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import { happens } from "../scenario/choose";
-import {
-  type ApplicationStack,
-  hourMs,
-  type Shape,
-  shapes,
-  stackWithApplications,
-} from "./applications";
+import { type ApplicationStack, hourMs, smallShapes, stackWithApplications } from "./applications";
 import { badVersion } from "./breakages";
 import { guiltySymptoms, innocentSymptoms, type Pick, workloadKinds } from "./drawn-faults";
 import { watchSafety } from "./invariants";
@@ -29,7 +23,7 @@ export async function runDrawnSeed(seed: number): Promise<SeedOutcome> {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
   const pick: Pick = (items) => items[random.integer(items.length)] ?? assert.fail();
   const isGuilty = happens(random, 50);
-  const shape = pick(Object.keys(shapes) as Shape[]);
+  const shape = pick(smallShapes);
   const settings = {
     rollbackOnFailure: !isGuilty || happens(random, 50),
     drain: { surge: happens(random, 30) },

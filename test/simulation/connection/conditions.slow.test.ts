@@ -6,13 +6,15 @@ describe("seeds with an imperfect connection or clock", () => {
   it("keep the promises: npm run simulate -- --promises 75 --with condition", async () => {
     const lines: string[] = [];
     const seeds = Array.from({ length: 75 }, (_, index) => index + 1);
-    const areKept = await scoreSeeds(seeds, (line) => lines.push(line), ["condition"]);
+    const areKept = await scoreSeeds(seeds, (line) => lines.push(line), { options: ["condition"] });
     assert.ok(areKept, lines.join("\n"));
   });
 
   it("get their healthy releases: npm run simulate -- --untidy 30 --with condition", async () => {
     const lines: string[] = [];
-    const failing = await scoreUntidySeeds(1, 30, (line) => lines.push(line), true);
+    const failing = await scoreUntidySeeds(1, 30, (line) => lines.push(line), {
+      options: ["condition"],
+    });
     assert.deepEqual(failing, [], lines.join("\n"));
   });
 });

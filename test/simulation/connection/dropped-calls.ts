@@ -1,5 +1,5 @@
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
-import { type Shape, shapes, stackWithApplications } from "../bad-changes/applications";
+import { smallShapes, stackWithApplications } from "../bad-changes/applications";
 import { templateSettings } from "../reference-clusters/untidy/run-untidy";
 import type { JobResult } from "../simulated-stack";
 import { imposeCondition } from "./conditions";
@@ -9,7 +9,7 @@ export async function upgradeWithDroppedCalls(
   seed: number,
   log?: (line: string) => void,
 ): Promise<JobResult> {
-  const all = Object.keys(shapes) as Shape[];
+  const all = smallShapes;
   const shape = all[seededRandom(Math.imul(seed, 0x9e3779b1) >>> 0).integer(all.length)] ?? "3+0";
   const request = { ...templateSettings, talosVersion: "1.13.4", kubernetesVersion: "1.35.5" };
   const stack = await stackWithApplications(shape, request, seed, {

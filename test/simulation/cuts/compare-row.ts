@@ -3,7 +3,9 @@ import { hourMs } from "../bad-changes/applications";
 import type { Row } from "../bad-changes/promises/row";
 import { watchSafety } from "../bad-changes/invariants";
 import { type Job, type Log, openRow } from "../bad-changes/promises/open-row";
+import { trackReach } from "../bad-changes/promises/reach";
 import { requestedVersions } from "../bad-changes/promises/requests";
+import type { Outage } from "../scores/outages";
 
 /** How the jobs of one request have ended, as the simulated cluster shows it. */
 export interface Outcome {
@@ -15,6 +17,7 @@ export interface Outcome {
   /** How many nodes have had the culprit at any time. */
   readonly reached: number;
   readonly cuts: number;
+  readonly outage: Outage;
 }
 
 /** A second try, its hold, and the job that meets the hold. */
@@ -22,30 +25,26 @@ const maxJobs = 4;
 
 /** Runs hourly jobs with the row's request, until one succeeds or the release is held. */
 export async function runHourly(row: Row, isCut: boolean, log?: Log): Promise<Outcome> {
-  const { stack, culprit, runJob, jobs } = await openRow(row, log, { isCut });
+  const open = await openRow(row, log, { isCut });
+  const { stack, runJob, jobs } = open;
   const checker = watchSafety(stack);
-  const { process } = culprit;
-  const hasCulprit = process.kind === "component" ? process.isFaultyOn : culprit.affects;
-  const reached = new Set<string>();
-  const sampling = stack.clock.repeat(5_000, () => {
-    for (const node of stack.sim.nodes.values()) if (hasCulprit(node)) reached.add(node.name);
-    return 5_000;
-  });
+  const endReach = trackReach(open);
   const request = { ...stack.request, ...requestedVersions(row) };
   let job = await runJob(request);
   while (!job.hasSucceeded && !isHold(job) && jobs.length < maxJobs) {
     await stack.wait(hourMs);
     job = await runJob(request);
   }
-  sampling.cancel();
+  const reach = endReach();
   assert.deepEqual(checker.finish(), []);
   const failed = job.exposure.remains ? "stopped" : "removed";
   return {
     codes: jobs.map(({ code }) => code),
     verdict: job.hasSucceeded ? "installed" : failed,
     isHeld: isHold(job),
-    reached: reached.size,
+    reached: reach.nodes,
     cuts: stack.cuts(),
+    outage: open.outage(),
   };
 }
 

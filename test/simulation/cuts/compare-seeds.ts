@@ -1,7 +1,9 @@
 import type { Log } from "../bad-changes/promises/open-row";
-import { drawRow, isCoincidence, type Row } from "../bad-changes/promises/row";
+import { drawRow, isCoincidence, type Row, type RowOption } from "../bad-changes/promises/row";
 import { runUntidy, type UntidyResult } from "../reference-clusters/untidy/run-untidy";
 import { drawUntidyScenario } from "../reference-clusters/untidy/scenario";
+import type { ScoreOptions, SharedOption } from "../scores/options";
+import { describeOutage, type Outage, sumOutages } from "../scores/outages";
 import { findDifference, type Outcome, runHourly } from "./compare-row";
 import { EndlessUpgrade } from "./cutter";
 
@@ -17,10 +19,19 @@ interface Totals {
   failures: number;
   heldWhole: number;
   heldCut: number;
+  readonly outagesWhole: Outage[];
+  readonly outagesCut: Outage[];
+}
+
+function newTotals(): Totals {
+  return { failures: 0, heldWhole: 0, heldCut: 0, outagesWhole: [], outagesCut: [] };
 }
 
 /** Cuts shift coincidences, so of healthy releases only the totals of holds are compared. */
-function summarize({ failures, heldWhole, heldCut }: Totals, count: number, print: Log): boolean {
+function summarize(totals: Totals, count: number, print: Log): boolean {
+  const { failures, heldWhole, heldCut, outagesWhole, outagesCut } = totals;
+  print(`Workloads without a ready pod, whole: ${describeOutage(sumOutages(outagesWhole))}.`);
+  print(`Workloads without a ready pod, cut: ${describeOutage(sumOutages(outagesCut))}.`);
   print(
     `${failures} of ${count} seeds differ. Healthy releases held: ${heldWhole} whole, ${heldCut} cut.`,
   );
@@ -28,17 +39,25 @@ function summarize({ failures, heldWhole, heldCut }: Totals, count: number, prin
 }
 
 /** Runs each row of the table of promises whole and cut. Returns whether the cuts have made nothing worse. */
-export async function compareRows(seeds: readonly number[], print: Log): Promise<boolean> {
-  const totals = { failures: 0, heldWhole: 0, heldCut: 0 };
+export async function compareRows(
+  seeds: readonly number[],
+  print: Log,
+  { options = [], onSeed }: ScoreOptions<RowOption> = {},
+): Promise<boolean> {
+  const totals = newTotals();
   for (const seed of seeds) {
-    const row = drawRow(seed);
+    const row = drawRow(seed, options);
     const [whole, cut] = [await runHourly(row, false), await runHourly(row, true)];
+    totals.outagesWhole.push(whole.outage);
+    totals.outagesCut.push(cut.outage);
     let difference = findDifference(whole, cut);
     if (isCoincidence(row)) {
       totals.heldWhole += Number(whole.isHeld);
       totals.heldCut += Number(cut.isHeld);
       difference = cut.isHeld || cut.verdict === "installed" ? undefined : "it does not finish";
     }
+    const errors = difference === undefined ? [] : [difference];
+    onSeed?.({ seed, codes: cut.codes, errors, ...cut.outage, reach: { nodes: cut.reached } });
     if (difference === undefined) continue;
     const exception = cut.reached <= whole.reached ? findException(row, cut) : undefined;
     if (exception === undefined) totals.failures += 1;
@@ -49,11 +68,15 @@ export async function compareRows(seeds: readonly number[], print: Log): Promise
 }
 
 /** The same for healthy releases in untidy clusters. */
-export async function compareUntidy(seeds: readonly number[], print: Log): Promise<boolean> {
-  const totals = { failures: 0, heldWhole: 0, heldCut: 0 };
+export async function compareUntidy(
+  seeds: readonly number[],
+  print: Log,
+  { options = [], onSeed }: ScoreOptions<SharedOption> = {},
+): Promise<boolean> {
+  const totals = newTotals();
   const isHeld = ({ codes }: UntidyResult): boolean => codes.includes("NODE_FELL_BACK_BEFORE");
   for (const seed of seeds) {
-    const scenario = drawUntidyScenario(seed);
+    const scenario = drawUntidyScenario(seed, options);
     const whole = await runUntidy(scenario);
     const cut = await runUntidy(scenario, undefined, { isCut: true }).catch(
       (error: unknown): UntidyResult => {
@@ -63,6 +86,9 @@ export async function compareUntidy(seeds: readonly number[], print: Log): Promi
     );
     totals.heldWhole += Number(isHeld(whole));
     totals.heldCut += Number(isHeld(cut));
+    totals.outagesWhole.push(whole.outage);
+    totals.outagesCut.push(cut.outage);
+    onSeed?.({ seed, codes: cut.codes, errors: cut.errors, reverts: cut.reverts, ...cut.outage });
     if (cut.errors.length === 0) continue;
     if (!isHeld(cut)) totals.failures += 1;
     print(

@@ -14,6 +14,7 @@ import type { KubernetesObject } from "../../../../simulator/cluster/object-stor
 import type { ControlPlaneComponentName, SimulatedNode } from "../../../../simulator/cluster/types";
 import { type ApplicationStack, everywhere, minuteMs } from "../applications";
 import { changedImages, readImages, tagOf } from "./images";
+import { onLaterNodes } from "./later-nodes";
 import { fixedVersions, requestedVersions, type Versions } from "./requests";
 import type { Row } from "./row";
 import { install, ship } from "../../cases/shipped-objects";
@@ -31,10 +32,21 @@ export interface Culprit {
   /** Whether the pods of this node are exposed to the fault now. */
   readonly affects: (node: SimulatedNode) => boolean;
   readonly process: Process;
+  /** Whether the node runs the guilty version, if that does not fail on every node. */
+  readonly isInstalledOn?: (node: SimulatedNode) => boolean;
   /** The version that a fixed release raises. */
   readonly fixedIn?: keyof Versions;
   /** What the owner of the machine configuration does along with the next commit. */
   readonly configure?: (to: "previous" | "fixed") => void;
+}
+
+/** Whether the culprit has reached the node. */
+export function hasCulprit(
+  { isInstalledOn, process, affects }: Culprit,
+  node: SimulatedNode,
+): boolean {
+  if (isInstalledOn !== undefined) return isInstalledOn(node);
+  return process.kind === "component" ? process.isFaultyOn(node) : affects(node);
 }
 
 type Arrange = (stack: ApplicationStack, row: Row) => Culprit;
@@ -42,6 +54,14 @@ type Arrange = (stack: ApplicationStack, row: Row) => Culprit;
 /** A node's system fails through its kubelet, so Talos still responds. */
 function ofNode(affects: Culprit["affects"]): Culprit {
   return { affects, process: { kind: "component", name: "kubelet", isFaultyOn: affects } };
+}
+
+function nodeVersion(fixedIn: keyof Versions, versionOf: (node: SimulatedNode) => string): Arrange {
+  return (stack, row) => {
+    const guilty = requestedVersions(row)[fixedIn];
+    const isInstalledOn = (node: SimulatedNode): boolean => versionOf(node) === guilty;
+    return { ...ofNode(onLaterNodes(stack, row, isInstalledOn)), isInstalledOn, fixedIn };
+  };
 }
 
 /** A DaemonSet's pod affects its own node, and any other pod the whole cluster. */
@@ -147,24 +167,12 @@ function ownRelease(tag: string): KubernetesObject {
 
 /** Each entry prepares the cluster, so that the row's request delivers the fault. */
 export const culprits: Readonly<Record<Row["culprit"], Arrange>> = {
-  Talos: (_, row) => {
-    const { talosVersion } = requestedVersions(row);
-    return {
-      ...ofNode(({ running }) => running.talosVersion === talosVersion),
-      fixedIn: "talosVersion",
-    };
-  },
+  Talos: nodeVersion("talosVersion", ({ running }) => running.talosVersion),
   "staged configuration": stagedConfiguration,
   "kube-apiserver": controlPlane("kube-apiserver"),
   "kube-controller-manager": controlPlane("kube-controller-manager"),
   "kube-scheduler": controlPlane("kube-scheduler"),
-  kubelet: (_, row) => {
-    const { kubernetesVersion } = requestedVersions(row);
-    return {
-      ...ofNode((node) => tagOf(effectiveImage(node, "kubelet")) === kubernetesVersion),
-      fixedIn: "kubernetesVersion",
-    };
-  },
+  kubelet: nodeVersion("kubernetesVersion", (node) => tagOf(effectiveImage(node, "kubelet"))),
   "kube-proxy": (stack, row) => ({
     ...ofPods(stack, `kube-proxy:v${requestedVersions(row).kubernetesVersion}`, "node"),
     fixedIn: "kubernetesVersion",

@@ -1,6 +1,7 @@
-import type { Scene } from "./symptoms";
+import type { Scene } from "./scene";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
-import type { Row } from "./row";
+import { hasCulprit } from "./culprits";
+import { isBooted } from "./row";
 import { isOfWorkload } from "./only-stops";
 import { shapes } from "../applications";
 
@@ -53,10 +54,6 @@ export function trackExposure(scene: Scene, wasShowing: boolean): ExposureTracke
   return { sample, result: () => ({ isInstalled, hasShown, remains: isPresent(), lateNodes }) };
 }
 
-function isBooted({ culprit }: Row): boolean {
-  return culprit === "Talos" || culprit === "staged configuration";
-}
-
 /** A control-plane node that cannot run the failing workload is not rebooted for it. */
 function canShowOn({ row }: Scene, { role }: SimulatedNode): boolean {
   const needsWorker =
@@ -66,6 +63,6 @@ function canShowOn({ row }: Scene, { role }: SimulatedNode): boolean {
 
 /** Kubernetes rolls out an add-on at its own pace. A run holds back only kube-proxy, and only if it may restore it. */
 function isInstalledOn({ row, culprit }: Scene, node: SimulatedNode): boolean {
-  if (culprit.process.kind === "component") return culprit.process.isFaultyOn(node);
+  if (culprit.process.kind === "component") return hasCulprit(culprit, node);
   return row.culprit === "kube-proxy" && row.rollbackOnFailure && culprit.affects(node);
 }

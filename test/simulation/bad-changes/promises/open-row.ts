@@ -2,10 +2,13 @@ import { createHash } from "node:crypto";
 import type { Properties } from "../../../../provider/lifecycle/engine/properties";
 import { disableKubeProxy } from "../../../../simulator/cluster/add-ons/disabled-components";
 import { pauseImage } from "../../../../simulator/cluster/add-ons/install-objects";
+import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
 import { isActive, isPodReady } from "../../../../simulator/cluster/kubernetes/read-objects";
 import { connectionOf } from "../../../../simulator/in-process/connection";
 import { taintedNodes } from "../../../../simulator/invariants/conduct";
 import { imposeCondition } from "../../connection/conditions";
+import { addBystanders, largeShape } from "../../scores/large-cluster";
+import { type Outage, trackOutage } from "../../scores/outages";
 import type { JobResult } from "../../simulated-stack";
 import {
   type ApplicationStack,
@@ -14,13 +17,15 @@ import {
   stackWithApplications,
 } from "../applications";
 import { cordonedNodes } from "../breakages";
+import { type Blame, readBlame } from "./blame";
 import { breakRunningVersion } from "./broken-versions";
 import { culprits } from "./culprits";
 import { type Exposure, trackExposure } from "./exposure";
 import { changedImages, type Image, readImages } from "./images";
 import { initialVersions, settingsOf } from "./requests";
 import type { Row } from "./row";
-import { type IsShowing, type Scene, symptoms } from "./symptoms";
+import type { IsShowing, Scene } from "./scene";
+import { symptoms } from "./symptoms";
 
 /** A preview and its update, with what the simulator saw of them. */
 export interface Job extends JobResult {
@@ -36,6 +41,7 @@ export interface Job extends JobResult {
   /** The time between the end of the fault and the nearest revert. Undefined unless the job saw both. */
   readonly endToRevertMs: number | undefined;
   readonly exposure: Exposure;
+  readonly blame: Blame;
   /** The commands of talosctl that the row's obstacle has failed. */
   readonly failedCommands: readonly string[];
 }
@@ -46,6 +52,8 @@ export interface OpenRow extends Scene {
   readonly talosctl: { fails: (command: string) => boolean };
   /** The jobs so far. */
   readonly jobs: readonly Job[];
+  /** Since the start of the first job. */
+  readonly outage: () => Outage;
   readonly runJob: (request: Properties) => Promise<Job>;
 }
 
@@ -69,16 +77,15 @@ export async function openRow(row: Row, log?: Log, { isCut = false } = {}): Prom
   });
   if (!row.hasKubeProxy && row.culprit !== "kube-proxy") disableKubeProxy(stack.sim);
   addApplication(stack, row);
+  if (row.shape === largeShape) addBystanders(stack.sim);
   const scene = { stack, row, culprit: culprits[row.culprit](stack, row) };
   await breakRunningVersion(stack, row);
   const isShowing = symptoms[row.symptom](scene);
   failsCheck = () => isShowing() && (row.symptom === "fails a health check" || stack.ready() === 0);
   await stack.wait(30 * minuteMs);
-  imposeCondition(
-    stack.sim,
-    row.condition,
-    createHash("sha256").update(JSON.stringify(row)).digest().readUInt16BE(),
-  );
+  imposeCondition(stack.sim, row.condition, conditionSeed(row));
+  if (row.lag > 0) injectDefect(stack.sim, { kind: "slow-controllers", delayMs: row.lag * 1_000 });
+  const outage = trackOutage(stack.sim, isShowing);
   const jobs: Job[] = [];
   const runJob = async (request: Properties): Promise<Job> => {
     // A machine that sleeps starts no job.
@@ -91,7 +98,12 @@ export async function openRow(row: Row, log?: Log, { isCut = false } = {}): Prom
     jobs.push(job);
     return job;
   };
-  return { ...scene, isShowing, talosctl, jobs, runJob };
+  return { ...scene, isShowing, talosctl, jobs, outage, runJob };
+}
+
+/** Later dimensions are left out, so that a seed keeps its dropped calls and the times of its outages. */
+function conditionSeed({ lag: _lag, faultyFrom: _faultyFrom, ...row }: Row): number {
+  return createHash("sha256").update(JSON.stringify(row)).digest().readUInt16BE();
 }
 
 function addApplication(stack: ApplicationStack, { workload }: Row): void {
@@ -152,6 +164,7 @@ async function observeJob(
     tookMs: clock.now() - startedAt,
     showingMs: isShowing() ? showingMs : 0,
     exposure: exposure.result(),
+    blame: readBlame(stack, scene.row, result),
     endToRevertMs: distances.length > 0 ? Math.min(...distances) : undefined,
   };
 }

@@ -1,30 +1,51 @@
+import type { ScoreOptions } from "../../scores/options";
+import { describeOutage, type Outage, sumOutages } from "../../scores/outages";
 import type { Log } from "./open-row";
-import { describeOptionalDimensions, drawRow, type OptionalDimension, type Row } from "./row";
+import { describeOptionalDimensions, drawRow, type Row, type RowOption } from "./row";
 import { type RowResult, runRow } from "./run-row";
 import { isBroken, promises, type Verdict } from "./verdicts";
 
-type SeedVerdict = Verdict & { readonly seed: number };
+type SeedVerdict = Verdict & { readonly seed: number; readonly row: Row };
 
 /** Prints each failure as it occurs, and then the counts. Returns whether every promise was kept. */
 export async function scoreSeeds(
   seeds: readonly number[],
   print: Log,
-  optional: readonly OptionalDimension[] = [],
+  { options = [], onSeed }: ScoreOptions<RowOption> = {},
 ): Promise<boolean> {
   const all: SeedVerdict[] = [];
+  const outages: Outage[] = [];
   for (const [index, seed] of seeds.entries()) {
-    const row = drawRow(seed, optional);
+    const row = drawRow(seed, options);
     const result = await runRow(row).catch(asCrash);
-    all.push(...result.verdicts.map((verdict) => ({ ...verdict, seed })));
+    all.push(...result.verdicts.map((verdict) => ({ ...verdict, seed, row })));
+    outages.push(result.outage);
+    onSeed?.({ seed, row: describeRow(row), ...figuresOf(result) });
     if (result.verdicts.some(isBroken))
       print(`Seed ${seed} (${describeRow(row)}): ${describeResult(result)}`);
     if ((index + 1) % 100 === 0) print(`${index + 1} of ${seeds.length} seeds have run.`);
   }
   for (const [name, title] of Object.entries(promises))
     print(["", title, ...scoreLines(all.filter(({ promise }) => promise === name))].join("\n"));
+  print(`\nWorkloads without a ready pod: ${describeOutage(sumOutages(outages))}.`);
   const failed = new Set(all.filter(isBroken).map(({ seed }) => seed));
-  print(`\n${failed.size} of ${seeds.length} seeds failed.`);
+  print(`${failed.size} of ${seeds.length} seeds failed.`);
   return seeds.length > 0 && failed.size === 0;
+}
+
+function figuresOf({ jobs, verdicts, outage, reach }: RowResult): object {
+  return {
+    codes: jobs.map(({ code }) => code),
+    errors: verdicts.filter(isBroken).map(describeBreach),
+    kept: verdicts.filter(({ breach }) => breach === undefined).map(({ promise }) => promise),
+    excepted: verdicts.filter(({ exception }) => exception).map(({ promise }) => promise),
+    ...outage,
+    reach,
+  };
+}
+
+function describeBreach({ promise, breach }: Verdict): string {
+  return `[${promise}] ${breach}`;
 }
 
 /** Prints the log of every job. Returns whether every promise was kept. */
@@ -33,6 +54,7 @@ export async function replayRow(row: Row, print: Log): Promise<boolean> {
   const result = await runRow(row, print);
   const isKept = !result.verdicts.some(isBroken);
   for (const { exception } of result.verdicts) if (exception) print(`Exception: ${exception}`);
+  print(`Workloads without a ready pod: ${describeOutage(result.outage)}.`);
   print(`\n${isKept ? "PASSED" : "FAILED"}: ${describeResult(result)}`);
   return isKept;
 }
@@ -41,6 +63,8 @@ function asCrash(error: unknown): RowResult {
   return {
     jobs: [],
     verdicts: [{ promise: "safety", breach: String(error), exception: undefined }],
+    outage: sumOutages([]),
+    reach: { nodes: 0, nodesWithWorkloads: 0 },
   };
 }
 
@@ -59,7 +83,7 @@ function describeRow(row: Row): string {
 }
 
 function describeResult({ jobs, verdicts }: RowResult): string {
-  const breaches = verdicts.filter(isBroken).map(({ promise, breach }) => `[${promise}] ${breach}`);
+  const breaches = verdicts.filter(isBroken).map(describeBreach);
   return [jobs.map(({ code }) => code).join(" → "), ...breaches].join(" ");
 }
 
@@ -79,8 +103,8 @@ function scoreLines(verdicts: readonly SeedVerdict[]): string[] {
   ];
 }
 
-function cellOf({ seed, promise }: SeedVerdict): string {
-  const { culprit, symptom, next } = drawRow(seed);
+function cellOf({ row, promise }: SeedVerdict): string {
+  const { culprit, symptom, next } = row;
   return `${culprit}, ${promise === "way out" ? next : symptom}`;
 }
 

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
 import { seededRandom } from "../../../../simulator/cluster/seeded-random";
-import { type Shape, shapes } from "../applications";
+import { smallShapes } from "../applications";
 import { conditions } from "../../connection/conditions";
+import { largeShape } from "../../scores/large-cluster";
+import { drawApart, lagSeconds } from "../../scores/options";
 
 /** A seed draws each dimension independently. The first value is the default of a written row, and a repeated one is likelier. */
 const dimensions = {
@@ -35,7 +36,7 @@ const dimensions = {
   step: ["patch", "minor"],
   /** The upgrade of the other version, in the same commit. */
   otherStep: ["none", "none", "patch", "minor"],
-  shape: ["3+0", ...(Object.keys(shapes) as Shape[]).filter((shape) => shape !== "3+0")],
+  shape: ["3+0", ...smallShapes.filter((shape) => shape !== "3+0")],
   workload: ["three replicas", "three replicas with a PDB", "one replica", "DaemonSet"],
   settings: ["bare", "template"],
   rollbackOnFailure: [true, false],
@@ -78,36 +79,83 @@ const optionalDimensions = {
   forgotten: ["none", "lose-workload", "overrule", "force-drain", "retry-fallback"],
   /** The state of the runner and of its connection. */
   condition: conditions,
+  lag: lagSeconds,
+  /** Where a guilty Talos or kubelet begins to fail, in the order in which the nodes that run applications get it. */
+  faultyFrom: ["first node", "second host", "half of the hosts", "last host"],
 } as const;
 
-export type OptionalDimension = keyof typeof optionalDimensions;
+type OptionalDimension = keyof typeof optionalDimensions;
 
-const allDimensions = { ...dimensions, ...optionalDimensions };
+/** Only Talos has these, and only in the score of `even-guilt`. */
+const nodeSymptoms = [
+  "loses the name servers",
+  "fills the disk",
+  "leaves the endpoint",
+  "keeps rebooting",
+] as const;
+
+const allDimensions = {
+  ...dimensions,
+  ...optionalDimensions,
+  shape: [...dimensions.shape, largeShape],
+  symptom: [...dimensions.symptom, ...nodeSymptoms],
+} as const;
 
 type Dimensions = typeof allDimensions;
 
 /** One scenario of the table of promises. */
 export type Row = { readonly [Name in keyof Dimensions]: Dimensions[Name][number] };
 
-function rowOf(choose: (values: readonly unknown[], name: string) => unknown): Row {
-  const entries = Object.entries(allDimensions).map(([name, all]) => [name, choose(all, name)]);
+type Draw = <Value>(name: string, values: readonly Value[]) => Value;
+
+/** What each name of `--with` replaces in a drawn row, in this order. */
+const variants = {
+  repair: (_, draw) => ({ repair: draw("repair", optionalDimensions.repair.slice(1)) }),
+  forgotten: (_, draw) => ({ forgotten: draw("forgotten", optionalDimensions.forgotten.slice(1)) }),
+  condition: (_, draw) => ({ condition: draw("condition", conditions.slice(1)) }),
+  lag: (_, draw) => ({ lag: draw("lag", lagSeconds.slice(1)) }),
+  "even-guilt": (row, draw) => {
+    const otherStep = drawOtherStep(row, draw);
+    if (draw("guilt", ["Talos", "Kubernetes"]) === "Talos")
+      return { culprit: "Talos", symptom: draw("symptom", allDimensions.symptom), otherStep };
+    const isOfKubernetes = !isCoincidence(row) && !isBooted(row);
+    return { culprit: isOfKubernetes ? row.culprit : "kubelet", otherStep };
+  },
+  "later-node": (row, draw) => ({
+    culprit: draw("later culprit", ["Talos", "kubelet"] as const),
+    symptom: draw("later symptom", dimensions.symptom),
+    otherStep: drawOtherStep(row, draw),
+    faultyFrom: draw("faultyFrom", optionalDimensions.faultyFrom.slice(1)),
+    shape: row.shape === "1+0" ? "3+3" : row.shape,
+  }),
+  large: () => ({ shape: largeShape }),
+} satisfies Record<string, (row: Row, draw: Draw) => Partial<Row>>;
+
+export type RowOption = keyof typeof variants;
+
+export const rowOptions = Object.keys(variants) as readonly RowOption[];
+
+/** With both versions in one commit, a run has to find out which is guilty. */
+function drawOtherStep({ otherStep }: Row, draw: Draw): Row["otherStep"] {
+  return otherStep === "none" ? draw("otherStep", ["patch", "minor"] as const) : otherStep;
+}
+
+function defaultRow(): Row {
+  const entries = Object.entries(allDimensions).map(([name, [first]]) => [name, first]);
   return Object.fromEntries(entries) as Row;
 }
 
-export function drawRow(seed: number, optional: readonly OptionalDimension[] = []): Row {
+export function drawRow(seed: number, options: readonly RowOption[] = []): Row {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
-  return rowOf((values, name) => {
-    if (name in dimensions) return values[random.integer(values.length)];
-    if (!optional.some((each) => each === name)) return values[0];
-    const own = createHash("sha256").update(`${name} ${seed}`).digest().readUInt32BE();
-    return values[1 + (own % (values.length - 1))];
-  });
-}
-
-export function parseOptionalDimensions(names: readonly string[]): readonly OptionalDimension[] {
-  const known = Object.keys(optionalDimensions);
-  for (const name of names) assert.ok(known.includes(name), `Use one of: ${known.join(", ")}.`);
-  return names as readonly OptionalDimension[];
+  const drawn = Object.entries(dimensions).map(([name, values]) => [
+    name,
+    values[random.integer(values.length)],
+  ]);
+  let row: Row = { ...defaultRow(), ...(Object.fromEntries(drawn) as Partial<Row>) };
+  const draw: Draw = (name, values) => drawApart(seed, name, values);
+  for (const name of rowOptions.filter((each) => options.includes(each)))
+    row = { ...row, ...variants[name](row, draw) };
+  return row;
 }
 
 /** Such as `repair: schedulers`, for each optional dimension that is on. */
@@ -126,14 +174,19 @@ export function writeRow(given: Partial<Row>): Row {
       known.get(name) ?? assert.fail(`Use these keys: ${[...known.keys()].join(", ")}.`);
     assert.ok(values.includes(value), `${name} is one of ${JSON.stringify([...new Set(values)])}.`);
   }
-  return { ...rowOf(([first]) => first), ...given };
+  return { ...defaultRow(), ...given };
 }
 
 export function isCoincidence({ culprit }: Row): boolean {
   return culprit.startsWith("coincidence");
 }
 
+/** Whether the culprit arrives with a reboot. */
+export function isBooted({ culprit }: Row): boolean {
+  return culprit === "Talos" || culprit === "staged configuration";
+}
+
 /** Whether a node, its network, a component or an add-on fails, as opposed to a user's workload or check. */
 export function isFailureOfSystem({ symptom }: Row): boolean {
-  return ["never starts", "crashes later", "breaks the network"].includes(symptom);
+  return ["never starts", "crashes later", "breaks the network", ...nodeSymptoms].includes(symptom);
 }

@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../../../provider/lifecycle/engine/properties";
+import type { Outage } from "../../scores/outages";
 import { hourMs } from "../applications";
 import { watchSafety } from "../invariants";
+import { hasBlamed, wrongBlame } from "./blame";
 import { findException } from "./exceptions";
 import { readImages } from "./images";
 import { type Job, type Log, type OpenRow, openRow, remainingDamage } from "./open-row";
+import { type Reach, trackReach } from "./reach";
 import { applyRemedy, firstRemedy } from "./remedy";
 import { fixedVersions, initialVersions, requestedVersions } from "./requests";
 import { isCoincidence, type Row, isFailureOfSystem } from "./row";
@@ -23,6 +26,9 @@ export interface RowResult {
   readonly jobs: readonly Job[];
   /** One for each promise that the row has put to the test. */
   readonly verdicts: readonly Verdict[];
+  readonly outage: Outage;
+  /** Until the first job has ended, or with an obstacle the next one. */
+  readonly reach: Reach;
 }
 
 /** Runs the upgrade and what the operator does next, and evaluates the promises. */
@@ -38,7 +44,9 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
     verdicts.push({ promise, breach, exception });
   };
 
+  const endReach = trackReach(open);
   const first = await runPastObstacle(open, request);
+  const reach = endReach();
   assert.ok(
     jobs.some(({ installed }) => installed.length > 0) || stack.logged("down").length > 0,
     `The row tests nothing, because its upgrade has not begun: ${first.code}`,
@@ -67,6 +75,9 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
     const breach = furtherNodes(jobs);
     verdicts.push({ promise: "contained", breach, exception: breach && whyUncontained(row) });
   }
+  const blames = jobs.map(({ blame }) => blame);
+  if (!isCoincidence(row) && blames.some(hasBlamed))
+    record("true culprit", wrongBlame(row, blames));
   if (!isCoincidence(row)) record("true success", falseSuccess(jobs));
   else if (first.hasSucceeded) record("no false hold", undefined);
   else if (!isAbandoned(open, first)) {
@@ -78,7 +89,7 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
     "safety",
     checker.finish()[0]?.invariant ?? jobs.find(({ code }) => code === "RUN_BROKE")?.code,
   );
-  return { jobs, verdicts };
+  return { jobs, verdicts, outage: open.outage(), reach };
 }
 
 /** The operator has moved on to another version, or has rejected this one with talosctl or kubectl. */

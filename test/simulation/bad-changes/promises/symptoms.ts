@@ -10,20 +10,13 @@ import {
 import { programComponents } from "../../../../simulator/cluster/node/component-programs";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
-import { type ApplicationStack, crash } from "../applications";
+import { crash } from "../applications";
 import { isBrokenScheduler } from "./broken-versions";
 import type { Culprit } from "./culprits";
+import { fillDisk, keepRebooting, leaveEndpoint, loseResolvers } from "./node-symptoms";
 import { requestedVersions } from "./requests";
 import type { Row } from "./row";
-
-export interface Scene {
-  readonly stack: ApplicationStack;
-  readonly row: Row;
-  readonly culprit: Culprit;
-}
-
-/** Whether the fault is still there, and has shown in something that a client of the cluster can read. */
-export type IsShowing = () => boolean;
+import type { IsShowing, Scene } from "./scene";
 
 function someNode({ stack }: Scene, holds: Culprit["affects"]): boolean {
   return [...stack.sim.nodes.values()].some(holds);
@@ -128,4 +121,8 @@ export const symptoms: Readonly<Record<Row["symptom"], (scene: Scene) => IsShowi
       !firstBoots.has(node.bootId) && scene.culprit.affects(node);
     return failPods(scene, { affects, how: "never starts" });
   },
+  "loses the name servers": loseResolvers,
+  "fills the disk": fillDisk,
+  "leaves the endpoint": leaveEndpoint,
+  "keeps rebooting": keepRebooting,
 };

@@ -15,6 +15,7 @@ const failure: Job = {
   endToRevertMs: undefined,
   exposure: { isInstalled: true, hasShown: true, remains: true, lateNodes: [] },
   failedCommands: [],
+  blame: { named: [], held: [] },
 };
 
 const cases: readonly (readonly [title: string, job: Partial<Job>, isBreach: boolean])[] = [

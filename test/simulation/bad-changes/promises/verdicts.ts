@@ -11,6 +11,7 @@ export const promises = {
   held: "6. It is then held: at once if the system has failed, and otherwise after one more try",
   contained: "7. A guilty release reaches no further node once it shows",
   "applied manifests": "8. No job succeeds while upgrade-k8s fails",
+  "true culprit": "9. The change that a run names or holds is the guilty one",
   safety: "Throughout, the invariants hold and no run crashes",
 };
 

@@ -7,9 +7,10 @@ import { operations } from "../../../../simulator/cluster/operations";
 import { addOperator } from "../../../../simulator/cluster/reconcile";
 import { actAs } from "../../../../simulator/cluster/record";
 import type { SimulatedCluster } from "../../../../simulator/cluster/types";
+import type { Workload } from "../../scores/outages";
 import { installReplicatedStorage } from "../../screens/home-lab";
 import { bootsOf, disturbWorkloads } from "./disturb-workloads";
-import { type Disturbance, type Pinned, running, type UntidyScenario } from "./scenario";
+import { type Disturbance, minuteMs, type Pinned, running, type UntidyScenario } from "./scenario";
 import { createSchedule, type Schedule } from "./schedule";
 
 const pool = { apiVersion: "ceph.rook.io/v1", kind: "CephBlockPool" };
@@ -37,7 +38,7 @@ export function disturbCluster(
 ): readonly Schedule[] {
   if (pinned !== undefined) installPinned[pinned](sim);
   return disturbances.map((disturbance, index) => {
-    const name = `untidy-${index}`;
+    const name = nameOf(index);
     const schedule = createSchedule(sim, feasible(disturbance), firstJobAt);
     const onChange = (act: (isOn: boolean) => void): void => {
       let wasOn = false;
@@ -54,6 +55,28 @@ export function disturbCluster(
     else if (disturbance.who === "another writer") onChange(proxyReverter(sim));
     else disturbWorkloads(sim, name, disturbance, schedule);
     return schedule;
+  });
+}
+
+function nameOf(index: number): string {
+  return `untidy-${index}`;
+}
+
+/** The longest backoff of a crashing container, and the time until pods leave a node that is down. */
+const aftermathMs = 6 * minuteMs;
+
+/** Whether one of the disturbances can explain that the workload is unavailable now. */
+export function isDisturbed(
+  { clock }: SimulatedCluster,
+  workload: Workload,
+  disturbances: readonly Disturbance[],
+  schedules: readonly Schedule[],
+): boolean {
+  return disturbances.some(({ who, what }, index) => {
+    if (schedules[index]?.wasOnSince(clock.now() - aftermathMs) !== true) return false;
+    if (who === "storage" || who === "backup" || who === "another writer") return false;
+    const affectsAll = who === "unchanged node" || what === "without room";
+    return affectsAll || workload.name.startsWith(nameOf(index));
   });
 }
 

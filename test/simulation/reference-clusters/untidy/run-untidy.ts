@@ -2,12 +2,15 @@ import assert from "node:assert/strict";
 import semver from "semver";
 import { hourMs, minuteMs, requests, running, type UntidyScenario } from "./scenario";
 import { imageVersion } from "../../../../simulator/cluster/compatibility";
+import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
 import { addOperator } from "../../../../simulator/cluster/reconcile";
 import type { SimulatedCluster, SimulatedNode } from "../../../../simulator/cluster/types";
 import { existingStack } from "../../cases/existing-stack";
 import { imposeCondition } from "../../connection/conditions";
+import { addBystanders, largeShape } from "../../scores/large-cluster";
+import { type Outage, trackOutage } from "../../scores/outages";
 import { referenceClusters } from "../clusters";
-import { disturbCluster, healthChecksFor } from "./disturb-cluster";
+import { disturbCluster, healthChecksFor, isDisturbed } from "./disturb-cluster";
 import { leadMs, longAgoMs } from "./schedule";
 
 export const templateSettings = {
@@ -20,6 +23,8 @@ export interface UntidyResult {
   readonly codes: readonly (string | undefined)[];
   readonly reverts: Reverts;
   readonly errors: readonly string[];
+  /** From the start of the first hourly job. */
+  readonly outage: Outage;
 }
 
 /** Runs hourly jobs until one succeeds, and evaluates them by what has happened in the simulated cluster. */
@@ -30,8 +35,9 @@ export async function runUntidy(
 ): Promise<UntidyResult> {
   const stack = await openCluster(scenario, log, isCut);
   const { sim, clock } = stack;
-  const { disturbances, connection } = scenario;
+  const { disturbances, connection, lagSeconds } = scenario;
   if (connection) imposeCondition(sim, connection.condition, connection.seed);
+  if (lagSeconds) injectDefect(sim, { kind: "slow-controllers", delayMs: lagSeconds * 1_000 });
   const cancelled = disturbances.find(({ when }) => when === "long after a cancelled job");
   const beforeMs = Math.max(minuteMs, ...disturbances.map(leadMs));
   const firstJobAt = clock.now() + beforeMs + (cancelled ? longAgoMs : 0);
@@ -46,6 +52,10 @@ export async function runUntidy(
     timer.cancel();
   }
 
+  if (clock.now() < firstJobAt) await stack.wait(firstJobAt - clock.now());
+  const outage = trackOutage(sim, (workload) =>
+    isDisturbed(sim, workload, disturbances, schedules),
+  );
   const codes: (string | undefined)[] = [];
   // What follows every restart can stop a job at each node, in each hop.
   const maxJobs = 6 + 2 * sim.nodes.size;
@@ -75,7 +85,7 @@ export async function runUntidy(
     "more than one reboot for a rollback": reverts.talos > 1,
     "the upgrade did not finish": !isHeld && !(isDone && isUpgraded),
   }).flatMap(([error, hasOccurred]) => (hasOccurred ? error : []));
-  return { codes, reverts, errors };
+  return { codes, reverts, errors, outage: outage() };
 }
 
 async function openCluster(
@@ -91,6 +101,7 @@ async function openCluster(
     onLine: ({ at, text }) => log?.(`${Math.round(at / 1_000)}s ${text}`),
   });
   reference?.install(stack.sim, (...choices) => (choices[0] ?? assert.fail())[1]);
+  if (cluster === largeShape) addBystanders(stack.sim);
   return stack;
 }
 

@@ -1,6 +1,8 @@
 import { type Random, seededRandom } from "../../../../simulator/cluster/seeded-random";
 import { choose, happens, oneOf } from "../../scenario/choose";
 import { type Condition, conditions } from "../../connection/conditions";
+import { largeShape } from "../../scores/large-cluster";
+import { drawApart, lagSeconds, type SharedOption } from "../../scores/options";
 
 export const [secondMs, minuteMs, hourMs] = [1_000, 60_000, 3_600_000];
 
@@ -65,10 +67,17 @@ export interface UntidyScenario {
   readonly pinned?: Pinned | undefined;
   /** Default: a perfect connection. */
   readonly connection?: { readonly condition: Condition; readonly seed: number };
+  /** For how long controllers do nothing after a pod is deleted. Default: 0. */
+  readonly lagSeconds?: number;
 }
 
-/** New choices are drawn last, so that a seed keeps its meaning. The condition applies only on request. */
-export function drawUntidyScenario(seed: number, hasCondition = false): UntidyScenario {
+const largeHopMinutes = 25;
+
+/** New choices are drawn last, so that a seed keeps its meaning. The options apply only on request. */
+export function drawUntidyScenario(
+  seed: number,
+  options: readonly SharedOption[] = [],
+): UntidyScenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) >>> 0);
   // With the minutes that one hop takes. Large clusters are drawn less often, because they are slow to simulate.
   const [cluster, hopMinutes] = choose<[string, number]>(random, [
@@ -81,7 +90,9 @@ export function drawUntidyScenario(seed: number, hasCondition = false): UntidySc
     [10, ["1+2", 7]],
   ]);
   const request = oneOf(random, Object.keys(requests) as UntidyScenario["request"][]);
-  const runMs = hopMinutes * minuteMs * (request.startsWith("both") ? 2 : 1);
+  const isLarge = options.includes("large");
+  const runMs =
+    (isLarge ? largeHopMinutes : hopMinutes) * minuteMs * (request.startsWith("both") ? 2 : 1);
   const healthChecks = oneOf(random, ["none", "none", "the manual's", "tuppr's"] as const);
   const disturbances = Array.from({ length: 1 + random.integer(3) }, () =>
     drawDisturbance(random, runMs),
@@ -89,8 +100,12 @@ export function drawUntidyScenario(seed: number, hasCondition = false): UntidySc
   const condition = oneOf(random, conditions.slice(1));
   const hasPinned = /^\d\+\d$/.test(cluster) && happens(random, 20);
   const pinned = hasPinned ? oneOf(random, pinnedWorkloads) : undefined;
-  const scenario = { cluster, request, healthChecks, disturbances, pinned };
-  return hasCondition ? { ...scenario, connection: { condition, seed } } : scenario;
+  return {
+    cluster: isLarge ? largeShape : cluster,
+    ...{ request, healthChecks, disturbances, pinned },
+    ...(options.includes("condition") && { connection: { condition, seed } }),
+    ...(options.includes("lag") && { lagSeconds: drawApart(seed, "lag", lagSeconds.slice(1)) }),
+  };
 }
 
 function drawDisturbance(random: Random, runMs: number): Disturbance {

@@ -1,3 +1,5 @@
+import type { ScoreOptions, SharedOption } from "../../scores/options";
+import { describeOutage, type Outage, sumOutages } from "../../scores/outages";
 import { runUntidy } from "./run-untidy";
 import { drawUntidyScenario } from "./scenario";
 
@@ -6,12 +8,15 @@ export async function scoreUntidySeeds(
   first: number,
   count: number,
   print: (line: string) => void,
-  hasCondition = false,
+  { options = [], onSeed }: ScoreOptions<SharedOption> = {},
 ): Promise<readonly number[]> {
   const failing: number[] = [];
+  const outages: Outage[] = [];
   const counts = new Map<string, number>();
   for (let seed = first; seed < first + count; seed += 1) {
-    const { codes, reverts, errors } = await runUntidy(drawUntidyScenario(seed, hasCondition));
+    const { codes, reverts, errors, outage } = await runUntidy(drawUntidyScenario(seed, options));
+    outages.push(outage);
+    onSeed?.({ seed, codes, errors, reverts, ...outage });
     if (errors.length > 0) {
       failing.push(seed);
       print(`Seed ${seed}: ${errors.join("; ")} (${codes.join(", ")})`);
@@ -23,6 +28,7 @@ export async function scoreUntidySeeds(
     for (const fact of facts) counts.set(fact, (counts.get(fact) ?? 0) + 1);
   }
   for (const [fact, seeds] of [...counts].toSorted()) print(`${fact}: ${seeds}`);
+  print(`Workloads without a ready pod: ${describeOutage(sumOutages(outages))}.`);
   print(`${failing.length} of ${count} seeds have an error.`);
   return failing;
 }
