@@ -49,14 +49,7 @@ export async function withReplacements<Result>(
     return await drain();
   } catch (error) {
     if (hasCode(error, "CHANGED_NODE_UNHEALTHY")) throw error;
-    await reattachPods(ports, node).catch((failure: unknown) => {
-      if (!(failure instanceof UpgradeError)) throw failure;
-      warnOfError(
-        run,
-        `${node}: a pod of ${listed(workloads)} may still run outside its ReplicaSet. The next run cleans that up.`,
-        failure,
-      );
-    });
+    await reattachAfterFailure(run, node, workloads);
     throw error;
   }
 }
@@ -132,6 +125,22 @@ export function reattachPods(ports: Ports, node: string): Promise<void> {
       for (const pod of await kubernetes.podsOnNode(node))
         if (pod.isDetached && !pod.terminating) await kubernetes.setPodDetached(pod, false);
     },
+  });
+}
+
+/** Like `reattachPods`, but only warns, so that the caller can throw the error that has led here. */
+export async function reattachAfterFailure(
+  run: RunState,
+  node: string,
+  workloads: readonly string[],
+): Promise<void> {
+  await reattachPods(run.ports, node).catch((failure: unknown) => {
+    if (!(failure instanceof UpgradeError)) throw failure;
+    warnOfError(
+      run,
+      `${node}: a pod of ${listed(workloads)} may still run outside its ReplicaSet. The next run cleans that up.`,
+      failure,
+    );
   });
 }
 

@@ -1,6 +1,7 @@
 import { knownAddOns } from "../../../add-ons/catalogue";
 import { findAddOn } from "../../../add-ons/match";
 import { isServingReplica } from "../../../disruption/surge/plan-surge";
+import { UpgradeError } from "../../../errors/upgrade-error";
 import { groupBy, listed } from "../../../model/text";
 import { watched } from "../../../ports/requests";
 import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
@@ -11,7 +12,7 @@ import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { removeTaints, taintWaitingNodes } from "../../cluster/cordon/taints";
 import { viewOfNodes } from "../../cluster/drain/assess";
 import { createSurgePlanner } from "../../cluster/drain/plan-live-surge";
-import { reattachPods } from "../../cluster/drain/surge";
+import { reattachAfterFailure, reattachPods } from "../../cluster/drain/surge";
 import { currentLoadBalancers } from "../../cluster/drain/withdraw-traffic";
 import type { RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
@@ -78,13 +79,16 @@ export async function tryNewPods(run: RunState, node: string): Promise<void> {
   if (restarts.size === 0) return;
   // The replacements then prefer the nodes that have the new kubelet.
   await taintWaitingNodes(run);
+  const surged = [...restarts].flatMap(([pod, how]) => (how === "surge" ? workloadName(pod) : []));
   try {
     const replaced = await restart(run, node, restarts);
     await awaitNewPods(run, node, { replaced, earlier: new Set(all.map(({ uid }) => uid)) });
-  } finally {
-    // Each ReplicaSet then deletes its surplus pod, an unready one first.
-    if ([...restarts.values()].includes("surge")) await reattachPods(ports, node);
+  } catch (error) {
+    if (surged.length > 0) await reattachAfterFailure(run, node, surged);
+    throw error;
   }
+  // Each ReplicaSet then deletes its surplus pod, an unready one first.
+  if (surged.length > 0) await reattachPods(ports, node);
   await removeTaints(run);
 }
 
@@ -171,10 +175,14 @@ async function awaitNewPods(
 ): Promise<void> {
   const poll = async (): Promise<PollResult<undefined>> => {
     // No replacement would follow the eviction of a detached pod, so it cannot be tested.
-    await run.analysis.requirePodsHealthy(run, {
-      stage: "ending",
-      includes: (pod) => !pod.isDetached,
-    });
+    const includes = (pod: PodFacts): boolean => !pod.isDetached;
+    try {
+      await run.analysis.requirePodsHealthy(run, { stage: "ending", includes });
+    } catch (error) {
+      // A wait would take a thrown error for "not yet".
+      if (error instanceof UpgradeError) return { kind: "failed", error };
+      throw error;
+    }
     const pods = await run.ports.kubernetes.listPods({}, "watch");
     const fresh = groupBy(
       pods.filter((pod) => isActive(pod) && !earlier.has(pod.uid)),

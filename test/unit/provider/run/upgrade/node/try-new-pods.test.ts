@@ -1,5 +1,17 @@
 import assert from "node:assert/strict";
-import { chooseRestart } from "../../../../../../provider/run/upgrade/node/try-new-pods";
+import { PortError } from "../../../../../../provider/ports";
+import type { RunState } from "../../../../../../provider/run/job/run-state";
+import {
+  chooseRestart,
+  tryNewPods,
+} from "../../../../../../provider/run/upgrade/node/try-new-pods";
+import { templateKey } from "../../../../../../provider/workloads/workload";
+import {
+  deployment,
+  injectObjects,
+} from "../../../../../../simulator/cluster/defects/workload-defects";
+import { simulate } from "../../../../../simulation/simulate";
+import { sampleError } from "../../../../../support/sample-error";
 
 describe("chooseRestart", () => {
   const usual = { canSurge: false, isProtected: false, hasLocalTraffic: false };
@@ -18,5 +30,33 @@ describe("chooseRestart", () => {
     it(`is ${expected} for ${title}`, () => {
       const all = { ...usual, kind, replicas, readyReplicas: replicas, ...facts };
       assert.equal(chooseRestart(all), expected);
+    });
+});
+
+describe("tryNewPods, if a detached pod cannot return to its ReplicaSet", () => {
+  for (const [title, verdict, code] of [
+    ["fails with that", undefined, "CLUSTER_CALL_FAILED"],
+    ["keeps the error of a regression", sampleError("CHANGE_BREAKS_PODS"), "CHANGE_BREAKS_PODS"],
+  ] as const)
+    it(title, async () => {
+      const { sim, settle, start } = simulate();
+      injectObjects(sim, [deployment({ name: "shop", replicas: 1 })]);
+      await settle(start().ports.clock.sleep(60_000));
+      const run = await start().begin();
+      const { kubernetes } = run.ports;
+      const [pod] = await settle(kubernetes.podsIn("default"));
+      run.workloads.presume(templateKey(pod ?? assert.fail()), true);
+      const setPodDetached: typeof kubernetes.setPodDetached = (each, isDetached) =>
+        isDetached
+          ? kubernetes.setPodDetached(each, true)
+          : Promise.reject(new PortError({ kind: "other", message: "denied" }));
+      const requirePodsHealthy = (): Promise<void> =>
+        verdict === undefined ? Promise.resolve() : Promise.reject(verdict);
+      const failing: RunState = {
+        ...run,
+        ports: { ...run.ports, kubernetes: { ...kubernetes, setPodDetached } },
+        analysis: { ...run.analysis, requirePodsHealthy },
+      };
+      await assert.rejects(settle(tryNewPods(failing, pod?.node ?? "")), { code });
     });
 });
