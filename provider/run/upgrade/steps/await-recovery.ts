@@ -38,10 +38,12 @@ async function requireAll(run: RunState): Promise<void> {
   // The pods that an interrupted run has moved may fail on a changed node, where waiting does not help them.
   const wasInterrupted =
     run.unresolved.failure === undefined && hopPolicy(run).verifiesEarlierRunsFirst;
-  if (wasInterrupted && changedNodes(run.hopRecord.current).length > 0)
-    await run.analysis.requirePodsHealthy(run, { stage: "ending" });
+  const observesPods = wasInterrupted && changedNodes(run.hopRecord.current).length > 0;
+  if (observesPods) await run.analysis.requirePodsHealthy(run, { stage: "ending" });
   const code = run.unresolved.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
   await requireRecovery(run, nodes, code);
+  // A pod may have crashed during that wait.
+  if (observesPods) await run.analysis.requirePodsHealthy(run, { stage: "ending" });
   // Removing an annotation is a change too, and a run with nothing pending has taken no backup.
   if (run.progress.backup === undefined)
     await backUpEtcd.action(run, run.request.timeouts.backupMs);

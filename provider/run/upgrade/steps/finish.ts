@@ -101,6 +101,8 @@ export const verifyControlPlane: Step = {
   verify: async (run) => {
     await run.analysis.requirePodsHealthy(run, { stage: "under-way" });
     await requireRecovery(run, [...run.progress.workloadBaselines.keys()]);
+    // A pod may have crashed during that wait.
+    await run.analysis.requirePodsHealthy(run, { stage: "under-way" });
     recordVerifiedControlPlane(run);
   },
 };

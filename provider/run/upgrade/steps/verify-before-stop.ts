@@ -31,4 +31,6 @@ async function verifyLastChange(run: RunState): Promise<void> {
     await requireRecovery(run, [...progress.workloadBaselines.keys()]);
   }
   await requireChecksOfChange(run, "after the last change");
+  // A pod may have crashed during those waits, and is ready again between its crashes.
+  await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
 }

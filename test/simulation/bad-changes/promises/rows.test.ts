@@ -236,6 +236,20 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     },
     rollsBack,
   ],
+  "a closing window does not hide a pod that first crashes during the wait for recovery": [
+    {
+      culprit: "kube-apiserver",
+      symptom: "crashes a workload",
+      seconds: 60,
+      step: "minor",
+      shape: "1+0",
+      workload: "three replicas with a PDB",
+      obstacle: "closing window",
+      obstacleMinutes: 3,
+      next: "hourly job",
+    },
+    fails,
+  ],
   "a node that reboots past runSeconds is still verified": [
     { ...failingCheck, obstacle: "runSeconds", next: "reverted commit" },
     rollsBack,
