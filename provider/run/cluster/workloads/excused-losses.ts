@@ -2,7 +2,6 @@ import type { PodFacts } from "../../../workloads/pod";
 import { isStateful, workloadKey, workloadOf } from "../../../workloads/workload";
 import { nodesAwaitingRepair } from "../../job/hop/damage";
 import { hopPolicy } from "../../job/hop/hop-policy";
-import { clusterNow } from "../../job/cluster-time";
 import type { KnownFacts } from "../../job/run-state";
 import { mayBeSlow } from "./start-times";
 import type { Loss, Shortfall } from "./workload-recovery";
@@ -24,16 +23,14 @@ export function repairExcuses(run: KnownFacts, names: readonly string[]): Repair
   return { keys: new Set(hopPolicy(run).excused?.workloads), nodes };
 }
 
-/** Leaves out what had failed before a repair, and the pods whose failure says nothing about the change. */
+/** Leaves out what had failed before a repair, and the pods on the nodes that it has yet to reach. */
 export function withoutExcusedLosses(run: KnownFacts, losses: readonly Loss[]): readonly Loss[] {
   const names = losses.map(({ node }) => node);
   const { keys: excused, nodes: unrepaired } = repairExcuses(run, names);
   const isExcusedPod = (pod: PodFacts): boolean => {
-    // Its peers may need a stateful pod for their quorum, so the turn of a node waits for it.
-    const isStatefulPod = isStateful(workloadOf(pod));
-    if (run.workloads.standingOf(pod, clusterNow(run)).exitsAsBefore && !isStatefulPod) return true;
     if (!unrepaired.has(pod.node) || mayBeSlow(run, pod)) return false;
-    return !isStatefulPod || names.length > 1;
+    // Its peers may need a stateful pod for their quorum, so the turn of a node waits for it.
+    return !isStateful(workloadOf(pod)) || names.length > 1;
   };
   const isExcused = ({ owner, unreadyPods }: Shortfall): boolean =>
     excused.has(workloadKey(owner)) || (unreadyPods.length > 0 && unreadyPods.every(isExcusedPod));

@@ -5,7 +5,7 @@ import type { BegunHop } from "../../../model/unresolved";
 import { includesPod } from "../../../workloads/damaged-pods";
 import { failsAsBefore } from "../../../workloads/past-failures";
 import type { PodFacts } from "../../../workloads/pod";
-import { templateKey } from "../../../workloads/workload";
+import { isStateful, templateKey, workloadOf } from "../../../workloads/workload";
 import { pendingDamage } from "../../job/hop/damage";
 import { clusterNow } from "../../job/cluster-time";
 import { isReverting, type KnownFacts, type RunState } from "../../job/run-state";
@@ -24,6 +24,29 @@ type Subject = Pick<RunState, "request" | "hopRecord" | "regressions" | "workloa
 export function excuseOf(run: KnownFacts, pod: PodFacts): Excuse | undefined {
   const context = { ...contextOf(run, pod), exemption: exemptionOf(run.request, pod) };
   return decideExcuse(run.workloads.standingOf(pod, clusterNow(run)), context);
+}
+
+/**
+ * The pods for which each excuse ends a wait for recovery. A baseline counts only pods that were ready, so it outweighs what
+ * the history of a template suggests.
+ */
+const excusedFromRecovery: Readonly<Record<Excuse, "all" | "stateless" | "none">> = {
+  brokenPods: "all",
+  "lose-workload": "all",
+  // Its peers may need a stateful pod for their quorum.
+  "exits-as-before": "stateless",
+  "failed-long-after": "none",
+  "failed-before": "none",
+  "fails-without-change": "none",
+  "users-rollout": "none",
+  "never-worked": "none",
+};
+
+/** Whether a wait for recovery may end while the pod is not ready. */
+export function isRecoveryExcused(run: KnownFacts, pod: PodFacts): boolean {
+  const excuse = excuseOf(run, pod);
+  const pods = excuse === undefined ? "none" : excusedFromRecovery[excuse];
+  return pods === "all" || (pods === "stateless" && !isStateful(workloadOf(pod)));
 }
 
 /** Whether the failure of no pod of this one's template counts. */

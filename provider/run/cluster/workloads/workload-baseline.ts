@@ -43,7 +43,9 @@ import {
   podShortfall,
   recoveryWatch,
   replicaShortfall,
+  type RecoveryReads,
   type Shortfall,
+  withExcuses,
 } from "./workload-recovery";
 
 const intervalMs = 5_000;
@@ -411,7 +413,7 @@ async function compareWithBaselines(
   names: readonly string[],
   { only, isNodeOnly }: RecoveryOptions,
 ): Promise<readonly Loss[]> {
-  const reads = newCachedReads(run, scopeFor(names));
+  const reads = withExcuses(run, newCachedReads(run, scopeFor(names)));
   const found = await readNodes(reads, names);
   const unrepaired = [...repairExcuses(run, names).nodes];
   return Promise.all(
@@ -460,7 +462,7 @@ interface Expectation {
 }
 
 async function lostWorkloads(
-  reads: CachedReads,
+  reads: RecoveryReads,
   baseline: Amounts,
   { node, maxRequired, toleratesRollout }: Expectation,
 ): Promise<readonly Shortfall[]> {

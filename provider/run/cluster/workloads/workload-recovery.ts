@@ -20,8 +20,19 @@ import {
   workloadKey,
 } from "../../../workloads/workload";
 import type { PodKeys } from "../../../workloads/workload-cache";
-import { type CachedReads, isBroken } from "./cached-reads";
+import type { KnownFacts } from "../../job/run-state";
+import type { CachedReads } from "./cached-reads";
+import { isRecoveryExcused } from "./excuses";
 import { readOutageCauses } from "./outage-causes";
+
+/** One poll of a wait for recovery. */
+export interface RecoveryReads extends CachedReads {
+  readonly isExcused: (pod: PodFacts) => boolean;
+}
+
+export function withExcuses(run: KnownFacts, reads: CachedReads): RecoveryReads {
+  return { ...reads, isExcused: (pod) => isRecoveryExcused(run, pod) };
+}
 
 /** A workload that has fewer ready pods than it had. */
 export interface Shortfall {
@@ -64,7 +75,7 @@ export function missingKeys({ workloads, unhealthy, resources }: Loss): readonly
  * scaled down or is rolling out.
  */
 export async function replicaShortfall(
-  reads: CachedReads,
+  reads: RecoveryReads,
   owner: WorkloadRef,
   expected: number,
 ): Promise<Shortfall | undefined> {
@@ -74,7 +85,7 @@ export async function replicaShortfall(
   if (ready >= Math.min(desired, expected)) return undefined;
   const pods = (await reads.workloads.podsOf(owner)).filter((pod) => !hasFinished(pod));
   const unready = pods.filter((pod) => !isServing(pod));
-  const unreadyPods = unready.filter((pod) => !isBroken(reads, pod));
+  const unreadyPods = unready.filter((pod) => !reads.isExcused(pod));
   if (unready.length > 0 && unreadyPods.length === 0) return undefined;
   const isDown = ready === 0;
   if (!isDown && ready >= desired - (await rolloutAllowance(reads, owner, { pods, desired }))) {
@@ -150,7 +161,7 @@ function scaled(value: unknown, total: number): number {
 
 /** For a static or bare pod. One that was evicted or has ended does not come back. */
 export async function podShortfall(
-  reads: CachedReads,
+  reads: RecoveryReads,
   owner: WorkloadRef,
   { here }: OnNode,
 ): Promise<Shortfall | undefined> {
@@ -169,7 +180,7 @@ interface OnNode {
 
 /** For a DaemonSet without a ready pod on the node. */
 export async function daemonSetShortfall(
-  reads: CachedReads,
+  reads: RecoveryReads,
   owner: WorkloadRef,
   { node, here, toleratesRollout }: OnNode,
 ): Promise<Shortfall | undefined> {
@@ -199,11 +210,11 @@ function isRollingWithinLimit({ spec, status }: Fields, { desired, ready }: Repl
 }
 
 function unreadyOnNode(
-  reads: CachedReads,
+  reads: RecoveryReads,
   owner: WorkloadRef,
   pods: readonly PodFacts[],
 ): Shortfall | undefined {
-  const unreadyPods = pods.filter((pod) => !isBroken(reads, pod));
+  const unreadyPods = pods.filter((pod) => !reads.isExcused(pod));
   if (unreadyPods.length === 0) return undefined;
   const text = `${describeWorkload(owner)}: ${listed(unreadyPods.map(describeUnreadyPod))}`;
   return { owner, text, unreadyPods, isDown: false };

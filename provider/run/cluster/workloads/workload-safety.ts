@@ -32,7 +32,7 @@ import {
   readResourceHealth,
   warnUnreadable,
 } from "./workload-health";
-import { replicaShortfall } from "./workload-recovery";
+import { replicaShortfall, withExcuses } from "./workload-recovery";
 
 const intervalMs = 10_000;
 
@@ -172,7 +172,9 @@ export function resourcesAreHealthy(run: RunState, node: string): Condition<Cach
       const shortfalls = await Promise.all(
         Object.entries(inherited.ready)
           .filter(([key]) => here.has(key))
-          .map(([key, count]) => replicaShortfall(reads, parseWorkloadKey(key), count)),
+          .map(([key, count]) =>
+            replicaShortfall(withExcuses(run, reads), parseWorkloadKey(key), count),
+          ),
       );
       const problems = [...unhealthy, ...shortfalls].flatMap((each) => each?.text ?? []);
       return verdictFor(run, problems);
