@@ -16,3 +16,26 @@ export function backOff(clock: Pick<Clock, "sleep">, delaysMs: readonly number[]
     return true;
   };
 }
+
+interface RetryPolicy {
+  readonly delaysMs: readonly number[];
+  readonly isTransient: (error: unknown) => boolean;
+  /** The delay that the server has requested. Default: none. */
+  readonly retryAfterSeconds?: (error: unknown) => number | undefined;
+}
+
+/** Repeats a request after each delay while it fails transiently, and throws its last error. */
+export async function retryTransient<Result>(
+  clock: Pick<Clock, "sleep">,
+  { delaysMs, isTransient, retryAfterSeconds }: RetryPolicy,
+  request: () => Promise<Result> | Result,
+): Promise<Result> {
+  const wait = backOff(clock, delaysMs);
+  for (;;) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!isTransient(error) || !(await wait(retryAfterSeconds?.(error)))) throw error;
+    }
+  }
+}

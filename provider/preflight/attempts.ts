@@ -1,6 +1,6 @@
 import { UpgradeError } from "../errors/upgrade-error";
 import { type Clock, isPortError, PortError } from "../ports";
-import { backOff } from "../ports/back-off";
+import { retryTransient } from "../ports/back-off";
 import { wrapMethods } from "../ports/requests";
 import type { FailedRead } from "./facts";
 
@@ -29,18 +29,11 @@ function isTransient(error: unknown): error is PortError {
   return isPortError(error, "unreachable", "conflict", "other");
 }
 
-async function withRetries<Result>(
+function withRetries<Result>(
   clock: Recorder["clock"],
   read: () => Promise<Result> | Result,
 ): Promise<Result> {
-  const wait = backOff(clock, retryDelaysMs);
-  for (;;) {
-    try {
-      return await read();
-    } catch (error) {
-      if (!isTransient(error) || !(await wait())) throw error;
-    }
-  }
+  return retryTransient(clock, { delaysMs: retryDelaysMs, isTransient }, read);
 }
 
 function failedRead({ what, node, finds }: Purpose, error: PortError | UpgradeError): FailedRead {

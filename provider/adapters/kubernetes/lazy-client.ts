@@ -5,7 +5,7 @@ import type {
   KubernetesClientOptions,
   KubernetesWrite,
 } from "./kubernetes-client";
-import { backOff } from "../../ports/back-off";
+import { retryTransient } from "../../ports/back-off";
 
 export interface KubernetesApiOptions extends KubernetesClientOptions {
   readonly clock: Clock;
@@ -46,20 +46,13 @@ export function lazyClient(kubeconfig: string, options: KubernetesApiOptions): L
 const retryDelaysMs: readonly number[] = [250, 1_000, 2_000];
 
 /** Retries transient failures (429, 5xx, connection resets). Throws PortError. `call` describes the request. */
-export async function readWithRetries<T>(
-  clock: Clock,
-  call: string,
-  read: () => Promise<T>,
-): Promise<T> {
-  const wait = backOff(clock, retryDelaysMs);
-  for (;;) {
-    try {
-      return await read();
-    } catch (error) {
-      const isRetried = isTransient(error) && (await wait(readFailure(error).retryAfterSeconds));
-      if (!isRetried) throw toPortError(error, call);
-    }
-  }
+export function readWithRetries<T>(clock: Clock, call: string, read: () => Promise<T>): Promise<T> {
+  const retryAfterSeconds = (error: unknown): number | undefined =>
+    readFailure(error).retryAfterSeconds;
+  const policy = { delaysMs: retryDelaysMs, isTransient, retryAfterSeconds };
+  return retryTransient(clock, policy, read).catch((error: unknown) => {
+    throw toPortError(error, call);
+  });
 }
 
 /** Sends a write once, and returns the response body. Throws PortError. `call` describes the request. */
