@@ -211,6 +211,8 @@ export interface Refusal {
   readonly retry?: string;
   /** The nearest pair of versions that could be reached, where one is known. */
   readonly nearest?: VersionPair;
+  /** Present if the message offers to set this version back. `message` leaves that out, for a screen that shows it already. */
+  readonly withoutWayBack?: { readonly setting: string; readonly message: Message };
 }
 
 /** What is pending, in order of execution except that the etcd leader goes last among its peers. */

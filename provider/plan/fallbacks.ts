@@ -139,26 +139,28 @@ export function fallbackRefusals(
     const version = running[component];
     const { previous } = describePrevious(rejection);
     const [retry = ""] = forThisUpgrade(request, [retryEntry(rejection)], component);
-    return refuse({
-      code: "NODE_FELL_BACK_BEFORE",
-      values: {
-        node,
-        address: address ?? node,
-        kind: address === undefined ? "removed" : kind,
-        how: clauses[kind],
-        ...(rejection.part && { part: rejection.part }),
-        image: describeImage(rejection),
-        ...(previous && { previous }),
-        ...(previous &&
-          version === rejection.from &&
-          version && { stay: configSetCommand(`${component}Version`, version) }),
-        ...(!isRetry && { retry }),
-        line,
-        command: commandToAllow(request, [...missing, ...entries]),
-        effect: describeEntries(own),
-      },
-      ...(isRetry && { retry: acceptingNames(rejection)[0] }),
-    });
+    const code = "NODE_FELL_BACK_BEFORE";
+    const values = {
+      node,
+      address: address ?? node,
+      kind: address === undefined ? "removed" : kind,
+      how: clauses[kind],
+      ...(rejection.part && { part: rejection.part }),
+      image: describeImage(rejection),
+      ...(previous && { previous }),
+      ...(previous &&
+        version === rejection.from &&
+        version && { stay: configSetCommand(`${component}Version`, version) }),
+      ...(!isRetry && { retry }),
+      line,
+      command: commandToAllow(request, [...missing, ...entries]),
+      effect: describeEntries(own),
+    };
+    const { message } = refuse({ code, values: { ...values, omitsWayBack: "yes" } });
+    return {
+      ...refuse({ code, values, ...(isRetry && { retry: acceptingNames(rejection)[0] }) }),
+      withoutWayBack: { setting: `${component}Version`, message },
+    };
   });
 }
 

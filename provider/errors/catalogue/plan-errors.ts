@@ -284,6 +284,7 @@ export const planErrors = {
       effect = optional(describeEntries(["retry-fallback:<node>@<version>"])),
       stay = optionalMessage(),
       retry = optional(),
+      omitsWayBack = optional(),
     }) => {
       if (kind === "removed" || kind === "rolled-back") {
         const back =
@@ -292,7 +293,7 @@ export const planErrors = {
           retry === ""
             ? msg`Once you have fixed the cause, you can retry it with all checks. To ${effect}: ${command}`
             : msg`If you have fixed the cause, add ${retry} to allow. Otherwise, to ${effect}: ${command}`;
-        return msg`${back}For another patch or a fixed release, see: ${cliCommand("versions")}\n${again}`;
+        return msg`${omitsWayBack === "" ? back : ""}For another patch or a fixed release, see: ${cliCommand("versions")}\n${again}`;
       }
       return msg`Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or fix the cause or replace the machine, and then, to ${effect}, set: ${line}\n${bootMenuAdvice(`-n ${address}`)}`;
     },

@@ -49,6 +49,7 @@ import {
   requireRequest,
   withLastFailure,
   withoutRepeatedAdvice,
+  withoutRepeatedWayBack,
   failuresOfPlan,
 } from "./failures";
 import { logDeletion } from "./log-deletion";
@@ -412,7 +413,9 @@ function pausedRefusals({ planned, gate }: Preview): readonly Finding[] {
 function findProblems({ snapshot, planned, findings, gate }: Preview): readonly CheckProblem[] {
   const refusals = planned.kind === "refused" && gate?.pause === undefined ? planned.refusals : [];
   const others = findings.filter((finding) => !repeatsEtcdRefusal(finding, refusals, snapshot));
-  return withLastFailure(failuresOfPlan(refusals, others), findings);
+  const failure = findings.find(({ code }) => code === lastRunFailed);
+  const problems = failuresOfPlan(withoutRepeatedWayBack(refusals, failure), others);
+  return withLastFailure(problems, findings);
 }
 
 function computeInputs({ snapshot, planned, state }: Preview, request: Request): CheckOutcome {

@@ -1,4 +1,4 @@
-import { joinMessages, type Message, msg, redactMessage } from "../../errors/message";
+import { joinMessages, type Message, msg, redactMessage, toParts } from "../../errors/message";
 import { withToolCommands, addedEntries } from "../../errors/commands";
 import { openScreen, type Screen } from "../../errors/screen";
 import { explain } from "../../errors/catalogue";
@@ -152,6 +152,19 @@ export function withoutRepeatedAdvice(
   if (problems.length > 0) return findings.filter(({ code }) => code !== lastRunFailed);
   if (!isRetrying) return findings;
   return findings.map((each) => ({ ...each, remedy: each.remedyInRetry ?? each.remedy }));
+}
+
+/** For the refusals that follow an earlier failure, whose remedy may have the command for the way back. */
+export function withoutRepeatedWayBack(
+  refusals: readonly Refusal[],
+  failure: Pick<Finding, "remedy"> | undefined,
+): readonly Refusal[] {
+  const settings = toParts(failure?.remedy ?? "").flatMap((part) =>
+    typeof part === "object" && part.kind === "config" ? part.path : [],
+  );
+  return refusals.map(({ withoutWayBack: short, ...refusal }) =>
+    short && settings.includes(short.setting) ? { ...refusal, message: short.message } : refusal,
+  );
 }
 
 /** The check failure for an UpgradeError. */

@@ -24,7 +24,12 @@ import { readRecords } from "../../state/read-state";
 import { readDurations, writeDurations } from "../connect/durations-file";
 import type { Dependencies, OpenCluster, Progress } from "../connect/dependencies";
 import { withLastBackup } from "./add-last-backup";
-import { describeLastFailure, isUnreachable, requireRequest } from "./failures";
+import {
+  withoutRepeatedWayBack,
+  describeLastFailure,
+  isUnreachable,
+  requireRequest,
+} from "./failures";
 import { type GateCheck, openGateCheck } from "./gate-check";
 import { readLastFailure } from "./last-failure";
 import { findLastingRegression } from "./lasting-regression";
@@ -177,7 +182,8 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
       { request: initial.scoped, snapshot, planned, unresolved },
       call.cluster.kubernetes,
     );
-    throw refusalError(planned.refusals, failure && describeLastFailure(failure));
+    const refusals = withoutRepeatedWayBack(planned.refusals, failure);
+    throw refusalError(refusals, failure && describeLastFailure(failure));
   }
   const gateCheck = await openGateCheck({ ...open, unresolved, plan: planned.plan }, dependencies);
   const gate = gateCheck.closedGate();
