@@ -123,6 +123,7 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "kubernetes-out-of-talosctls-reach": "overrulable",
   "not-rehearsed": "overrulable",
   "permission-missing": "overrulable",
+  "talosctl-unusable": "overrulable",
   // As `pod-network`, the name of the signal that it is about.
   "pod-network-unchecked": "overrulable",
   "safety-unverified": { protects: "data" },

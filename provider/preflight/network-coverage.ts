@@ -13,7 +13,7 @@ import { type Facts, kubernetesMoves, nodeMoves } from "./facts";
 interface CoverageInput extends Pick<Facts, "snapshot" | "plan" | "request"> {
   readonly kubernetes: Pick<KubernetesApi, "probePod" | "dryRunCreation" | "objects">;
   readonly pods: () => Promise<readonly PodFacts[]>;
-  /** The next hop is a revert or a repair, or has begun. */
+  /** Each hop is a revert or a repair, or has begun. */
   readonly isWayOut: boolean;
 }
 

@@ -101,7 +101,7 @@ interface PreviewInput {
   >;
   /** Reads the pods that the drains for kubelets leave. Called at most once. Default: none. */
   readonly readStaying?: () => Promise<readonly PodFacts[]>;
-  /** The next hop is a revert or a repair, or has begun. Default: false. */
+  /** Each hop that drains a node is a revert or a repair, or has begun. Default: false. */
   readonly isWayOut?: boolean;
   /** Wall-clock time, in milliseconds since 1970. */
   readonly now: number;

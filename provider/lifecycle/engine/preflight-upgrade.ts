@@ -9,7 +9,7 @@ import {
 } from "../../health-checks/preview-checks";
 import { type ImagePorts, imageQueries } from "../../adapters/image-factory/image-queries";
 import { checkReleases } from "../../adapters/image-factory/check-releases";
-import type { Finding } from "../../model/plan";
+import { type Finding, type Hop, rebootedNames } from "../../model/plan";
 import type { Version } from "../../model/version";
 import { cachedConfiguration } from "../../observe/configuration-reader";
 import { planDuration } from "../../plan/lines/estimate";
@@ -36,8 +36,8 @@ import { repairFindings } from "../../plan/declared-repair";
 import { withAllowScope } from "../../plan/allow-scope";
 import { withOffer } from "../../model/allow";
 import { watchReads, recordFailedReads } from "../../preflight/attempts";
-import { failedReads } from "../../preflight/rules/failed-reads";
-import { isOnWayOut } from "../../preflight/way-out";
+import { failedReads, verdictOn } from "../../preflight/rules/failed-reads";
+import { areAllOnWayOut } from "../../preflight/way-out";
 
 export interface PreflightDependencies {
   readonly clock: Pick<Clock, "now" | "sleep">;
@@ -50,8 +50,7 @@ export interface PreflightDependencies {
 
 /**
  * Runs the preflight checks of a plan: against the cluster, the talosctl that would run it, and the registries and
- * factories of its images. Changes nothing. A missing talosctl is only a warning, since `up` would fail before its
- * first change.
+ * factories of its images. Changes nothing.
  */
 export async function preflightUpgrade(
   given: PreflightRequest,
@@ -73,7 +72,8 @@ export async function preflightUpgrade(
     }));
   const shared = { ...inspection, kubernetes: { ...inspection.kubernetes, pods } };
   const drained = kubeletDrainNames(input.plan.changes, input);
-  const isWayOut = isOnWayOut(input, input.plan.hops[0]);
+  const drainsNodes = ({ changes }: Hop): boolean =>
+    rebootedNames(changes).length + kubeletDrainNames(changes, input).length > 0;
   const recorder = { unread: new Array<FailedRead>(), clock: dependencies.clock };
   const ofStorage = {
     kubernetes: watchReads(
@@ -110,7 +110,14 @@ export async function preflightUpgrade(
     checkReleases({ ...input, isGood }, dependencies.images),
     previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, external }, input.repair),
     previewExecutables(request, external),
-    previewStorage({ ...input, cluster: ofStorage, now, drained, readStaying, isWayOut }),
+    previewStorage({
+      ...input,
+      cluster: ofStorage,
+      now,
+      drained,
+      readStaying,
+      isWayOut: areAllOnWayOut(input, input.plan.hops.filter(drainsNodes)),
+    }),
     clusterAdvisories(input),
     recordFailedReads(recorder)({
       what: "the staged configurations",
@@ -120,7 +127,14 @@ export async function preflightUpgrade(
     unlessPortError(
       startupFindings({ ...input, kubernetes: ofStartup, pods: ofStartup.pods, now }),
     ),
-    unlessPortError(networkCoverage({ ...input, kubernetes: cluster.kubernetes, pods, isWayOut })),
+    unlessPortError(
+      networkCoverage({
+        ...input,
+        kubernetes: cluster.kubernetes,
+        pods,
+        isWayOut: areAllOnWayOut(input),
+      }),
+    ),
   ]);
   const findings = [
     ...onCluster,
@@ -164,7 +178,7 @@ async function checkWithTalosctl(
     return findings;
   } catch (error) {
     if (talosctl !== undefined) throw error;
-    return [clientWarning(error), ...findings];
+    return [unusableTalosctl(error, input), ...findings];
   }
 }
 
@@ -218,13 +232,15 @@ function validatorFor(client: Promise<Talosctl | undefined>): ValidateConfigurat
   };
 }
 
-function clientWarning(error: unknown): Finding {
+/** Counts as a failed read: the update may get its talosctl, and would then run with configurations that nobody has validated. */
+function unusableTalosctl(error: unknown, input: PreflightRequest): Finding {
   if (!(error instanceof UpgradeError)) throw error;
   const { code, values } = error;
   const { title, why, next } = explain(code, values);
+  const { severity } = verdictOn({ kind: "other", finds: ["configuration-rejected"] }, input);
   return {
     code: "talosctl-unusable",
-    severity: "warning",
+    severity: severity === "blocker" ? severity : "warning",
     message: `${title} ${render(why)}`,
     remedy: next,
   };

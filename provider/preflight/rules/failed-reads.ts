@@ -3,7 +3,7 @@ import { overrulingOf } from "../../model/overrulable";
 import type { Finding } from "../../model/plan";
 import { groupBy, listed } from "../../model/text";
 import type { Facts, FailedRead } from "../facts";
-import { isOnWayOut } from "../way-out";
+import { areAllOnWayOut } from "../way-out";
 
 type Reads = Pick<Facts, "unread" | "request" | "plan" | "repair" | "unresolved">;
 
@@ -31,9 +31,13 @@ export function failedReads(facts: Reads): readonly Finding[] {
   });
 }
 
-function verdictOn({ kind, finds }: FailedRead, facts: Reads): Pick<Finding, "code" | "severity"> {
-  const { request, plan } = facts;
-  const isWayOut = isOnWayOut(facts, plan.hops[0]);
+/** Whether a failed read refuses the upgrade. */
+export function verdictOn(
+  { kind, finds }: Pick<FailedRead, "kind" | "finds">,
+  facts: Omit<Reads, "unread">,
+): Pick<Finding, "code" | "severity"> {
+  const { request } = facts;
+  const isWayOut = areAllOnWayOut(facts);
   const open = finds.filter((code) => !isAccepted(code, request));
   const isVital = open.some(protectsCluster);
   const isAnswer = kind === "unsupported" || kind === "not-found";

@@ -18,6 +18,9 @@ import { externalPort } from "../../../../../simulator/in-process/external-port"
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import type { Fields } from "../../../../../provider/model/fields";
+import type { Unresolved } from "../../../../../provider/model/unresolved";
+import type { Repair } from "../../../../../provider/state/repair";
 import { fixedMatrix } from "../../../../support/releases";
 import { sampleError } from "../../../../support/sample-error";
 
@@ -36,13 +39,25 @@ interface Setup {
   readonly cluster?: PreflightCluster;
   readonly talosctl?: CommandResult | UpgradeError;
   readonly exists?: boolean;
+  readonly repair?: Repair;
+  readonly unresolved?: Unresolved;
+  /** By kind. */
+  readonly objects?: Readonly<Record<string, readonly Fields[]>>;
   readonly inspection?: Partial<KubernetesInspection>;
 }
 
 const planned = (changes: Partial<PreflightCluster> = {}): PreflightCluster =>
   healthyCluster({ plan: makePlan(buildSnapshot(), buildRequest()).plan, ...changes });
 
-async function preflight({ cluster = planned(), talosctl, exists = true, inspection }: Setup = {}) {
+async function preflight({
+  cluster = planned(),
+  talosctl,
+  exists = true,
+  inspection,
+  repair,
+  unresolved,
+  objects = {},
+}: Setup = {}) {
   const { snapshot, plan, request } = cluster;
   const { talos, kubernetes } = portsOf({
     ...cluster,
@@ -52,7 +67,7 @@ async function preflight({ cluster = planned(), talosctl, exists = true, inspect
     talos,
     kubernetes: {
       ...kubernetes,
-      objects: () => Promise.resolve(undefined),
+      objects: ({ kind }: { kind: string }) => Promise.resolve(objects[kind]),
       probePod: () => Promise.resolve("reached"),
       dryRunCreation: () => Promise.resolve({ kind: "admitted", requester: "user" }),
     },
@@ -89,6 +104,8 @@ async function preflight({ cluster = planned(), talosctl, exists = true, inspect
       snapshot,
       plan,
       request,
+      repair,
+      unresolved,
       matrix: {
         ...fixedMatrix,
         advisories: fixedMatrix.advisories.filter(({ severity }) => severity !== "note"),
@@ -152,11 +169,40 @@ describe("preflightUpgrade", () => {
     }
   });
 
-  it("warns about a missing talosctl and runs the other checks", async () => {
+  it("refuses an upgrade without a talosctl to validate with, and runs the other checks", async () => {
     const missing = sampleError("TALOSCTL_MISSING", { values: { looked: "PATH" } });
     const cluster = planned({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const findings = await preflight({ cluster, talosctl: missing });
-    assert.deepEqual(findings, ["blocker role-too-weak", "warning talosctl-unusable"]);
+    assert.deepEqual(findings, ["blocker role-too-weak", "blocker talosctl-unusable"]);
+  });
+
+  for (const [title, hopCount, expected] of [
+    ["lets a begun hop finish", 1, "warning"],
+    ["refuses a hop that follows a begun one", 2, "blocker"],
+  ] as const)
+    it(`${title} on storage that cannot be checked`, async () => {
+      const { plan } = planned();
+      const hops = plan.hops.slice(0, hopCount);
+      const cluster = planned({ plan: { ...plan, hops } });
+      const unresolved = { hopAtStart: { ...hops[0], nodes: [] } } as unknown as Unresolved;
+      const driver = "linstor.csi.linbit.com";
+      const objects = {
+        CSIDriver: [{ metadata: { name: driver } }],
+        PersistentVolume: [{ spec: { csi: { driver } } }],
+      };
+      const findings = await preflight({ cluster, unresolved, objects });
+      assert.deepEqual(findings, [`${expected} storage-unchecked`]);
+    });
+
+  it("only warns about a missing talosctl in a repair", async () => {
+    const talosctl = sampleError("TALOSCTL_MISSING", { values: { looked: "PATH" } });
+    const repair = {
+      kind: "replacement",
+      replaces: undefined,
+      precedes: "1.12.0",
+      checks: [],
+    } as const;
+    assert.deepEqual(await preflight({ talosctl, repair }), ["warning talosctl-unusable"]);
   });
 });
 

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import type { KnownFacts } from "../../../../../../provider/run/job/run-state";
-import { failsWithChange, isRecoveryExcused } from "../../../../../../provider/run/cluster/workloads/excuses";
+import {
+  failsWithChange,
+  isRecoveryExcused,
+} from "../../../../../../provider/run/cluster/workloads/excuses";
 import type { Standing } from "../../../../../../provider/run/job/owners/excuse";
 import { allowing, buildRequest } from "../../../../../support/request-builder";
 import { inCrashLoop, withContainer } from "../../../../../support/pods";
@@ -69,7 +72,11 @@ describe("isRecoveryExcused", () => {
         hopRecord: { current: { kind: "kubernetes" } },
         workloads: { standingOf: () => ({ ...usual, ...standing }) },
       } as unknown as KnownFacts;
-      const identity = { namespace: "default", labels: { app: "db" }, controller: { kind, name: "db" } };
+      const identity = {
+        namespace: "default",
+        labels: { app: "db" },
+        controller: { kind, name: "db" },
+      };
       assert.equal(isRecoveryExcused(run, buildPodFacts({ ...identity, ready: false })), expected);
     });
 });
