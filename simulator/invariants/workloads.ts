@@ -193,37 +193,46 @@ export const lastVolumeReplicaStays: Invariant = {
     // The Longhorn add-on writes dates like Kubernetes; `installLonghorn` of the core counts from 1970.
     const isGone = (failedAt: string): boolean =>
       failedAt !== "" && sim.clock.now() - (Date.parse(failedAt) % simulationEpoch) > graceMs;
+    /** By the only schedulable node. No wait gives its volumes another replica, so only a disruption counts. */
+    const dueAtDisruption = new Map<string, readonly string[]>();
     const check = (node: string): void => {
       const replicas = volumeReplicas(sim);
-      // Without one, a volume never gets a second replica. The preview refuses the reboot of its node.
       const hasOtherHost = workloadNodes(sim).some(
         ({ name }) => name !== node && !isNodeCordoned(sim, name),
       );
       const here = replicas.filter(
         ({ nodeID, failedAt, wanted }) => nodeID === node && failedAt === "" && wanted > 1,
       );
+      const deferred: string[] = [];
       for (const { volumeName } of here) {
         const others = replicas.filter(
           (replica) => replica.volumeName === volumeName && replica.nodeID !== node,
         );
+        const breach = `${node} is drained with the last healthy replica of volume ${volumeName}`;
+        const isLast = volumesWait && others.every(({ failedAt }) => isGone(failedAt));
         if (others.some(({ nodeID }) => drained.has(nodeID)))
           report(
             `${node} is drained together with another node that has a replica of volume ${volumeName}`,
           );
-        else if (
-          volumesWait &&
-          (hasOtherHost || others.length > 0) &&
-          others.every(({ failedAt }) => isGone(failedAt))
-        )
-          report(`${node} is drained with the last healthy replica of volume ${volumeName}`);
+        else if (isLast && hasOtherHost) report(breach);
+        // If the volume never had a second replica, the preview refuses the reboot of its node.
+        else if (isLast && others.length > 0) deferred.push(breach);
       }
+      dueAtDisruption.set(node, deferred);
     };
     return {
       onChange(change) {
         const entry = entryOf(change);
         if (entry?.node === undefined) return;
         const { action, node } = entry;
-        if (action === "uncordon" || action === "left") drained.delete(node);
+        if (["evict", "down"].includes(action) && ourEntryOf(change) !== undefined) {
+          for (const breach of dueAtDisruption.get(node) ?? []) report(breach);
+          dueAtDisruption.delete(node);
+        }
+        if (action === "uncordon" || action === "left") {
+          drained.delete(node);
+          dueAtDisruption.delete(node);
+        }
         if (action !== "cordon" || ourMutationOf(change) === undefined) return;
         check(node);
         drained.add(node);

@@ -184,7 +184,7 @@ describeInvariant(oneReplicaStays, {
 
 const [first, second] = ["demo-worker-1", "demo-worker-2"] as const;
 const rebuildMs = 600_000;
-type Act = "cordon" | "down" | "ready" | "uncordon" | "wait";
+type Act = "cordon" | "evict" | "down" | "ready" | "uncordon" | "wait";
 
 /** Runs steps on two workers that share volumes, waiting three minutes after each. */
 const steps =
@@ -193,11 +193,18 @@ const steps =
     for (const [node, ...actions] of acts)
       for (const action of actions) {
         if (action === "wait") clock.advance(rebuildMs);
-        else if (action === "cordon" || action === "uncordon")
+        else if (["cordon", "evict", "uncordon"].includes(action))
           recordMutation(sim, { action, node, detail: "" });
         else recordEvent(sim, { action, node, detail: "" });
         clock.advance(180_000);
       }
+  };
+
+const withFirstCordoned =
+  (act: (at: SmallCluster) => void) =>
+  (at: SmallCluster): void => {
+    actAs(at.sim, "operator", () => cordon(at.sim, first));
+    act(at);
   };
 
 const upgraded = ["cordon", "down", "ready", "uncordon"] as const;
@@ -220,6 +227,22 @@ describeInvariant(lastVolumeReplicaStays, {
       /^demo-worker-2 is drained with the last healthy replica of volume/,
     ),
   },
+  "holds if the only schedulable node is cordoned, and keeps its pods": {
+    ...shared,
+    act: withFirstCordoned(steps([first, ...upgraded], [second, "cordon", "uncordon"])),
+    options: { volumesWait: true },
+  },
+  ...Object.fromEntries(
+    (["evict", "down"] as const).map((action) => [
+      `fails if the only schedulable node is cordoned, and then has the action ${action}`,
+      {
+        ...shared,
+        act: withFirstCordoned(steps([first, ...upgraded], [second, "cordon", action])),
+        options: { volumesWait: true },
+        found: Array<RegExp>(2).fill(/^demo-worker-2 is drained with the last healthy replica/),
+      },
+    ]),
+  ),
   "holds without waiting if volumesWait is off": {
     ...shared,
     act: steps([first, ...upgraded], [second, "cordon"]),
