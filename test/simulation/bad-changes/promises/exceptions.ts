@@ -6,7 +6,7 @@ import { type Image, readImages, tagOf } from "./images";
 import type { OpenRow } from "./open-row";
 import type { Verdict } from "./verdicts";
 import { brokenVersion, requestedVersions } from "./requests";
-import { isCoincidence, type Row } from "./row";
+import { isBooted, isCoincidence, type Row } from "./row";
 import { shapes } from "../applications";
 
 interface Exception {
@@ -63,6 +63,11 @@ const exceptions: readonly Exception[] = [
     reason:
       "Talos is blamed for another part's fault that first shows when it boots. Its fix must follow a way back.",
     applies: (open) => open.row.next === "fixed release" && firstShowsWithTalos(open),
+  },
+  {
+    promise: "true culprit",
+    reason: "A fault that needs a reboot first shows with the new Talos, and only on its nodes.",
+    applies: ({ row }) => row.symptom === "shows after a reboot" && !isBooted(row),
   },
   {
     promise: "no false hold",

@@ -5,6 +5,7 @@ import { addOperator } from "../../../../simulator/cluster/reconcile";
 import { actAs } from "../../../../simulator/cluster/record";
 import { goDown } from "../../../../simulator/cluster/sequences/shutdown";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
+import { minuteMs } from "../applications";
 import { requestedVersions } from "./requests";
 import type { IsShowing, Scene } from "./scene";
 
@@ -41,7 +42,10 @@ export function leaveEndpoint({ stack: { sim }, row, culprit }: Scene): IsShowin
   return () => members.every((node) => node.isUp && culprit.affects(node));
 }
 
-/** A worker's kernel panics the row's seconds after it is ready. A run takes a single reboot for a coincidence. */
+/** Long enough to pass the node's own turn, and to be reachable for a rollback. */
+const uptimeMs = 3 * minuteMs;
+
+/** A worker's kernel panics some time after each boot. A run takes a single reboot for a coincidence. */
 export function keepRebooting(scene: Scene): IsShowing {
   const { sim, clock } = scene.stack;
   const doomedBoots = new Set<string>();
@@ -56,7 +60,7 @@ export function keepRebooting(scene: Scene): IsShowing {
       const { role, ready, bootId } = node;
       if (role !== "worker" || !ready || doomedBoots.has(bootId)) continue;
       doomedBoots.add(bootId);
-      clock.after(scene.row.seconds * 1_000, () => panic(node, bootId));
+      clock.after(uptimeMs, () => panic(node, bootId));
     }
   });
   return () => [...panics].some(([node, count]) => count > 1 && scene.culprit.affects(node));
