@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { installObjects } from "../../../simulator/cluster/add-ons/install-objects";
+import { application, recordWaves, talosPatch, waveCluster, widest } from "./wave-cluster";
+
+const parallel = { ...talosPatch, workers: { parallel: 3 } };
+
+describe("a worker joins others", () => {
+  it("only if the pods of all of them fit on the remaining nodes", async () => {
+    // Each worker has room for three of the seven pods, so three of five workers cannot be down.
+    const stack = await waveCluster({ workers: 5, hasApps: false });
+    installObjects(stack.sim, [application("Deployment", "web", { cpu: "1200m", replicas: 7 })]);
+    const record = recordWaves(stack);
+    assert.equal((await stack.up(parallel)).code, "done");
+    assert.equal(widest(record), 2);
+    assert.ok(record.longestPendingMs < 10_000, `${record.longestPendingMs} ms`);
+  });
+
+  it("as soon as their replicas that cannot be surged are ready again", async () => {
+    const stack = await waveCluster({ workers: 5, isRecreated: true });
+    const record = recordWaves(stack);
+    assert.equal((await stack.up(parallel)).code, "done");
+    assert.ok(widest(record) > 1);
+    assert.equal(record.mostPaused, 1);
+  });
+});
