@@ -1,5 +1,5 @@
 import { expandHome } from "../model/home-directory";
-import type { Credential, ImageChoice, NodeOverride, Request } from "../model/request";
+import type { Credential, ImageChoice, NodeOverride, Parallelism, Request } from "../model/request";
 import { parseVersion, type Version } from "../model/version";
 import type { Arguments } from "./arguments-schema";
 import {
@@ -95,11 +95,20 @@ export function buildRequest(data: Arguments): Omit<Request, Located> {
 }
 
 /** A pause after each node implies one node at a time. */
-function nodePace({ drain, workers }: Arguments): Pick<Request, "workersParallel" | "nodePauseMs"> {
-  const { pauseSeconds: nodePauseMs = 0 } = drain ?? {};
+function nodePace(data: Arguments): Pick<Request, "workersParallel" | "nodePauseMs"> {
+  const { pauseSeconds: nodePauseMs = 0 } = data.drain ?? {};
   return nodePauseMs > 0
-    ? { workersParallel: { kind: "count", count: 1 }, nodePauseMs }
-    : { workersParallel: workers?.parallel ?? { kind: "count", count: 1 } };
+    ? { workersParallel: oneAtATime, nodePauseMs }
+    : { workersParallel: data.workers?.parallel ?? defaultParallelism(data) };
+}
+
+const oneAtATime: Parallelism = { kind: "count", count: 1 };
+
+/** A node hook's command may rely on being the only one. With `storage: off`, no volume's replicas are checked. */
+function defaultParallelism({ hooks, storage }: Arguments): Parallelism {
+  const nodeHooks = [...(hooks?.beforeNode ?? []), ...(hooks?.afterNode ?? [])];
+  if (storage === "off" || nodeHooks.some(({ kind }) => kind === "command")) return oneAtATime;
+  return { kind: "percent", percent: 25, isDefault: true };
 }
 
 function imageChoice(data: Partial<ImageChoice>): ImageChoice {

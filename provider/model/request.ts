@@ -20,9 +20,13 @@ export type Credential =
   | { readonly kind: "path"; readonly path: string };
 
 /** At most this many workers at once: a number, or a share of all workers, rounded down, at least 1. */
-export type Parallelism =
+export type Parallelism = (
   | { readonly kind: "count"; readonly count: number }
-  | { readonly kind: "percent"; readonly percent: number };
+  | { readonly kind: "percent"; readonly percent: number }
+) & {
+  /** The user has set none, so storage that cannot be checked lowers it to 1. */
+  readonly isDefault?: true;
+};
 
 /** What a drain does with pods that have no controller or that have local data. */
 export type DrainPolicy = "evict" | "refuse";

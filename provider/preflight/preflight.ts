@@ -31,7 +31,6 @@ import {
 } from "./rules/nodes";
 import { rejectedConfigurations, removedApis, staleObjects } from "./rules/objects";
 import { adminAccounts, upgradePlans } from "./rules/other-upgraders";
-import { fasterWorkers } from "./rules/parallelism";
 import {
   applicationEffects,
   evictedDespiteLeave,
@@ -120,7 +119,6 @@ export const rules: readonly Rule[] = [
   applicationEffects,
   longGracePeriods,
   insufficientCapacity,
-  fasterWorkers,
   lastReplicas,
   surgedWorkloads,
   drainDuration,

@@ -130,9 +130,11 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
   talosVersion: ({ talosVersion: to }) => ({ talosVersion: to && release(to) }),
   kubernetesVersion: ({ kubernetesVersion: to }) => ({ kubernetesVersion: to && release(to) }),
   schematicId: ({ schematicId: id }, names) => ({ schematicId: id && names.schematic(id) }),
-  workersParallel: ({ workersParallel: parallel }) => ({
-    workers: { parallel: parallel.kind === "count" ? parallel.count : `${parallel.percent}%` },
-  }),
+  workersParallel: ({ workersParallel: parallel }) => {
+    if (parallel.isDefault) return {};
+    const value = parallel.kind === "count" ? parallel.count : `${parallel.percent}%`;
+    return { workers: { parallel: value } };
+  },
   workerGroups: ({ workerGroups: groups }) =>
     groups.length === 0 ? {} : { workers: { groups: groups.map((_, index) => `group=${index}`) } },
   soakMs: ({ soakMs }) => ({ workers: { soakSeconds: seconds(soakMs) } }),

@@ -116,9 +116,8 @@ function describeGroup(group: readonly UpgradeNode[], pace: Pace): readonly stri
   const [first] = group;
   if (first === undefined || group.length === 1) return describeEachNode(group, pace);
   const isWorker = first.kind === "upgrade-worker";
-  const atOnce = isWorker ? Math.min(pace.workerConcurrency, group.length) : 1;
   const scope = counted(group.length, isWorker ? "worker" : "control-plane node");
-  const order = atOnce === 1 ? "one at a time" : `${String(atOnce)} at a time`;
+  const order = isWorker && pace.workerConcurrency > 1 ? "in waves" : "one at a time";
   const time = approximately(nodesDuration(group, pace));
   return [fitLine(`${scope}: ${move(first)}, ${order}, ${time}`)];
 }

@@ -11,7 +11,8 @@ import type { StepDurations } from "../../model/state";
 import type { PlanInput } from "../plan-hops";
 import { describeHop, type Detail, type HopPosition } from "./describe-hop";
 import { describeDrift, describeLocks } from "./drift";
-import { addedDuration, approximately, hopDuration, type Pace, paceOf } from "./estimate";
+import { waveSizes } from "../../model/waves";
+import { addedDuration, approximately, hopDuration, type Pace, paceOf, workerTurns } from "./estimate";
 import { fitClauses, fitLine } from "./fit-line";
 import { extensionChanges, imageChanges } from "./image-changes";
 import { counted, groupBy } from "../../model/text";
@@ -71,6 +72,7 @@ function describeWith(
     ...autoscalerLines(changes),
     ...clearLines(changes, detail),
     ...leaderLines(hops),
+    ...waveLines(planned, pace),
     ...hops.flatMap((position) => describeHop(position, { ...context, pace }, detail)),
     ...hookLines(changes),
     ...profileLines(changes),
@@ -94,6 +96,17 @@ function leaderLines(hops: readonly HopPosition[]): readonly string[] {
   return hasSeveral
     ? [`${verb} control-plane nodes one at a time, database primaries and the etcd leader last`]
     : [];
+}
+
+/** `upgrade workers in waves of 1, 2, 4 and then up to 6`. The run narrows a wave wherever the workloads require it. */
+function waveLines(hops: readonly Hop[], pace: Pace): readonly string[] {
+  const workers = Math.max(0, ...hops.map((hop) => workerTurns(hop, pace)));
+  const sizes = waveSizes(workers, pace.workerConcurrency);
+  const widest = Math.max(1, ...sizes);
+  if (widest === 1) return [];
+  const growing = sizes.slice(0, sizes.indexOf(widest));
+  const verb = hops.every(({ kind }) => kind === "reboot") ? "reboot" : "upgrade";
+  return [`${verb} workers in waves of ${growing.join(", ")} and then up to ${String(widest)}`];
 }
 
 function hopPositions(

@@ -5,12 +5,13 @@ import {
   type UpgradeNode,
   isRebootOnly,
 } from "../../model/plan";
-import type { Parallelism, Request } from "../../model/request";
+import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { StepDurations } from "../../model/state";
 import type { NodePatch } from "../../model/changes/parts";
 import { kubeletPatches } from "../../model/changes/node-patches";
 import { minorDistance } from "../../model/version";
+import { waveSizes, workerLimit } from "../../model/waves";
 
 const minute = 60_000;
 
@@ -36,7 +37,7 @@ const assumedMs = {
 /** The expected step durations and the worker concurrency. */
 export interface Pace {
   readonly durations: Required<StepDurations>;
-  /** At least 1. */
+  /** The size of the widest wave. At least 1. */
   readonly workerConcurrency: number;
   /** What a Kubernetes minor takes longer than a patch. Default: nothing. */
   readonly minorMs?: number;
@@ -80,6 +81,12 @@ export function hopDuration(hop: Hop, pace: Pace): number {
   );
 }
 
+/** How many workers the hop changes, by a boot or by their kubelets. */
+export function workerTurns(hop: Hop, { kubeletsOf }: Pace): number {
+  const kubelets = hop.kind === "kubernetes" ? (kubeletsOf?.(hop) ?? []) : [];
+  return [...hop.changes, ...kubelets].filter(({ kind }) => kind === "upgrade-worker").length;
+}
+
 /** Milliseconds that these nodes are expected to take: control-plane nodes one at a time, then the workers. */
 export function nodesDuration(
   nodes: readonly Pick<UpgradeNode, "kind">[],
@@ -88,7 +95,7 @@ export function nodesDuration(
   const workers = nodes.filter(({ kind }) => kind === "upgrade-worker").length;
   const upgradeMs =
     (nodes.length - workers) * durations.controlPlaneNodeMs +
-    Math.ceil(workers / workerConcurrency) * durations.workerMs;
+    waveSizes(workers, workerConcurrency).length * durations.workerMs;
   return nodes.every(isRebootOnly) ? upgradeMs * rebootShare : upgradeMs;
 }
 
@@ -121,7 +128,7 @@ export function assumedPace(
     assumedMs.hop +
     controlPlaneNodes * assumedMs.controlPlaneNode +
     workers * assumedMs.proxyOfWorker +
-    Math.ceil(workers / workerConcurrency) * assumedMs.kubeletOfWorker;
+    waveSizes(workers, workerConcurrency).length * assumedMs.kubeletOfWorker;
   return {
     durations: { ...defaultDurations, kubernetesMs },
     workerConcurrency,
@@ -134,7 +141,7 @@ export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
   const workers = snapshot.nodes.filter(({ role }) => role === "worker").length;
   const hasWorkers = workers > 0;
   const size = { controlPlaneNodes: snapshot.nodes.length - workers, workers };
-  const assumed = assumedPace(size, workerConcurrency(request.workersParallel, snapshot));
+  const assumed = assumedPace(size, workerLimit(request.workersParallel, snapshot.nodes));
   return {
     ...assumed,
     ...(durations?.kubernetesMs !== undefined && { minorMs: 0, drainShare: measuredDrainShare }),
@@ -159,17 +166,4 @@ export function planDuration({ hops }: Pick<Plan, "hops">, context: PaceContext)
 /** Milliseconds that the preflight checks expect on top of that. */
 export function addedDuration(findings: readonly Finding[]): number {
   return findings.reduce((sum, { addedMs = 0 }) => sum + addedMs, 0);
-}
-
-/** The run lowers the concurrency if the other nodes lack capacity. That is transient, so the estimate ignores it. */
-function workerConcurrency(
-  parallelism: Parallelism,
-  { nodes }: Pick<ClusterSnapshot, "nodes">,
-): number {
-  const workers = nodes.filter(({ role }) => role === "worker").length;
-  const requested =
-    parallelism.kind === "count"
-      ? parallelism.count
-      : Math.floor((workers * parallelism.percent) / 100);
-  return Math.max(1, Math.min(requested, workers - 1));
 }

@@ -36,12 +36,4 @@ describe("workers that each run single replicas", () => {
       const [first, second] = stack.logged("cordon");
       assert.ok((second?.at ?? NaN) > (stack.node(first?.node ?? "").lastUpAt ?? NaN));
     });
-
-  it("go one at a time if the surge leaves out one of those replicas", async () => {
-    const stack = await ordinaryCluster({ workers: 3 });
-    const extremes = watchExtremes(stack);
-    const drain = { surge: "app in (single-0,single-1,single-2)" };
-    await timeUpgrade(stack, { ...request, nodes: stack.names.slice(3), drain });
-    assert.equal(extremes.mostDown, 1);
-  });
 });

@@ -226,8 +226,15 @@ export function isWithin(request: Properties, at: number): boolean {
   return windows.length === 0 || windows.some(({ start, end }) => start <= time && time < end);
 }
 
+function defaultParallel(request: Properties): number | string {
+  const { beforeNode = [], afterNode = [] } = (request["hooks"] ?? {}) as Record<string, object[]>;
+  const { pauseSeconds = 0 } = (request["drain"] ?? {}) as { pauseSeconds?: number | string };
+  const hasCommand = [...beforeNode, ...afterNode].some((hook) => "command" in hook);
+  return hasCommand || pauseSeconds !== 0 || request["storage"] === "off" ? 1 : "25%";
+}
+
 function workersDown(request: Properties): Required<InvariantOptions>["workersDown"] {
-  const { parallel = 1 } = (request["workers"] ?? {}) as { parallel?: number | string };
+  const { parallel = defaultParallel(request) } = (request["workers"] ?? {}) as { parallel?: number | string };
   return typeof parallel === "number" ? parallel : { percent: Number(parallel.replace("%", "")) };
 }
 

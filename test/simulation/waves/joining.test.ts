@@ -20,6 +20,6 @@ describe("a worker joins others", () => {
     const record = recordWaves(stack);
     assert.equal((await stack.up(parallel)).code, "done");
     assert.ok(widest(record) > 1);
-    assert.equal(record.mostPaused, 1);
+    assert.deepEqual(record.startedDuringPause, []);
   });
 });

@@ -66,8 +66,8 @@ export function labelNode({ sim }: Stack, name: string, labels: Record<string, s
 export interface WaveRecord {
   /** At each cordon of a worker, all workers that are cordoned then. */
   readonly waves: (readonly string[])[];
-  /** The most applications that had no ready pod at the same time. */
-  mostPaused: number;
+  /** The workers that were cordoned while an application had no ready pod. */
+  readonly startedDuringPause: string[];
   /** The longest time for which a pod had no node. */
   longestPendingMs: number;
 }
@@ -80,7 +80,11 @@ export function widest({ waves }: Pick<WaveRecord, "waves">): number {
 export function recordWaves(stack: Stack): WaveRecord {
   const { sim, clock } = stack;
   const { store } = internalsOf(sim);
-  const record: WaveRecord = { waves: [], mostPaused: 0, longestPendingMs: 0 };
+  const record: WaveRecord = { waves: [], startedDuringPause: [], longestPendingMs: 0 };
+  const activePods = (): readonly KubernetesObject[] => store.peekAll("Pod", "default").filter(isActive);
+  const countReadyApps = (): number =>
+    new Set(activePods().filter(isPodReady).map(({ metadata }) => metadata.labels?.["app"])).size;
+  const apps = countReadyApps();
   const cordoned = new Set<string>();
   sim.listeners.add((change) => {
     if (change.kind !== "log") return;
@@ -88,17 +92,13 @@ export function recordWaves(stack: Stack): WaveRecord {
     if (action === "uncordon") cordoned.delete(node);
     if (action !== "cordon" || stack.node(node).role !== "worker") return;
     record.waves.push([...cordoned.add(node)]);
+    if (countReadyApps() < apps) record.startedDuringPause.push(node);
   });
-  const readyApps = (pods: readonly KubernetesObject[]): number =>
-    new Set(pods.filter(isPodReady).map(({ metadata }) => metadata.labels?.["app"])).size;
-  const apps = readyApps(store.peekAll("Pod", "default"));
   let pendingSince = new Map<string, number>();
   sim.listeners.add(() => {
-    const pods = store.peekAll("Pod", "default").filter(isActive);
-    record.mostPaused = Math.max(record.mostPaused, apps - readyApps(pods));
     for (const since of pendingSince.values())
       record.longestPendingMs = Math.max(record.longestPendingMs, clock.now() - since);
-    const pending = pods.filter((pod) => !nodeNameOf(pod)).map(({ metadata }) => metadata.name);
+    const pending = activePods().filter((pod) => !nodeNameOf(pod)).map(({ metadata }) => metadata.name);
     pendingSince = new Map(pending.map((name) => [name, pendingSince.get(name) ?? clock.now()]));
   });
   return record;

@@ -56,7 +56,8 @@ export async function awaitOtherReplicas(
     },
   });
   for (const workload of missing) run.waits.giveUp("replica", describeWorkload(workload));
-  return lastReplicas(run, node, []);
+  const request = (): Promise<readonly WorkloadRef[]> => findLastReplicas(run, node, []);
+  return withRetry(run.ports, { node, what: "its workloads to be listed", request });
 }
 
 async function isStartingElsewhere(
@@ -69,19 +70,6 @@ async function isStartingElsewhere(
     .filter((pod) => workloadName(pod) === describeWorkload(workload) && pod.node !== node)
     .filter((pod) => isActive(pod) && !isStalled(pod, request.brokenPods))
     .some(({ uid }) => progress.baseline?.unreadyPods.has(uid) !== true);
-}
-
-/** The workloads that are unavailable while this node and the `down` nodes are down. Throws CLUSTER_CALL_FAILED. */
-export function lastReplicas(
-  run: RunState,
-  node: string,
-  down: readonly string[],
-): Promise<readonly WorkloadRef[]> {
-  return withRetry(run.ports, {
-    node,
-    what: "its workloads to be listed",
-    request: () => findLastReplicas(run, node, down),
-  });
 }
 
 /** The workloads whose ready replicas are all on this node or on the `down` nodes. Throws PortError. */

@@ -1,37 +1,48 @@
 import { hasCode, UpgradeError } from "../../../errors/upgrade-error";
-import { isInPlace } from "../../../model/changes/parts";
 import { isSameMachine } from "../../../model/node";
 import type { UpgradeNode } from "../../../model/plan";
+import { workerLimit } from "../../../model/waves";
 import { groupReader } from "../../../plan/requested";
-import type { WorkloadRef } from "../../../workloads/workload";
+import type { PodFacts } from "../../../workloads/pod";
 import { releaseWorkers, releaseWorkersOrWarn } from "../../cluster/cordon/autoscalers";
+import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { changeKey, containedFirst, pendingTurns, requireAllowed } from "../../job/progress";
 import { recordAdded, replan } from "../../job/replan";
 import type { RunState } from "../../job/run-state";
 import { isGracefulStop, throwIfStopped } from "../../job/stopping";
 import { upgradeAndAwaitReplicas } from "../node/upgrade-node";
 import { locatePrimaries } from "../../cluster/workloads/primaries";
+import { joinWave, startAlone, type WorkerTurn } from "./join-wave";
+import { isAnyPaused } from "./paused-replicas";
 import { detectingRemoval } from "./removed-worker";
 import { dueSoak, hasUnsoakedPods, lacksSoakWithPods, soak } from "./soak";
-import { areReplacedFirst } from "./surging-workers";
-import { checkTurn, nextWorker, workerLimit } from "./worker-turns";
+import { nodesOf, type WaveMember } from "./wave-member";
+import { allowedWidth, readWorkerLimit } from "./wave-width";
+import { nextWorker } from "./worker-turns";
 
 /** Initial delay between checks whether a blocked worker may start. It doubles until a worker starts or finishes. */
 const minPauseMs = 1_000;
 
 const maxPauseMs = 10_000;
 
+/** While all workers wait for the same thing, one read of the watch shows whether that has ended. */
+const heldPauseMs = 2_000;
+
 /** The state of a rolling upgrade of the workers. */
 interface Roll {
   readonly run: RunState;
   /** Per node, from the start of its upgrade until it is back. */
   readonly deadlineMs: number;
+  /** The most workers in flight. It is read again whenever none is. */
+  limit: number;
   lanes: readonly Lane[];
   readonly failures: RollFailure[];
   /** Images that a worker has booted. */
   readonly booted: Set<string>;
   /** The system UUID of each finished worker, by name. */
   readonly done: Map<string, string>;
+  /** Names of finished workers that have run workloads. */
+  readonly exercised: Set<string>;
   /** Names of workers whose Node was deleted before or during their upgrade. */
   readonly gone: Set<string>;
   /** Images with which a worker was deleted before it came back. */
@@ -44,7 +55,7 @@ interface Roll {
 }
 
 /**
- * Upgrades the hop's workers, up to the allowed number in parallel. It plans again whenever one finishes, and starts
+ * Upgrades the hop's workers, in waves that grow up to the allowed number. It plans again whenever one finishes, and starts
  * only nodes of the latest plan. After a failure or a stop request no new worker is started, and running ones are
  * allowed to finish. Returns every failure.
  */
@@ -55,10 +66,12 @@ export async function rollWorkers(
   const roll: Roll = {
     run,
     deadlineMs,
+    limit: 1,
     lanes: [],
     failures: [],
     booted: new Set(),
     done: new Map(),
+    exercised: new Set(),
     gone: new Set(),
     lost: new Set(),
     waitReasons: new Map(),
@@ -118,36 +131,51 @@ async function unlessFailed<T>(roll: Roll, action: () => Promise<T>): Promise<T 
 
 /** Starts every worker that may start. Returns whether any worker is blocked by running ones. */
 async function startAll(roll: Roll): Promise<boolean> {
+  const { run } = roll;
   const waiting: UpgradeNode[] = [];
-  const primaries = await locatePrimaries(roll.run);
+  const primaries = await locatePrimaries(run);
+  if (roll.lanes.length === 0) roll.limit = await readWorkerLimit(run);
   const choose = (): UpgradeNode | undefined => chooseNext(roll, waiting, primaries);
   for (let next = choose(); next !== undefined; next = choose()) {
-    throwIfStopped(roll.run, `before ${next.node} went down`);
-    const draining = roll.lanes.filter(({ change }) => !roll.run.turns.drained.has(change.node));
-    // Its replacements could land on the next worker, whose drain would evict them without a surge.
-    if (draining.some(({ lastReplicas }) => lastReplicas === "replaced")) {
-      roll.pauseMs = minPauseMs;
+    throwIfStopped(run, `before ${next.node} went down`);
+    refuseRepeat(roll, next);
+    const turn = await checkTurn(roll, next);
+    if (turn.kind === "hold") {
+      roll.pauseMs = Math.min(roll.pauseMs, heldPauseMs);
       return true;
     }
-    refuseRepeat(roll, next);
-    const running = roll.lanes.map(({ change }) => change.node);
-    const isHarmless = isInPlace(next) && running.length === 0;
-    const turn = isHarmless
-      ? ({ kind: "go", last: [] } as const)
-      : await checkTurn(roll.run, next.node, running, {
-          isInPlace: isInPlace(next),
-          areOthersDrained: draining.length === 0,
-        });
     if (turn.kind === "wait") {
       waiting.push(next);
       reportWaiting(roll, next.node, turn.reason);
       continue;
     }
     // Its configuration may have changed since it was last read.
-    if (roll.run.snapshot.settledWorkers?.has(next.node)) await replanFor(roll.run, [next.node]);
-    else await start(roll, next, turn.last);
+    if (run.snapshot.settledWorkers?.has(next.node)) await replanFor(run, [next.node]);
+    else start(roll, turn.member);
   }
   return waiting.length > 0;
+}
+
+/** With `hold`, no later worker may start either. */
+async function checkTurn(
+  roll: Roll,
+  change: UpgradeNode,
+): Promise<WorkerTurn | { readonly kind: "hold" }> {
+  const { run, lanes, limit } = roll;
+  if (lanes.length === 0)
+    return { kind: "go", member: await startAlone(run, change, { mayBeJoined: limit > 1 }) };
+  const pods = await listPodsWithRetry(run, {}, "watch");
+  if (isHeld(roll, change, pods)) return { kind: "hold" };
+  return joinWave(run, { change, wave: lanes, pods });
+}
+
+function isHeld(roll: Roll, next: UpgradeNode, pods: readonly PodFacts[]): boolean {
+  const { run, lanes, limit, exercised } = roll;
+  const { drained } = run.turns;
+  if (isAnyPaused(lanes, { drained, inFlight: run.progress.nodes.inFlight, pods })) return true;
+  const done = new Set(roll.done.keys());
+  const view = { limit, running: nodesOf(lanes), done, exercised, pods };
+  return lanes.length >= allowedWidth(run, next, view);
 }
 
 function reportWaiting({ run, waitReasons }: Roll, node: string, reason: string): void {
@@ -187,18 +215,19 @@ function groupOfNode({
 }
 
 function chooseNext(
-  { run, lanes, booted, soaked }: Roll,
+  roll: Roll,
   waiting: readonly UpgradeNode[],
   primaries: ReadonlyMap<string, number>,
 ): UpgradeNode | undefined {
-  if (lanes.some(({ lastReplicas }) => lastReplicas === "stopped")) return undefined;
+  const { run, lanes, booted, soaked } = roll;
   const { request, snapshot } = run;
   const [first] = pendingTurns(run, "upgrade-worker");
   // With a soak, the first worker of a group is upgraded alone.
   const isAlone =
     request.soakMs > 0 && first !== undefined && !soaked.has(groupOfNode(run)(first.node));
-  const limit =
-    isAlone || lacksSoakWithPods(run) ? 1 : workerLimit(request.workersParallel, snapshot.nodes);
+  // Workers may have left since the limit was read.
+  const most = Math.min(roll.limit, workerLimit(request.workersParallel, snapshot.nodes));
+  const limit = isAlone || lacksSoakWithPods(run) ? 1 : most;
   // Do not evaluate more candidates than may run in parallel.
   if (waiting.length >= limit) return undefined;
   return nextWorker({
@@ -229,39 +258,19 @@ function refuseRepeat({ run, done, gone }: Roll, next: UpgradeNode): void {
   });
 }
 
-async function effectOnLastReplicas(
-  { run, lanes }: Roll,
-  change: UpgradeNode,
-  last: readonly WorkloadRef[],
-): Promise<Lane["lastReplicas"]> {
-  if (last.length === 0 || isInPlace(change)) return "unaffected";
-  // `checkTurn` lets it join other workers only in that case.
-  if (lanes.length > 0) return "replaced";
-  // No other worker could start anyway, so the prediction is not worth its requests.
-  if (workerLimit(run.request.workersParallel, run.snapshot.nodes) === 1) return "stopped";
-  const areReplaced = await areReplacedFirst(run, { node: change.node, last, running: [] });
-  return areReplaced ? "replaced" : "stopped";
-}
-
-async function start(roll: Roll, change: UpgradeNode, last: readonly WorkloadRef[]): Promise<void> {
-  const lastReplicas = await effectOnLastReplicas(roll, change, last);
+function start(roll: Roll, member: WaveMember): void {
   const lane: Lane = {
-    change,
-    lastReplicas,
-    over: upgradeWorker(roll, change, last).then(
+    ...member,
+    over: upgradeWorker(roll, member).then(
       () => (lane.end = {}),
-      (error: unknown) => (lane.end = { failure: { node: change.node, error } }),
+      (error: unknown) => (lane.end = { failure: { node: member.change.node, error } }),
     ),
   };
   roll.lanes = [...roll.lanes, lane];
   roll.pauseMs = minPauseMs;
 }
 
-function upgradeWorker(
-  { run, deadlineMs }: Roll,
-  change: UpgradeNode,
-  last: readonly WorkloadRef[],
-): Promise<void> {
+function upgradeWorker({ run, deadlineMs }: Roll, { change, last }: WaveMember): Promise<void> {
   return detectingRemoval(run, change.node, () =>
     upgradeAndAwaitReplicas(run, change, { last, deadlineMs }),
   );
@@ -313,13 +322,7 @@ function uuidOf({ snapshot }: Pick<RunState, "snapshot">, name: string): string 
 }
 
 /** One running worker upgrade. */
-interface Lane {
-  readonly change: UpgradeNode;
-  /**
-   * What happens to the last ready replicas on the node. If they are `stopped`, no other node starts until they have
-   * recovered. If they are `replaced` first, none starts until its drain has ended.
-   */
-  readonly lastReplicas: "unaffected" | "replaced" | "stopped";
+interface Lane extends WaveMember {
   /** Set when the upgrade has ended. */
   end?: { readonly failure?: RollFailure };
   /** Resolves when the upgrade has ended. Never rejects. */

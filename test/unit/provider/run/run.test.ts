@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { defaultDrain } from "../../../../provider/inputs/defaults";
 import { withUnevictedPods } from "../../../../provider/run/cluster/drain/pods";
 import { findLastReplicas } from "../../../../provider/run/cluster/drain/last-replicas";
-import { parallelPdbObstacle } from "../../../../provider/run/upgrade/workers/worker-turns";
+import { parallelPdbObstacle } from "../../../../provider/run/upgrade/workers/parallel-pdbs";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import type { Fields } from "../../../../provider/model/fields";
 import type { Planned } from "../../../../provider/model/plan";

@@ -10,7 +10,6 @@ import type { WorkloadOptions, SimulatedCluster } from "../../../../../../simula
 import { simulate, type Simulation } from "../../../../../simulation/simulate";
 import { backup } from "../steps/perform";
 import { stageConfiguration } from "../../../../../../simulator/cluster/machine-configuration/stage";
-import { withoutSurge } from "../../../../../support/request-builder";
 
 const worker = (number: number) => `demo-worker-${String(number)}`;
 const count = (parallel: number) => ({ kind: "count", count: parallel }) as const;
@@ -85,41 +84,23 @@ function versions({ nodes }: SimulatedCluster): Readonly<Record<string, string>>
 }
 
 describe("rollWorkers", () => {
-  it("upgrades a canary first, then the others up to the parallel limit", async () => {
-    const simulation = simulateWorkers({});
+  it("upgrades one worker, then two, then as many as the parallel limit", async () => {
+    const simulation = simulateWorkers({ workers: 7 });
     const { reasons, downs } = await roll(simulation);
     assert.deepEqual(reasons, []);
     assert.deepEqual(downs[0], [worker(1)]);
-    assert.deepEqual(downs[1], [worker(2)]);
+    assert.ok(downs.slice(0, 4).every(({ length }) => length <= 2));
     assert.equal(Math.max(...downs.map(({ length }) => length)), 3);
     assert.deepEqual(new Set(Object.values(versions(simulation.sim))), new Set(["1.13.0"]));
   });
 
-  it("needs no canary if a worker already runs the image", async () => {
+  it("starts with one worker although another already runs the image", async () => {
     const simulation = simulateWorkers({ workers: 4, parallel: 2 });
     const last = simulation.sim.nodes.get(worker(4));
     assert.ok(last !== undefined);
     last.running = { ...last.running, talosVersion: "1.13.0" };
     const { downs } = await roll(simulation);
-    assert.deepEqual(downs[1], [worker(1), worker(2)]);
-  });
-
-  it("upgrades a node with a workload's last ready replica alone", async () => {
-    const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
-    const simulation = simulateWorkers({ workers: 4, workloads: [solo], request: withoutSurge });
-    const { sim } = simulation;
-    const there = sim.nodes.get(worker(4));
-    const [pod] = sim.kubernetes.list("Pod", "default");
-    const holder = String((pod?.spec as { nodeName?: string } | undefined)?.nodeName);
-    assert.ok(there !== undefined && holder.startsWith("demo-worker") && holder !== there.name);
-    there.running = { ...there.running, talosVersion: "1.13.0" };
-    label(sim, holder, { holds: "solo" });
-    const { lines, downs, reasons } = await roll(simulation);
-    assert.deepEqual(reasons, []);
-    const warned = lines.flatMap(({ text }) => /^(\S+): runs the last ready/.exec(text)?.[1] ?? []);
-    assert.ok(warned.length > 0);
-    for (const name of warned)
-      for (const down of downs.filter((one) => one.includes(name))) assert.deepEqual(down, [name]);
+    assert.deepEqual(downs, [[worker(1)], [worker(2)], [worker(2), worker(3)]]);
   });
 
   it("starts no more workers once the latest plan is refused", async () => {
@@ -186,21 +167,17 @@ describe("rollWorkers", () => {
 
   it("starts no worker after a failure, lets running ones finish and returns every failure", async () => {
     const simulation = simulateWorkers({
+      workers: 7,
       talosVersion: "1.13.0",
       request: { talosVersion: "1.13.9" },
     });
     const { sim } = simulation;
-    armFault(sim, { kind: "installer-fails", node: worker(2) });
-    armFault(sim, { kind: "boot-fallback", node: worker(3) });
+    armFault(sim, { kind: "installer-fails", node: worker(5) });
+    armFault(sim, { kind: "boot-fallback", node: worker(6) });
     const { nodes } = await roll(simulation);
-    assert.deepEqual(nodes, [worker(2), worker(3)]);
-    assert.deepEqual(versions(sim), {
-      [worker(1)]: "1.13.9",
-      [worker(2)]: "1.13.0",
-      [worker(3)]: "1.13.0",
-      [worker(4)]: "1.13.9",
-      [worker(5)]: "1.13.0",
-    });
+    assert.deepEqual(nodes, [worker(5), worker(6)]);
+    const unchanged = Object.keys(versions(sim)).filter((name) => versions(sim)[name] === "1.13.0");
+    assert.deepEqual(unchanged, [5, 6, 7].map(worker));
   });
 });
 
