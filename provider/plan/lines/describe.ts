@@ -12,7 +12,14 @@ import type { PlanInput } from "../plan-hops";
 import { describeHop, type Detail, type HopPosition } from "./describe-hop";
 import { describeDrift, describeLocks } from "./drift";
 import { waveSizes } from "../../model/waves";
-import { addedDuration, approximately, hopDuration, type Pace, paceOf, workerTurns } from "./estimate";
+import {
+  addedDuration,
+  approximately,
+  hopDuration,
+  type Pace,
+  paceOf,
+  workerTurns,
+} from "./estimate";
 import { fitClauses, fitLine } from "./fit-line";
 import { extensionChanges, imageChanges } from "./image-changes";
 import { counted, groupBy } from "../../model/text";

@@ -234,7 +234,9 @@ function defaultParallel(request: Properties): number | string {
 }
 
 function workersDown(request: Properties): Required<InvariantOptions>["workersDown"] {
-  const { parallel = defaultParallel(request) } = (request["workers"] ?? {}) as { parallel?: number | string };
+  const { parallel = defaultParallel(request) } = (request["workers"] ?? {}) as {
+    parallel?: number | string;
+  };
   return typeof parallel === "number" ? parallel : { percent: Number(parallel.replace("%", "")) };
 }
 

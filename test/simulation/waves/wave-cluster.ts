@@ -81,9 +81,14 @@ export function recordWaves(stack: Stack): WaveRecord {
   const { sim, clock } = stack;
   const { store } = internalsOf(sim);
   const record: WaveRecord = { waves: [], startedDuringPause: [], longestPendingMs: 0 };
-  const activePods = (): readonly KubernetesObject[] => store.peekAll("Pod", "default").filter(isActive);
+  const activePods = (): readonly KubernetesObject[] =>
+    store.peekAll("Pod", "default").filter(isActive);
   const countReadyApps = (): number =>
-    new Set(activePods().filter(isPodReady).map(({ metadata }) => metadata.labels?.["app"])).size;
+    new Set(
+      activePods()
+        .filter(isPodReady)
+        .map(({ metadata }) => metadata.labels?.["app"]),
+    ).size;
   const apps = countReadyApps();
   const cordoned = new Set<string>();
   sim.listeners.add((change) => {
@@ -98,7 +103,9 @@ export function recordWaves(stack: Stack): WaveRecord {
   sim.listeners.add(() => {
     for (const since of pendingSince.values())
       record.longestPendingMs = Math.max(record.longestPendingMs, clock.now() - since);
-    const pending = activePods().filter((pod) => !nodeNameOf(pod)).map(({ metadata }) => metadata.name);
+    const pending = activePods()
+      .filter((pod) => !nodeNameOf(pod))
+      .map(({ metadata }) => metadata.name);
     pendingSince = new Map(pending.map((name) => [name, pendingSince.get(name) ?? clock.now()]));
   });
   return record;

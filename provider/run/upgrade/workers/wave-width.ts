@@ -37,7 +37,13 @@ export function passedWorkers(
   next: UpgradeNode,
   { unfinished, sinceFailure }: PassView,
 ): readonly string[] {
-  const hasPassed = ({ verified, hasFailed, isSuspect, rollback, patched }: ChangedNode): boolean => {
+  const hasPassed = ({
+    verified,
+    hasFailed,
+    isSuspect,
+    rollback,
+    patched,
+  }: ChangedNode): boolean => {
     if (verified === undefined || hasFailed || isSuspect || rollback !== undefined) return false;
     // Pods stay ready under a broken kubelet until their probes fail. An older kubelet is not watched.
     return patched === undefined || patched.isWatched === true || hop?.isUpgrade === false;

@@ -64,7 +64,10 @@ describe("workerLimit", () => {
 describe("waveWidth", () => {
   it("doubles only when the whole wave before has passed", () => {
     const passed = [0, 1, 2, 3, 6, 7, 14, 15, 100];
-    assert.deepEqual(passed.map((count) => waveWidth(count, 12)), [1, 2, 2, 4, 4, 8, 8, 12, 12]);
+    assert.deepEqual(
+      passed.map((count) => waveWidth(count, 12)),
+      [1, 2, 2, 4, 4, 8, 8, 12, 12],
+    );
   });
 });
 

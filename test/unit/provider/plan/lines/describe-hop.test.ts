@@ -63,7 +63,7 @@ describe("describeHop", () => {
     "hazard skip-talos-minor: … two minors …",
     `note: ${"it hurts ".repeat(9)}; workaround: care`,
   ];
-  const heading = `hop 2 of 3: ${move} (the requested version), ~8 min`;
+  const heading = `hop 2 of 3: ${move} (the requested version), ~10 min`;
   const last = "[w-6 10.0.1.6] Talos 1.13.0 stays, new image, legacy path, reboot, ~2 min";
   const cases: readonly [Detail, readonly string[]][] = [
     [
@@ -83,11 +83,11 @@ describe("describeHop", () => {
         ...notes,
         "schematic a → b on w-3, w-4",
         `2 control-plane nodes: ${move}, reboot, one at a time, ~4 min`,
-        `3 workers: ${move}, reboot, 2 at a time, ~4 min`,
+        `3 workers: ${move}, reboot, in waves, ~4 min`,
         last,
       ],
     ],
-    ["hops", [`hop 2 of 3: ${move} on 6 nodes (the requested version), ~8 min`, ...notes]],
+    ["hops", [`hop 2 of 3: ${move} on 6 nodes (the requested version), ~10 min`, ...notes]],
   ];
   for (const [detail, lines] of cases) {
     it(`prints the detail level ${detail}`, () => {

@@ -154,10 +154,11 @@ describe("the lines of a large cluster", () => {
   it("summarize identical upgrades as counts", () => {
     const percent = { kind: "percent", percent: 10 } as const;
     const lines = linesFor(buildSnapshot(large), { ...farRequest, workersParallel: percent });
-    assertLike(lines.slice(5, 8), [
-      "hop 3 of 10: Talos 1.9.5 → 1.10.9 (…), ~32 min",
+    assertLike(lines[3], "… waves of 1, 2, 4, 8, 16, 32 … 49");
+    assertLike(lines.slice(6, 9), [
+      "hop 3 of 10: Talos 1.9.5 → 1.10.9 (…), ~40 min",
       "5 control-plane nodes: Talos 1.9.5 → 1.10.9, reboot, one at a time, ~10 min",
-      "495 workers: Talos 1.9.5 → 1.10.9, reboot, 49 at a time, ~22 min",
+      "495 workers: Talos 1.9.5 → 1.10.9, reboot, in waves, ~30 min",
     ]);
     assert.ok(lines.length <= 40);
   });
@@ -177,7 +178,7 @@ describe("the lines of a large cluster", () => {
     );
     assertLike(
       lines.find((line) => line.startsWith("hop 3 ")),
-      "hop 3 of 10: Talos 1.9.5 → 1.10.9 on 500 nodes (Talos 1.9 … 1.32), ~16 h 40 min",
+      "hop 3 of 10: Talos 1.9.5 → 1.10.9 on 500 nodes (Talos 1.9 … 1.32), ~30 min",
     );
   });
 

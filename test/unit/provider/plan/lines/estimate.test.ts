@@ -43,7 +43,7 @@ describe("hopDuration", () => {
     const hop: Hop = { kind: "talos", from: "1", to: "2", reason: "", hazards: [], changes: [] };
     const kubernetes = { kind: "upgrade-kubernetes", from: "1", to: "2", prune: false } as const;
     assert.equal(hopDuration({ ...hop, changes: [kubernetes] }, pace), 1000);
-    assert.equal(hopDuration({ ...hop, changes: nodes(1, 2) }, pace), 110);
+    assert.equal(hopDuration({ ...hop, changes: nodes(1, 2) }, pace), 120);
   });
 });
 
@@ -63,7 +63,7 @@ describe("assumedPace", () => {
       approximately(assumedPace({ controlPlaneNodes: 3, workers }, atOnce).durations.kubernetesMs);
     assert.deepEqual(
       [estimate(3, 1), estimate(50, 1), estimate(50, 10)],
-      ["~10 min", "~54 min", "~26 min"],
+      ["~10 min", "~54 min", "~27 min"],
     );
   });
 });

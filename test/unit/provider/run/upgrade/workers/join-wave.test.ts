@@ -2,19 +2,31 @@ import assert from "node:assert/strict";
 import type { UpgradeNode } from "../../../../../../provider/model/plan";
 import { type KubernetesApi, PortError } from "../../../../../../provider/ports";
 import type { RunState } from "../../../../../../provider/run/job/run-state";
-import { joinWave, startAlone, type WorkerTurn } from "../../../../../../provider/run/upgrade/workers/join-wave";
+import {
+  joinWave,
+  startAlone,
+  type WorkerTurn,
+} from "../../../../../../provider/run/upgrade/workers/join-wave";
 import { installLonghorn } from "../../../../../../simulator/cluster/kubernetes/longhorn";
 import { simulate, type Simulation } from "../../../../../simulation/simulate";
 
 function changeOf({ planned }: RunState, worker: number): UpgradeNode {
-  const changes = planned.plan.changes.filter((change): change is UpgradeNode => change.kind === "upgrade-worker");
+  const changes = planned.plan.changes.filter(
+    (change): change is UpgradeNode => change.kind === "upgrade-worker",
+  );
   return changes.find(({ node }) => node === `demo-worker-${worker}`) ?? assert.fail();
 }
 
 /** Whether the first worker may join the second. */
-async function join(simulation: Simulation, calls: Partial<KubernetesApi> = {}): Promise<WorkerTurn> {
+async function join(
+  simulation: Simulation,
+  calls: Partial<KubernetesApi> = {},
+): Promise<WorkerTurn> {
   const begun = await simulation.start().begin();
-  const run = { ...begun, ports: { ...begun.ports, kubernetes: { ...begun.ports.kubernetes, ...calls } } };
+  const run = {
+    ...begun,
+    ports: { ...begun.ports, kubernetes: { ...begun.ports.kubernetes, ...calls } },
+  };
   const member = await simulation.settle(startAlone(run, changeOf(run, 2), { mayBeJoined: true }));
   const pods = await simulation.settle(run.ports.kubernetes.listPods({}));
   return simulation.settle(joinWave(run, { change: changeOf(run, 1), wave: [member], pods }));
@@ -25,15 +37,21 @@ describe("startAlone", () => {
     const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
     const simulation = simulate({ sim: { workers: 1, workloads: [solo] } });
     const run = await simulation.start().begin();
-    const { last } = await simulation.settle(startAlone(run, changeOf(run, 1), { mayBeJoined: false }));
-    assert.deepEqual(last.map(({ name }) => name), ["solo"]);
+    const { last } = await simulation.settle(
+      startAlone(run, changeOf(run, 1), { mayBeJoined: false }),
+    );
+    assert.deepEqual(
+      last.map(({ name }) => name),
+      ["solo"],
+    );
   });
 });
 
 describe("joinWave", () => {
   it("blocks a node if the room on the others may not be read", async () => {
     const simulation = simulate({ sim: { workers: 3, workloads: [] } });
-    const scheduling = () => Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }));
+    const scheduling = () =>
+      Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }));
     assert.equal((await join(simulation, { scheduling })).kind, "wait");
   });
 
