@@ -4,7 +4,7 @@ import { median, onRealNodes } from "./real-nodes";
 import { type Phase, phases, timePhases } from "./real-phases";
 import type { Route } from "./requests/client-process";
 import { installServices, resetPlacement } from "./requests/install-services";
-import { nodeNames } from "./requests/services";
+import { readNodeNames } from "../e2e/real/node-addresses";
 import { runShellLoop } from "./requests/shell-loop";
 import { startClient } from "./requests/start-client";
 import { ratio, type Table } from "./table";
@@ -90,7 +90,8 @@ async function measure(
 ): Promise<Measured> {
   await resetPlacement(cluster);
   const stopClient = await startClient(cluster.nodes);
-  const logs = { directory: cluster.nodes.directory, nodes: nodeNames };
+  const { directory } = cluster.nodes;
+  const logs = { directory, nodes: readNodeNames(directory) };
   const timing = timePhases(logs, () => procedure(cluster, talos));
   await Promise.allSettled([timing]);
   const routes = await stopClient();

@@ -2,7 +2,7 @@ import { openUpgrades } from "../e2e/real/checked-upgrades";
 import type { ApplicationCluster } from "../e2e/real/install-database";
 import { startRealNodes } from "../e2e/real/real-cluster";
 
-/** Measures on real 3+1 nodes that are started with these further flags of `nodes/up`. */
+/** Measures on real nodes that are started with these flags of `nodes/up`. Default: 3+1 nodes. */
 export async function onRealNodes<Result>(
   flags: readonly string[],
   measure: (cluster: ApplicationCluster) => Promise<Result>,

@@ -1,5 +1,5 @@
-// client-process.js DIRECTORY NETWORK: requests each service five times a second through each balancer. It prints a line
-// once all respond, and its counts when stdin ends. Start it with `nodes/run`, whose network has only the test nodes.
+// client-process.js DIRECTORY NETWORK [OMITTED…]: requests each other service five times a second through each balancer. It
+// prints a line once all respond, and its counts when stdin ends. Start it with `nodes/run`, whose network has only the test nodes.
 import { get } from "node:http";
 import { setTimeout } from "node:timers/promises";
 import { runHaproxy } from "./haproxy";
@@ -46,8 +46,9 @@ async function probe(route: Route): Promise<void> {
   if (!(await succeeds(route))) route.failures.push(at);
 }
 
-async function main([directory = "", network = ""]: readonly string[]): Promise<void> {
-  const routes = services.flatMap((each): Route[] => {
+async function main([directory = "", network = "", ...omitted]: readonly string[]): Promise<void> {
+  const requested = services.filter(({ name }) => !omitted.includes(name));
+  const routes = requested.flatMap((each): Route[] => {
     const common = { service: each.name, sent: 0 };
     const proxy = `${network}.1:${servicePorts(each).haproxy}`;
     return [

@@ -1,14 +1,13 @@
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
-import type { IncomingMessage } from "node:http";
-import { type Agent, get } from "node:https";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { json, text } from "node:stream/consumers";
+import { text } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
 import type { V1NodeList } from "@kubernetes/client-node";
-import { nodeAddress, nodeNames, type Service, servicePorts, services } from "./services";
-import { createAdminAgent } from "../../e2e/real/api-servers";
+import { type Service, servicePorts, services } from "./services";
+import { createAdminAgent, getJson } from "../../e2e/real/api-servers";
+import { readNodeAddresses } from "../../e2e/real/node-addresses";
 
 const exclusionLabel = "node.kubernetes.io/exclude-from-external-load-balancers";
 const intervalMs = 1_000;
@@ -29,7 +28,7 @@ export async function runHaproxy(directory: string, network: string): Promise<ne
     "  balance roundrobin",
     "  retries 0",
     ...["connect", "client", "server"].map((side) => `  timeout ${side} 5s`),
-    ...services.flatMap((service) => listenSection(network, service)),
+    ...services.flatMap((service) => listenSection(directory, network, service)),
   ];
   writeFileSync(path, `${lines.join("\n")}\n`);
   const haproxy = spawn(join(directory, "bin", "haproxy"), ["-db", "-q", "-f", path], {
@@ -37,28 +36,30 @@ export async function runHaproxy(directory: string, network: string): Promise<ne
   });
   process.once("exit", () => haproxy.kill());
   await setTimeout(3 * intervalMs);
-  return followLabel(directory, network, socket);
+  return followLabel(directory, socket);
 }
 
-function listenSection(network: string, service: Service): readonly string[] {
+function listenSection(directory: string, network: string, service: Service): readonly string[] {
   const ports = servicePorts(service);
   const isLocal = service.policy === "Local";
   const lines = [`listen ${service.name}`, `  bind ${network}.1:${ports.haproxy}`];
   if (isLocal) lines.push("  option httpchk GET /healthz");
-  for (const node of nodeNames) {
-    const target = `${nodeAddress(network, node)}:${ports.node}`;
+  for (const [node, address] of readNodeAddresses(directory)) {
+    const target = `${address}:${ports.node}`;
     lines.push(`  server ${node} ${target} check port ${isLocal ? ports.health : ports.node}`);
   }
   return lines;
 }
 
-async function followLabel(directory: string, network: string, socket: string): Promise<never> {
+async function followLabel(directory: string, socket: string): Promise<never> {
   const agent = createAdminAgent(directory);
-  const servers = nodeNames.filter((name) => name.startsWith("controlplane"));
+  const servers = [...readNodeAddresses(directory)].flatMap(([name, address]) =>
+    name.startsWith("controlplane") ? address : [],
+  );
   const states = new Map<string, string>();
   for (let failures = 0; ; await setTimeout(intervalMs)) {
-    const host = nodeAddress(network, servers[failures % servers.length] ?? "");
-    const list = await listNodes(agent, host).catch(() => undefined);
+    const host = servers[failures % servers.length] ?? "";
+    const list = await getJson<V1NodeList>(agent, host, "/api/v1/nodes").catch(() => undefined);
     if (list === undefined) failures += 1;
     // A balancer that ignores the label would falsify the measurement.
     if (states.size === 0 && failures > 5) throw new Error("The Nodes cannot be listed.");
@@ -68,15 +69,6 @@ async function followLabel(directory: string, network: string, socket: string): 
       states.set(name, state);
     }
   }
-}
-
-async function listNodes(agent: Agent, host: string): Promise<V1NodeList | undefined> {
-  const signal = AbortSignal.timeout(2_000);
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get({ agent, host, port: 6_443, path: "/api/v1/nodes", signal }, resolve).on("error", reject);
-  });
-  const body = (await json(response)) as V1NodeList;
-  return response.statusCode === 200 ? body : undefined;
 }
 
 async function setState(socket: string, node: string, state: string): Promise<void> {

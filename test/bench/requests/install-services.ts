@@ -2,8 +2,9 @@ import { join } from "node:path";
 import { until } from "../../e2e/real/checked-upgrades";
 import { resetDaemonSetBackoff } from "../../e2e/real/daemon-set-backoff";
 import type { ApplicationCluster } from "../../e2e/real/install-database";
+import { readNodeNames } from "../../e2e/real/node-addresses";
 import type { RealCluster } from "../../e2e/real/real-cluster";
-import { addressPool, nodeNames, serviceObjects, services } from "./services";
+import { addressPool, placeOn, serviceObjects, services } from "./services";
 import { kubernetesReleases } from "../../e2e/real/defaults";
 import { deployment } from "../../e2e/real/workloads";
 
@@ -98,13 +99,14 @@ const placements = [
 ];
 
 /** Starts every replica on its given node, so that each procedure has the same work. It uses cordons, which leave the pods free to move. */
-export async function resetPlacement({ upgrades }: ApplicationCluster): Promise<void> {
+export async function resetPlacement(cluster: ApplicationCluster): Promise<void> {
+  const nodeNames = readNodeNames(cluster.nodes.directory);
   // Applying MetalLB's namespace again would remove its Pod Security labels, so commands override the namespace.
-  const kubectl = await upgrades.inNamespace("default");
+  const kubectl = await cluster.upgrades.inNamespace("default");
   const scaleTo = async (filled: readonly string[]): Promise<void> => {
-    const wanted = placements.map((each) => ({
+    const wanted = placements.map((each, index) => ({
       ...each,
-      nodes: each.nodes.filter((node) => filled.includes(node)),
+      nodes: placeOn(nodeNames, each.nodes, index).filter((node) => filled.includes(node)),
     }));
     for (const { namespace, name, nodes } of wanted)
       await kubectl(`--namespace ${namespace} scale deployment/${name} --replicas ${nodes.length}`);

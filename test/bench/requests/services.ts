@@ -1,6 +1,8 @@
+import { preferApart } from "../../e2e/real/workloads";
+
 export interface Service {
   readonly name: string;
-  /** The node of each replica at the start of every measurement. A DaemonSet has none. */
+  /** The node of each replica at the start of every measurement on 3+1 nodes. A DaemonSet has none. */
   readonly nodes?: readonly string[];
   /** Default: a web server that needs nothing else. */
   readonly image?: string;
@@ -23,19 +25,28 @@ export const services: readonly Service[] = [
   { name: "front", nodes: ["controlplane-2", "worker-1"], image: "front:1", policy: "Cluster" },
 ];
 
-/** In the order of their addresses, which start at 2. */
-export const nodeNames: readonly string[] = [
-  "controlplane-1",
-  "controlplane-2",
-  "controlplane-3",
-  "worker-1",
-];
-
-/** `network` is the first three octets of the nodes' bridge. */
-export function nodeAddress(network: string, node: string): string {
-  return `${network}.${2 + nodeNames.indexOf(node)}`;
+/**
+ * Adapts a placement on 3+1 nodes to the cluster's. Its workers take turns, starting with the one at `offset`, and also
+ * replace a control-plane node that it lacks.
+ */
+export function placeOn(
+  nodeNames: readonly string[],
+  placement: readonly string[],
+  offset: number,
+): readonly string[] {
+  const workers = nodeNames.filter((name) => name.startsWith("worker"));
+  const others = workers.length > 0 ? workers : nodeNames;
+  const kept = placement.filter(
+    (name) => name.startsWith("controlplane") && nodeNames.includes(name),
+  );
+  const moved = Array.from(
+    { length: placement.length - kept.length },
+    (_, index) => others[(offset + index) % others.length] ?? "",
+  );
+  return [...kept, ...moved].toSorted();
 }
 
+/** `network` is the first three octets of the nodes' bridge. */
 export function metalLbAddress(network: string, service: Service): string {
   return `${network}.${100 + services.indexOf(service)}`;
 }
@@ -62,7 +73,7 @@ export function serviceObjects(network: string, service: Service): readonly obje
   const labels = { app: name };
   const selector = { matchLabels: labels };
   const ports = servicePorts(service);
-  const template = { metadata: { labels }, spec: podSpec(service, selector) };
+  const template = { metadata: { labels }, spec: podSpec(service) };
   const objects: object[] = [
     {
       apiVersion: "apps/v1",
@@ -91,11 +102,7 @@ export function serviceObjects(network: string, service: Service): readonly obje
   return objects;
 }
 
-function podSpec({ image = "web:1" }: Service, labelSelector: object): object {
-  const apart = {
-    weight: 100,
-    podAffinityTerm: { labelSelector, topologyKey: "kubernetes.io/hostname" },
-  };
+function podSpec({ name, image = "web:1" }: Service): object {
   const container = {
     name: "web",
     image: `registry.k8s.io/${image}`,
@@ -110,6 +117,6 @@ function podSpec({ image = "web:1" }: Service, labelSelector: object): object {
   };
   return {
     containers: [container],
-    affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [apart] } },
+    affinity: preferApart(name),
   };
 }

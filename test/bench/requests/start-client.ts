@@ -8,11 +8,14 @@ import { nodeNetwork } from "./install-services";
 
 export const runScript = join(projectRoot(), "test/e2e/real/nodes/run");
 
-/** Resolves once all services respond. The result stops the client, and returns its counts. */
-export async function startClient(nodes: RealCluster): Promise<() => Promise<readonly Route[]>> {
+/** Resolves once all services respond, apart from the omitted ones. The result stops the client, and returns its counts. */
+export async function startClient(
+  nodes: RealCluster,
+  omitted: readonly string[] = [],
+): Promise<() => Promise<readonly Route[]>> {
   const program = join(__dirname, "client-process.js");
   const args = [nodes.directory, process.execPath, program, nodes.directory, nodeNetwork(nodes)];
-  const child = spawn(runScript, args, { stdio: ["pipe", "pipe", "inherit"] });
+  const child = spawn(runScript, [...args, ...omitted], { stdio: ["pipe", "pipe", "inherit"] });
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   const readLine = async (): Promise<string> => {
     const line = await lines.next();

@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
 import { Agent, get } from "node:https";
 import { join } from "node:path";
+import { json } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
 import type { RealCluster } from "./real-cluster";
 
@@ -16,6 +18,41 @@ export function createAdminAgent(directory: string): Agent {
     cert: read("client-certificate"),
     key: read("client-key"),
   });
+}
+
+/** Undefined if the API server responds with an error. Rejects if it does not respond. */
+export async function getJson<Body>(
+  agent: Agent,
+  host: string,
+  path: string,
+): Promise<Body | undefined> {
+  const signal = AbortSignal.timeout(2_000);
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    get({ agent, host, port: 6_443, path, signal }, resolve).on("error", reject);
+  });
+  const body = (await json(response)) as Body;
+  return response.statusCode === 200 ? body : undefined;
+}
+
+/** Reads a path repeatedly from any API server that responds. It costs far less CPU than kubectl. */
+export async function* pollApi<Body>(
+  { directory, controlPlanes }: RealCluster,
+  { path, intervalMs }: { readonly path: string; readonly intervalMs: number },
+  end: Promise<unknown>,
+): AsyncGenerator<Body> {
+  const agent = createAdminAgent(directory);
+  const ended = Promise.allSettled([end]).then(() => false);
+  let failures = 0;
+  try {
+    while (await Promise.race([ended, setTimeout(intervalMs, true)])) {
+      const host = controlPlanes[failures % controlPlanes.length] ?? "";
+      const body = await getJson<Body>(agent, host, path).catch(() => undefined);
+      if (body === undefined) failures += 1;
+      else yield body;
+    }
+  } finally {
+    agent.destroy();
+  }
 }
 
 /** Probes each API server every second until `end` resolves. Returns the most that were down at once. */

@@ -33,12 +33,14 @@ interface BadKubelet {
   readonly talosVersion: string;
   readonly version: string;
   readonly fault: KubeletFault;
+  /** The only node with the fault. Default: all. */
+  readonly only?: string;
 }
 
 /** Keeps the fault on each node whose kubelet reports the version. The result ends that, and says how long each node had it. */
 export async function breakKubelets(
   kubectl: Kubectl,
-  { directory, talosVersion, version, fault }: BadKubelet,
+  { directory, talosVersion, version, fault, only }: BadKubelet,
 ): Promise<() => Promise<ReadonlyMap<string, number>>> {
   const name = (await readFile(join(directory, "name"), "utf8")).trim();
   const root = join(directory, `root-${talosVersion}`);
@@ -47,13 +49,15 @@ export async function breakKubelets(
   const brokenSince = new Map<string, number>();
   const durations = new Map<string, number>();
   const repair = async (node: string): Promise<void> => {
-    await nft(node, "delete table ip kubelet");
+    // A reboot may have removed the table already.
+    await nft(node, "add table ip kubelet; delete table ip kubelet");
     durations.set(node, Date.now() - (brokenSince.get(node) ?? NaN));
     brokenSince.delete(node);
   };
   const update = async (): Promise<void> => {
     // The API server restarts during the upgrade.
     for (const [node, runs] of await readKubelets(kubectl).catch(() => [])) {
+      if (node !== (only ?? node)) continue;
       if (runs !== version && brokenSince.has(node)) await repair(node);
       if (runs !== version || brokenSince.has(node)) continue;
       const rule = `oifname != "eth0" ${await fault(kubectl, node)} tcp dport 8080 reject with tcp reset`;

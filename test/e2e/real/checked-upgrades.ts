@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { execa } from "execa";
 import type { Context } from "mocha";
+import { defaultLease } from "../../../provider/inputs/defaults";
 import { type Access, type CommandResult, runKubectl, runTalosctl } from "../accept/commands";
 import { evaluate, type Versions } from "../accept/evaluate";
 import { observeCluster } from "../accept/observe";
@@ -30,12 +31,16 @@ export type Kubectl = (command: string, objects?: readonly object[]) => Promise<
 export interface CheckedUpgrades {
   readonly access: Access;
   readonly engine: Engine;
-  /** What the provider and the CLI need to reach the cluster and its registry. */
+  /** What the provider and the CLI need to reach the cluster and its registry, and the stack's own XDG directories. */
   readonly environment: NodeJS.ProcessEnv;
+  /** The default locations, which are in those directories. */
+  readonly backupDirectory: string;
+  readonly backupKeyFile: string;
+  /** Gives the stack these versions and settings, and nothing else but its talosconfig. */
   request(wanted: Versions, settings?: Readonly<Record<string, unknown>>): void;
   up(): StartedCommand;
-  /** Starts `pulumi up`, and kills it with its provider once it has printed this line and `delay` has ended. */
-  killUpAt(line: RegExp, delay?: () => Promise<void>): Promise<void>;
+  /** Starts `pulumi up`, and kills it with its provider once it has printed this line and `delay` has ended. Returns when its Lease has expired. */
+  killUpAt(line: RegExp, delay?: (ended: Promise<unknown>) => Promise<void>): Promise<void>;
   /** Starts `pulumi up`, presses Ctrl-C when it prints this line, and returns its output. */
   interruptUpAt(line: RegExp): Promise<string>;
   /** Call after a rollback. A recovery that has merely followed it earns the version one more try. */
@@ -62,6 +67,13 @@ export const useRealNodes = (...flags: readonly string[]) =>
 /** The same for the machine, with flags of `machine/start`. */
 export const useRealMachine = (...flags: readonly string[]) =>
   useCluster((context) => startRealMachine(context, ...flags));
+
+/** The flags of `nodes/up` for nodes that start with one pair of versions, and can be upgraded to another. */
+export function versionFlags(from: Versions, to: Versions): readonly string[] {
+  const list = (component: keyof Versions): string =>
+    [...new Set([from[component], to[component]])].join();
+  return ["--talos", list("talos"), "--kubernetes", list("kubernetes")];
+}
 
 function useCluster(start: (context: Context) => Promise<RealCluster>) {
   let nodes: RealCluster | undefined;
@@ -111,14 +123,23 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
     talosconfig: join(directory, "talosconfig"),
     kubeconfig: join(directory, "kubeconfig"),
   };
-  const environment = {
+  const connection = {
     PULUMI_TALOS_UPGRADE_TALOSCTL: access.talosctl,
     PULUMI_TALOS_UPGRADE_MIRRORS: ["factory.talos.dev", "ghcr.io", "registry.k8s.io"]
       .map((name) => `${name}=http://${registry}`)
       .join(","),
     NO_PROXY: "127.0.0.1,10.0.0.0/8",
   };
-  const engine = await openEngine({ environment });
+  const engine = await openEngine({ environment: connection });
+  const { XDG_STATE_HOME = "", XDG_CONFIG_HOME = "" } = engine.environment;
+  const { PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS } = engine.environment;
+  const environment = {
+    ...connection,
+    CI: "",
+    XDG_STATE_HOME,
+    XDG_CONFIG_HOME,
+    PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS,
+  };
   await engine.init("dev");
   await engine.setSecret("dev", "talosconfig", await readFile(access.talosconfig, "utf8"));
   const up = (): StartedCommand => {
@@ -131,13 +152,12 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
     access,
     engine,
     environment,
+    backupDirectory: join(XDG_STATE_HOME, "pulumi-talos-upgrade", "backups"),
+    backupKeyFile: join(XDG_CONFIG_HOME, "pulumi-talos-upgrade", "backup-key.txt"),
     request: (wanted, settings) => {
       engine.configure("dev", {
         talosVersion: wanted.talos,
         kubernetesVersion: wanted.kubernetes,
-        backup: { directory: join(engine.directory, "backups") },
-        // The Lease of a killed run is taken over after two minutes.
-        lease: { waitSeconds: 300 },
         ...settings,
       });
     },
@@ -145,12 +165,14 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
     killUpAt: async (line, delay) => {
       const killed = up();
       await killed.waitForOutput(line);
-      await delay?.();
+      await delay?.(killed.ended);
       killed.signal("SIGKILL");
       signalProvider({ engine }, "SIGKILL");
       endLanguageHostsOf({ engine });
       await Promise.all([killed.ended, whenProviderExits({ engine })]);
       await engine.cancel("dev");
+      // Until then, the next run would end with LEASE_HELD.
+      await setTimeout(defaultLease.durationMs);
     },
     interruptUpAt: async (line) => {
       const interrupted = up();
@@ -165,8 +187,7 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
     },
     runCli: async (...args) => {
       const options = {
-        // The same key file as the stack's.
-        env: { ...environment, XDG_CONFIG_HOME: engine.environment["XDG_CONFIG_HOME"] ?? "" },
+        env: environment,
         cwd: engine.directory,
         all: true,
         reject: false,

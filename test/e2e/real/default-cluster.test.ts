@@ -19,7 +19,7 @@ const running: Versions = { talos: "1.13.0", kubernetes: kubernetesReleases.runn
 const raised: Versions = { talos: badVersion, kubernetes: kubernetesReleases.nextPatch };
 
 // The first test brings the nodes to `running`, where all others start.
-describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the template's settings", function () {
+describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the default settings", function () {
   this.timeout(longestMs);
   const real = useRealNodes(
     ...["--nodes", "3+1", "--traffic", "--talos", `${running.talos},${raised.talos}`],

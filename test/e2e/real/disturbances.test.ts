@@ -4,7 +4,7 @@ import { delimiter, dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { execa } from "execa";
 import { installServices } from "../../bench/requests/install-services";
-import { nodeNames } from "../../bench/requests/services";
+import { readNodeNames } from "./node-addresses";
 import { fail, succeed } from "../../integration/engine/support/engine";
 import { commandLines, pastedSettings } from "../../support/paste";
 import { runTalosctl } from "../accept/commands";
@@ -191,7 +191,9 @@ describe("healthy upgrades of real Talos nodes that are disturbed, under traffic
 
   it("killed drain: the printed commands restore the Nodes, and a later cordon survives the next run", async () => {
     // Whichever node is first, its drain has a pod to detach.
-    await install(nodeNames.map((node) => replicaOn(node, `single-${node}`)));
+    await install(
+      readNodeNames(real().nodes.directory).map((node) => replicaOn(node, `single-${node}`)),
+    );
     const readDetached = () => kubectl("get pods -A -o jsonpath={..metadata.annotations}");
     const untouched = await readNodes();
     upgrades.request(nextTalos);

@@ -20,7 +20,7 @@ describe("a new minor of etcd on real Talos nodes", function () {
   const versions = ["--talos", "1.13.0,1.13.4", "--etcd", `${older},${newer}`];
   const real = useRealNodes("--nodes", "3+0", ...versions);
 
-  const store = () => join(real().upgrades.engine.directory, "backups");
+  const store = () => real().upgrades.backupDirectory;
 
   function onEachMember(...command: readonly string[]): Promise<string[]> {
     const { nodes, upgrades } = real();

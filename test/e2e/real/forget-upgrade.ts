@@ -1,16 +1,15 @@
-import { nodeNetwork } from "../../bench/requests/install-services";
-import { nodeAddress } from "../../bench/requests/services";
 import { nodesOnBadVersion } from "./bad-releases";
 import { until } from "./checked-upgrades";
 import { resetDaemonSetBackoff } from "./daemon-set-backoff";
 import type { ApplicationCluster } from "./install-database";
 import { onlyActivePods } from "./live-state";
+import { readNodeAddresses } from "./node-addresses";
 
 /** Returns the nodes to their first Talos, and removes what runs have recorded, which is quicker than starting new nodes. */
 export async function forgetUpgrade({ nodes, upgrades }: ApplicationCluster): Promise<void> {
   const kubectl = await upgrades.inNamespace("kube-system");
   for (const node of await nodesOnBadVersion(nodes.directory)) {
-    await upgrades.talosctl([nodeAddress(nodeNetwork(nodes), node)], "rollback");
+    await upgrades.talosctl([readNodeAddresses(nodes.directory).get(node) ?? ""], "rollback");
     await until(`${node} to be back`, async () =>
       / Ready.*v1\.13\.0/.test(await kubectl(`get node ${node} --output wide`)),
     );

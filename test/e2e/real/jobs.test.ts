@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { installServices } from "../../bench/requests/install-services";
-import { nodeNames } from "../../bench/requests/services";
+import { readNodeNames } from "./node-addresses";
 import { fail, succeed } from "../../integration/engine/support/engine";
 import { pastedSettings } from "../../support/paste";
 import { badVersion, closedApiPort, nodesOnBadVersion, podNetwork } from "./bad-releases";
@@ -17,7 +17,7 @@ const wanted = { ...running, talos: badVersion };
 /** It expires during the first node of a job: after its drain, and before the next node goes down. */
 const oneNodePerJob = { timeouts: { runSeconds: 100 } };
 
-describe("a Talos patch that takes several jobs on real nodes, under traffic, with the template's settings", function () {
+describe("a Talos patch that takes several jobs on real nodes, under traffic, with the default settings", function () {
   this.timeout(longestMs);
   const real = useRealNodes(
     ...["--nodes", "3+1", "--traffic", "--talos", `${running.talos},${wanted.talos}`],
@@ -80,7 +80,7 @@ describe("a Talos patch that takes several jobs on real nodes, under traffic, wi
   it("run limit: four jobs finish a healthy release, and no node reboots twice", async () => {
     upgrades.request(wanted, oneNodePerJob);
     await underTraffic(real().nodes, async () => {
-      for (let job = 1; job < nodeNames.length; job += 1) {
+      for (let job = 1; job < readNodeNames(real().nodes.directory).length; job += 1) {
         assert.match(fail(await upgrades.up().ended), /Code: RUN_STOPPED/);
         assert.equal((await nodesOnBadVersion(real().nodes.directory)).length, job);
       }

@@ -2,7 +2,7 @@
 // That also happens with `talosctl service kubelet restart`, and only a drain prevents it.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { nodeNames } from "../../bench/requests/services";
+import { readNodeNames } from "./node-addresses";
 
 const windowMs = 10_000;
 /** The period of the services' readiness probes. */
@@ -12,7 +12,7 @@ const kubeletStart = /(\S+ \S+) service\[kubelet\]\(Running\): Started task/g;
 /** When a kubelet started without a reboot, in Unix milliseconds. */
 export async function readKubeletRestarts(directory: string): Promise<readonly number[]> {
   const consoles = await Promise.all(
-    nodeNames.map((node) => readFile(join(directory, "log", node), "latin1")),
+    readNodeNames(directory).map((node) => readFile(join(directory, "log", node), "latin1")),
   );
   const boots = consoles.flatMap((text) => text.split("the node has ended"));
   const restarts = boots.flatMap((boot) => [...boot.matchAll(kubeletStart)].slice(1));

@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { V1NodeList } from "@kubernetes/client-node";
 import type { Versions } from "../accept/evaluate";
+import { pollApi } from "./api-servers";
 import type { Kubectl } from "./checked-upgrades";
 import type { RealCluster } from "./real-cluster";
 
@@ -42,6 +44,28 @@ export function countKubeletStarts(nodes: RealCluster): Promise<readonly number[
 /** For each node. */
 export function countReboots(nodes: RealCluster): Promise<readonly number[]> {
   return mapConsoles(nodes, (log) => log.split("the node has ended").length - 1);
+}
+
+/** The Nodes, once a second until `end`. */
+export function pollNodes(nodes: RealCluster, end: Promise<unknown>): AsyncIterable<V1NodeList> {
+  return pollApi<V1NodeList>(nodes, { path: "/api/v1/nodes", intervalMs: 1_000 }, end);
+}
+
+/** The name of a node for each time that it is cordoned before `end`. */
+export async function listCordons(
+  nodes: RealCluster,
+  end: Promise<unknown>,
+): Promise<readonly string[]> {
+  const cordons: string[] = [];
+  let previous: readonly string[] = [];
+  for await (const { items } of pollNodes(nodes, end)) {
+    const cordoned = items.flatMap(({ metadata, spec }) =>
+      spec?.unschedulable ? (metadata?.name ?? "") : [],
+    );
+    cordons.push(...cordoned.filter((name) => !previous.includes(name)));
+    previous = cordoned;
+  }
+  return cordons;
 }
 
 async function mapConsoles(

@@ -95,11 +95,7 @@ describe("pulumi up on real Talos nodes", function () {
     const rehearse = ["rehearse", "--page", page, "--stack-file", stack];
     const rehearsal = await upgrades.runCli(...rehearse, "--talosconfig", access.talosconfig);
     await checked(nextPatches, async () => succeed(await up().ended));
-    const report = await upgrades.runCli(
-      "report",
-      "--directory",
-      join(engine.directory, "backups"),
-    );
+    const report = await upgrades.runCli("report", "--directory", upgrades.backupDirectory);
     assert.match(rehearsal, /The Kubernetes API stays available/);
     assert.match(report, /^Rehearsed: .*; nodes in the same order/m);
   });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { installServices } from "../../bench/requests/install-services";
-import { nodeNames } from "../../bench/requests/services";
+import { readNodeNames } from "./node-addresses";
 import { succeed } from "../../integration/engine/support/engine";
 import { readKubelets } from "./bad-kubelets";
 import { type Kubectl, useRealNodes } from "./checked-upgrades";
@@ -68,7 +68,7 @@ describe("workloads that crash during any upgrade of real Talos nodes, and recov
     await underTraffic(nodes, async () => succeed(await upgrades.up().ended));
 
     const rows = (await kubectl("get nodes --no-headers --output wide")).trim().split("\n");
-    assert.equal(rows.length, nodeNames.length);
+    assert.equal(rows.length, readNodeNames(real().nodes.directory).length);
     for (const row of rows) assert.ok(/ Ready /.test(row) && row.includes(`v${talos}`), row);
     assert.match(await kubectl("get pods --selector app=wiki --no-headers"), / 1\/1 /);
   });

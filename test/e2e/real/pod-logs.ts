@@ -1,7 +1,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { nodeNames } from "../../bench/requests/services";
+import { readNodeNames } from "./node-addresses";
 
 interface LogSearch {
   /** The start of `<namespace>_<pod>`. */
@@ -22,7 +22,9 @@ export async function collectLogLines(
   let hasEnded = false;
   while (!hasEnded) {
     hasEnded = await Promise.race([ended, setTimeout(intervalMs, false)]);
-    const logs = nodeNames.map((node) => readLogs(directory, node, pods).catch(() => ""));
+    const logs = readNodeNames(directory).map((node) =>
+      readLogs(directory, node, pods).catch(() => ""),
+    );
     const text = (await Promise.all(logs)).join("\n");
     for (const match of text.matchAll(line)) found.set(match[0], match);
   }

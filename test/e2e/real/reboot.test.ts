@@ -73,12 +73,11 @@ describe("a rolling reboot of real Talos nodes", function () {
     const [, file = ""] = /read-backup .*?(\S+\.yaml\.age)/.exec(retry) ?? [];
     // Not `runCli`, which prints its output.
     const flags = ["--talosconfig", upgrades.access.talosconfig];
-    const { stdout: previous } = await execa(process.execPath, [
-      program,
-      "read-backup",
-      file,
-      ...flags,
-    ]);
+    const { stdout: previous } = await execa(
+      process.execPath,
+      [program, "read-backup", file, ...flags],
+      { env: upgrades.environment },
+    );
     assert.ok(previous.includes("machine:") && !previous.includes("no-such-flag"));
   });
 });

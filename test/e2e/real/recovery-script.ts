@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readdir, writeFile } from "node:fs/promises";
 import { delimiter, dirname, join } from "node:path";
 import { execa } from "execa";
+import { paste } from "../../support/paste";
 import { tempDirectory } from "../../support/temp-directory";
 import { program } from "../../unit/cli/run-program";
 import { type CheckedUpgrades, until } from "./checked-upgrades";
@@ -38,26 +39,55 @@ export interface BackupSource {
   readonly file?: string;
 }
 
+/** Runs the script with these variables. */
+type RecoveryScript = (variables?: NodeJS.ProcessEnv) => Promise<unknown>;
+
 /**
- * Generates the script for a backup, and returns a function that runs it with these variables. The talosconfig is a
+ * Generates the script for a backup. The talosconfig is a
  * secret of the stack, and neither the AWS CLI nor age is available.
  */
 export async function generateRecoveryScript(
   upgrades: CheckedUpgrades,
   { store, flags = [], identity, file }: BackupSource,
-): Promise<(variables?: NodeJS.ProcessEnv) => Promise<unknown>> {
-  const { engine, access, environment } = upgrades;
+): Promise<RecoveryScript> {
   const listed = await upgrades.runCli("list-backups", store, ...flags);
   const [newest = ""] = /[\w.-]+\.snapshot(?:\.age)?/.exec(listed) ?? [];
   const decryption = identity === undefined ? [] : ["--identity", identity];
-  const restoreHelp = ["restore-help", `${store}/${file ?? newest}`, "--stack=dev", ...decryption];
+  return saveScript(upgrades, [
+    "restore-help",
+    `${store}/${file ?? newest}`,
+    "--stack=dev",
+    ...decryption,
+  ]);
+}
+
+/** The same for the command that `status` prints, on a machine that has nothing but a talosconfig and the backups. */
+export async function generatePrintedScript(upgrades: CheckedUpgrades): Promise<RecoveryScript> {
+  const { engine, access, environment } = upgrades;
+  const variables = { TALOSCONFIG: access.talosconfig };
+  const { all } = await execa(process.execPath, [program, "status"], {
+    cwd: join(engine.directory, "config"),
+    env: { ...engine.environment, ...environment, ...variables },
+    all: true,
+    reject: false,
+  });
+  console.error(all);
+  const command = paste(all).find((words) => words.includes("restore-help")) ?? assert.fail(all);
+  return saveScript(upgrades, command.slice(command.indexOf("restore-help")), variables);
+}
+
+async function saveScript(
+  { engine, access, environment }: CheckedUpgrades,
+  restoreHelp: readonly string[],
+  shell: NodeJS.ProcessEnv = {},
+): Promise<RecoveryScript> {
   const script = join(engine.directory, "recover.sh");
   const cwd = join(engine.directory, "config");
   const absent = tempDirectory();
   for (const name of ["aws", "age"])
     await writeFile(join(absent, name), "#!/bin/sh\nexit 127\n", { mode: 0o700 });
   const PATH = [absent, dirname(access.talosctl), engine.environment["PATH"]].join(delimiter);
-  const env = { ...engine.environment, ...environment, PATH };
+  const env = { ...engine.environment, ...environment, ...shell, PATH };
   await execa(process.execPath, [program, ...restoreHelp], {
     cwd,
     env,

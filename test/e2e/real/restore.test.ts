@@ -11,7 +11,7 @@ const wanted = { talos: "1.13.4", kubernetes: "1.35.0" };
 
 interface Drill extends BackupSource {
   readonly name: string;
-  readonly backup: object;
+  readonly backup?: object;
 }
 
 describe("the recovery script on real Talos nodes", function () {
@@ -26,7 +26,7 @@ describe("the recovery script on real Talos nodes", function () {
     const { upgrades } = real();
     const kubectl = await upgrades.inNamespace(name);
     await kubectl("create configmap before-backup");
-    upgrades.request(wanted, { backup });
+    upgrades.request(wanted, backup && { backup });
     assert.match(await upgrades.interruptUpAt(/: Rebooting,/), /Code: RUN_STOPPED/);
     await kubectl("create configmap after-backup");
     await loseEtcd(real());
@@ -49,9 +49,8 @@ describe("the recovery script on real Talos nodes", function () {
     await runCli("resume");
   }
 
-  it("restores etcd from a backup in a directory, with the default keys", async () => {
-    const directory = join(real().upgrades.engine.directory, "backups");
-    await drill({ name: "directory", backup: { directory }, store: directory });
+  it("restores etcd from a backup in the default directory, with the default keys", async () => {
+    await drill({ name: "directory", store: real().upgrades.backupDirectory });
   });
 
   it("restores etcd from a backup in S3, with the user's own key", async () => {
@@ -73,7 +72,6 @@ describe("the recovery script on real Talos nodes", function () {
       await drill({
         name: "bucket",
         backup: {
-          directory: join(engine.directory, "backups"),
           stores: [{ kind: "s3", bucket, prefix, ...location, pathStyle: true }],
           encryption: { recipients: [await age.identityToRecipient(key)] },
         },

@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
+import { installServices } from "../../bench/requests/install-services";
 import { startClient } from "../../bench/requests/start-client";
+import type { Versions } from "../accept/evaluate";
+import { useRealNodes, versionFlags } from "./checked-upgrades";
 import { collectDnsExits, findLostInDnsExits } from "./dns-exits";
 import { collectHandovers, findLostInHandovers } from "./handovers";
+import type { ApplicationCluster } from "./install-database";
 import { findLostInRestarts, readKubeletRestarts } from "./kubelet-restarts";
 import type { RealCluster } from "./real-cluster";
 
@@ -17,12 +21,24 @@ interface Traffic<Result> {
   readonly lostInDnsExits: number;
 }
 
+/** Starts nodes with the services for the tests of a `describe`. `shape` is such as `3+1`. */
+export function useNodesWithServices(
+  shape: string,
+  from: Versions,
+  to: Versions,
+): () => ApplicationCluster {
+  const real = useRealNodes("--nodes", shape, "--traffic", ...versionFlags(from, to));
+  before(() => installServices(real()));
+  return real;
+}
+
 /** Prints the duration and the failed requests, and requires that every service responds afterwards. */
 export async function underTraffic<Result>(
   nodes: RealCluster,
   work: () => Promise<Result>,
+  omittedServices: readonly string[] = [],
 ): Promise<Traffic<Result>> {
-  const stopClient = await startClient(nodes);
+  const stopClient = await startClient(nodes, omittedServices);
   const startedAt = Date.now();
   const working = work();
   const [handovers, dnsExits] = await Promise.all([

@@ -16,6 +16,14 @@ export function deployment(name: string, spec: object, pod: object): object {
   };
 }
 
+/** The affinity of pods with this label `app` that prefer a node each. */
+export function preferApart(app: string): object {
+  const labelSelector = { matchLabels: { app } };
+  const podAffinityTerm = { labelSelector, topologyKey: "kubernetes.io/hostname" };
+  const preferred = [{ weight: 100, podAffinityTerm }];
+  return { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: preferred } };
+}
+
 /** Its requests are zero, so that the scheduler's scores for free resources tie, as for a small pod on large nodes. */
 export function singleReplica(name: string): object {
   const resources = { requests: { cpu: "0", memory: "0" } };

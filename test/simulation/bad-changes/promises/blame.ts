@@ -32,7 +32,7 @@ export function readBlame(stack: ApplicationStack, row: Row, { text }: JobResult
 }
 
 /** A headline that reports a futile rollback blames nothing. */
-function namedIn(headline: string): readonly Suspect[] {
+export function namedIn(headline: string): readonly Suspect[] {
   if (headline.includes("did not help")) return [];
   const change = headlineForms.map((form) => form.exec(headline)?.[1]).find(Boolean) ?? "";
   const suspects = Object.keys(namesInHeadline) as Suspect[];
