@@ -1,4 +1,5 @@
 import type { Scene } from "./scene";
+import { controlPlanesOf } from "../../../../simulator/cluster/nodes";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { hasCulprit } from "./culprits";
 import { isBooted } from "./row";
@@ -54,8 +55,11 @@ export function trackExposure(scene: Scene, wasShowing: boolean): ExposureTracke
   return { sample, result: () => ({ isInstalled, hasShown, remains: isPresent(), lateNodes }) };
 }
 
-/** A control-plane node that cannot run the failing workload is not rebooted for it. */
-function canShowOn({ row }: Scene, { role }: SimulatedNode): boolean {
+function canShowOn({ row, stack, culprit }: Scene, { role }: SimulatedNode): boolean {
+  // One member without the culprit is enough for the endpoint, so only the last one is rolled back.
+  if (row.symptom === "leaves the endpoint")
+    return controlPlanesOf(stack.sim).every(culprit.affects);
+  // A control-plane node that cannot run the failing workload is not rebooted for it.
   const needsWorker =
     isOfWorkload(row) && row.workload !== "DaemonSet" && shapes[row.shape].workers > 0;
   return role === "worker" || !isBooted(row) || !needsWorker;

@@ -1,11 +1,11 @@
 // Faults of a Talos release with which every pod stays ready. Each needs a signal of its own.
 import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
 import { setPressure } from "../../../../simulator/cluster/defects/node-pressure";
+import { controlPlanesOf } from "../../../../simulator/cluster/nodes";
 import { addOperator } from "../../../../simulator/cluster/reconcile";
-import { actAs } from "../../../../simulator/cluster/record";
-import { goDown } from "../../../../simulator/cluster/sequences/shutdown";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
-import { minuteMs } from "../applications";
+import { connectionOf } from "../../../../simulator/in-process/connection";
+import { hourMs } from "../applications";
 import { requestedVersions } from "./requests";
 import type { IsShowing, Scene } from "./scene";
 
@@ -38,30 +38,20 @@ export function fillDisk(scene: Scene): IsShowing {
 export function leaveEndpoint({ stack: { sim }, row, culprit }: Scene): IsShowing {
   const { talosVersion } = requestedVersions(row);
   injectDefect(sim, { kind: "endpoint-skips-nodes", talosVersion });
-  const members = [...sim.nodes.values()].filter(({ role }) => role === "controlplane");
-  return () => members.every((node) => node.isUp && culprit.affects(node));
+  return () => controlPlanesOf(sim).every((node) => node.isUp && culprit.affects(node));
 }
 
-/** Long enough to pass the node's own turn, and to be reachable for a rollback. */
-const uptimeMs = 3 * minuteMs;
-
-/** A worker's kernel panics some time after each boot. A run takes a single reboot for a coincidence. */
-export function keepRebooting(scene: Scene): IsShowing {
-  const { sim, clock } = scene.stack;
-  const doomedBoots = new Set<string>();
-  const panics = new Map<SimulatedNode, number>();
-  const panic = (node: SimulatedNode, bootId: string): void => {
-    if (!node.isUp || node.bootId !== bootId || node.sequence !== undefined) return;
-    panics.set(node, (panics.get(node) ?? 0) + 1);
-    actAs(sim, "kernel", () => goDown(sim, node, "panic"));
-  };
-  addOperator(sim, () => {
-    for (const node of runningWithCulprit(scene)) {
-      const { role, ready, bootId } = node;
-      if (role !== "worker" || !ready || doomedBoots.has(bootId)) continue;
-      doomedBoots.add(bootId);
-      clock.after(uptimeMs, () => panic(node, bootId));
-    }
-  });
-  return () => [...panics].some(([node, count]) => count > 1 && scene.culprit.affects(node));
+/** A firewall drops packets to the node's port 6443. A run can tell that from its own routes only by another member. */
+export function closeApiServerPort(scene: Scene): IsShowing {
+  const { sim } = scene.stack;
+  const connection = connectionOf(sim);
+  const closed = () => runningWithCulprit(scene).filter(({ role }) => role === "controlplane");
+  const drop: typeof connection.disturb = ({ api, node }) =>
+    api === "kubernetes" && closed().some(({ address }) => address === node)
+      ? { delayMs: hourMs }
+      : undefined;
+  connection.disturb = drop;
+  const hasOtherMembers = controlPlanesOf(sim).length > 1;
+  // A drawn condition of the connection may replace the firewall.
+  return () => hasOtherMembers && connection.disturb === drop && closed().length > 0;
 }

@@ -50,7 +50,8 @@ const cells: readonly Cell[] = [
   },
   {
     reason: "etcd's old minor does not start once every member has run the new one.",
-    includes: (row) => hasTalosMinor(row) && hasOneMember(row),
+    includes: (row) =>
+      hasTalosMinor(row) && (hasOneMember(row) || row.symptom === "leaves the endpoint"),
   },
 ];
 

@@ -91,7 +91,7 @@ const nodeSymptoms = [
   "loses the name servers",
   "fills the disk",
   "leaves the endpoint",
-  "keeps rebooting",
+  "closes the API server's port",
 ] as const;
 
 const allDimensions = {

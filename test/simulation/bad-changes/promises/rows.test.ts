@@ -346,6 +346,15 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     },
     fails,
   ],
+  "a Talos that loses the name servers is rolled back": [
+    { symptom: "loses the name servers", shape: "1+0", next: "reverted commit" },
+    rollsBack,
+  ],
+  "a Talos that closes the API server's port reaches one node": [
+    { symptom: "closes the API server's port", next: "reverted commit" },
+    rollsBack,
+    installs("Talos", 1),
+  ],
   "the user's own broken rollout reverts nothing": [
     { culprit: "coincidence with Kubernetes", onsetSeconds: 150, outageMinutes: 15, shape: "3+3" },
     revertsNothing,

@@ -13,7 +13,7 @@ import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { crash } from "../applications";
 import { isBrokenScheduler } from "./broken-versions";
 import type { Culprit } from "./culprits";
-import { fillDisk, keepRebooting, leaveEndpoint, loseResolvers } from "./node-symptoms";
+import { closeApiServerPort, fillDisk, leaveEndpoint, loseResolvers } from "./node-symptoms";
 import { requestedVersions } from "./requests";
 import type { Row } from "./row";
 import type { IsShowing, Scene } from "./scene";
@@ -124,5 +124,5 @@ export const symptoms: Readonly<Record<Row["symptom"], (scene: Scene) => IsShowi
   "loses the name servers": loseResolvers,
   "fills the disk": fillDisk,
   "leaves the endpoint": leaveEndpoint,
-  "keeps rebooting": keepRebooting,
+  "closes the API server's port": closeApiServerPort,
 };
