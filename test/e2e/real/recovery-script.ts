@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdir, writeFile } from "node:fs/promises";
 import { delimiter, dirname, join } from "node:path";
 import { execa } from "execa";
-import { paste } from "../../support/paste";
+import { commandLines, paste } from "../../support/paste";
 import { tempDirectory } from "../../support/temp-directory";
 import { program } from "../../unit/cli/run-program";
 import { type CheckedUpgrades, until } from "./checked-upgrades";
@@ -72,7 +72,8 @@ export async function generatePrintedScript(upgrades: CheckedUpgrades): Promise<
     reject: false,
   });
   console.error(all);
-  const command = paste(all).find((words) => words.includes("restore-help")) ?? assert.fail(all);
+  const line = commandLines(all).find((each) => each.includes(" restore-help "));
+  const [command = []] = paste(line ?? assert.fail(all));
   return saveScript(upgrades, command.slice(command.indexOf("restore-help")), variables);
 }
 
