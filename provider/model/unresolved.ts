@@ -8,8 +8,11 @@ import type { Pressure } from "./pressure";
 import { lossSignals, type Origin, type Regression, type UnsteadyTemplate } from "./regression";
 import type { Version } from "./version";
 
-/** Identifies a health check in a record: its `checkId`, or its index in the request if only that is known. */
-export type CheckRef = string | number;
+/** Identifies a health check in a record: its `checkId`, or `unidentifiedCheck`. */
+export type CheckRef = string;
+
+/** A check that was failing, and may be any of the request's. The run takes those that fail when it starts. */
+export const unidentifiedCheck: CheckRef = "*";
 
 /** The last hop in which a run changed the cluster. It stays in the run record until a run succeeds. */
 export interface BegunHop extends UpgradeFacts, HopFacts, ChangeFacts {}
@@ -64,6 +67,8 @@ export interface HopFacts {
   readonly onNodes?: readonly string[] | undefined;
   /** The last soak period had no application's pod to watch, so another one is due. */
   readonly needsSoakWithPods?: true | undefined;
+  /** Its nodes have activated staged configurations that are in no `ConfigurationRollout`. The planner derives those. */
+  readonly areRolloutsUnknown?: true | undefined;
   /** What a rollback in this hop has not cured. From then on, such failures only stop a run. */
   readonly futileTests?: readonly Origin[] | undefined;
   /** A rollback was inconclusive, so the change was not held back. */

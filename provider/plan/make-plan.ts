@@ -83,6 +83,8 @@ export interface PlanContext {
   readonly corrected?: readonly string[];
   /** The nodes that an unfinished run changed in its last hop. */
   readonly changed?: readonly ChangedNode[] | undefined;
+  /** They have activated staged configurations that `rollouts` lacks. */
+  readonly areRolloutsUnknown?: boolean | undefined;
   readonly wayBack?: WayBack | undefined;
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   /** An interrupted run did not run its afterRun hooks. */

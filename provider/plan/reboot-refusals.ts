@@ -49,6 +49,7 @@ interface EarlierActivations {
   readonly request: Request;
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   readonly changed?: readonly ChangedNode[] | undefined;
+  readonly areRolloutsUnknown?: boolean | undefined;
 }
 
 /**
@@ -58,10 +59,11 @@ interface EarlierActivations {
 export function revertedRefusals(
   snapshot: ClusterSnapshot,
   changes: readonly PendingChange[],
-  { request, rollouts = [], changed = [] }: EarlierActivations,
+  { request, rollouts = [], changed = [], areRolloutsUnknown = false }: EarlierActivations,
 ): readonly Refusal[] {
   const refusals: Refusal[] = [];
-  for (const rollout of rollouts.length > 0 ? rollouts : inferRollouts(snapshot, changed)) {
+  const isDerived = areRolloutsUnknown && rollouts.length === 0;
+  for (const rollout of isDerived ? deriveRollouts(snapshot, changed) : rollouts) {
     const abandoned = findAbandoned(rollout, snapshot);
     if (abandoned === undefined || allows(request, "retry-configuration", rollout.id)) continue;
     const others = snapshot.nodes
@@ -80,8 +82,8 @@ export function revertedRefusals(
   return refusals;
 }
 
-/** Without a recorded rollout, derives one from a node's previous configuration and the fields that its reboot changed. */
-function inferRollouts(
+/** One for each node that is back on its previous configuration, with the nodes that have the same fields staged. */
+function deriveRollouts(
   { nodes }: ClusterSnapshot,
   changed: readonly ChangedNode[],
 ): readonly ConfigurationRollout[] {

@@ -1,9 +1,15 @@
 // The only module that knows version 1 of the run record, which releases up to 0.10.0 wrote in several shapes.
 import { z } from "zod";
+import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { type Fields, fieldsOf } from "../model/fields";
-import { components } from "../model/gate";
+import { components, type TargetVersions } from "../model/gate";
 import { type Evidence, lossSignals, type Regression } from "../model/regression";
-import type { BackupPoint, BegunHop, BegunUpgrade } from "../model/unresolved";
+import {
+  type BackupPoint,
+  type BegunHop,
+  type BegunUpgrade,
+  unidentifiedCheck,
+} from "../model/unresolved";
 import { isOlder } from "../model/version";
 import { unpackHop } from "./fit-hop";
 import { flag, orAbsent, template, validItems, version, word } from "./lenient-schemas";
@@ -17,7 +23,9 @@ interface Migrated {
   readonly failure?: string | undefined;
   readonly step: { readonly name: string } | undefined;
   readonly backupPoint?: BackupPoint | undefined;
-  readonly hasUnrecordedHop?: true | undefined;
+  readonly target?: TargetVersions | undefined;
+  readonly isTargetUnknown?: true | undefined;
+  readonly rollouts?: readonly ConfigurationRollout[] | undefined;
 }
 
 /**
@@ -29,13 +37,16 @@ export function migrateFromVersion1<Parsed extends Migrated>(
   record: Parsed,
   stored: Fields,
 ): Parsed {
-  const { hop, failure, step, backupPoint } = record;
+  const { hop, failure, step, backupPoint, target, rollouts = [] } = record;
   // Releases that recorded no hop recorded no `backupPoint` either.
   const wasUpgrading = backupPoint === undefined && upgradeSteps.includes(step?.name ?? "");
+  const migrated = hop && migrateHop(hop, stored["hop"], failure !== undefined);
+  // Release 0.3.0 activated staged configurations without recording their rollout.
+  const lacksRollouts = rollouts.length === 0 && migrated?.nodes.some(({ staged }) => staged);
   return {
     ...record,
-    ...(wasUpgrading && { hasUnrecordedHop: true }),
-    ...(hop && { hop: migrateHop(hop, stored["hop"], failure !== undefined) }),
+    ...(wasUpgrading && target === undefined && { isTargetUnknown: true }),
+    ...(migrated && { hop: lacksRollouts ? { ...migrated, areRolloutsUnknown: true } : migrated }),
   };
 }
 
@@ -48,6 +59,8 @@ function migrateHop(shared: BegunHop, stored: unknown, hasRunFailed: boolean): B
   const hop = separateControlPlane({
     ...shared,
     nodes: old.patchedNodes?.slice(-maxNodes) ?? shared.nodes,
+    tolerated: old.tolerated,
+    ...(shared.failure?.checks && { failure: { checks: old.failure?.checks } }),
     ...(regressions.length > 0 && { regressions }),
   });
   return withFailure({ ...hop, upgrades: hop.upgrades ?? inferUpgrades(hop) }, old, hasRunFailed);
@@ -69,13 +82,19 @@ const verdictsSchema = z.object({
   loss: orAbsent(z.object({ signal: z.enum(lossSignals), isGuilty: flag })),
 });
 
+/** Early releases stored a health check's index in the request, which an edit of the stack may have changed since. */
+const checksSchema = validItems(
+  z.union([z.string().max(64), z.number().transform(() => unidentifiedCheck)]),
+);
+
 /** The fields of a hop that version 2 lacks, or stores differently. */
 const oldHopSchema = z.object({
   nodes: validItems(verdictsSchema),
   /** Held the entries in place of `nodes`, if they were patches. */
   patchedNodes: validItems(patchedNodeSchema).optional(),
+  tolerated: checksSchema,
   /** Null if there was none. If it is absent, the release recorded only that the run failed. */
-  failure: orAbsent(z.object({}).nullable()),
+  failure: orAbsent(z.object({ checks: checksSchema.optional() }).nullable()),
   /** The failed hop that a rollback of 0.6.0 undoes. */
   reverts: orAbsent(
     z.object({

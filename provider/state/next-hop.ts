@@ -97,6 +97,7 @@ function hopFacts(
     nodes: entry ? [...others, entry] : others,
     onNodes: same?.onNodes,
     needsSoakWithPods: same?.needsSoakWithPods,
+    areRolloutsUnknown: same?.areRolloutsUnknown,
     futileTests: same?.futileTests,
     wasCleared: same?.wasCleared,
     isControlPlaneVerified: entry && same?.isControlPlaneVerified,

@@ -13,7 +13,7 @@ const maxUpgrades = 32;
 
 export const targetSchema = z.object({ talos: orAbsent(version), kubernetes: orAbsent(version) });
 
-const checks = validItems(z.union([z.string().max(64), z.number()]));
+const checks = validItems(z.string().max(64));
 
 const upgrade = z.object({ kind: z.enum(components), from: version, to: version });
 
@@ -87,6 +87,7 @@ const unpackedHop = z.object({
   futileTests: validItems(z.enum(origins)).optional(),
   rescuedTemplates: orAbsent(z.array(template)),
   needsSoakWithPods: orAbsent(z.literal(true)),
+  areRolloutsUnknown: orAbsent(z.literal(true)),
   wasCleared: orAbsent(z.literal(true)),
   isControlPlaneVerified: orAbsent(z.literal(true)),
   kubernetes: orAbsent(kubernetesChange),

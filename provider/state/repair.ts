@@ -11,6 +11,7 @@ import {
   type DeclaredRepair,
   ifSameHop,
   type Unresolved,
+  unidentifiedCheck,
 } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
 
@@ -208,7 +209,8 @@ export function checkId(names: readonly string[], index: number): string {
 
 /** Whether the repair may continue while this check fails. `names` are those of all requested checks. */
 export function mayTolerate({ checks }: Repair, names: readonly string[], index: number): boolean {
-  return checks === undefined || checks.includes(checkId(names, index)) || checks.includes(index);
+  if (checks === undefined || checks.includes(unidentifiedCheck)) return true;
+  return checks.includes(checkId(names, index));
 }
 
 /** The nodes on which a run failed, or else the one that was changed last. A rollback takes them first. */

@@ -75,8 +75,8 @@ export interface LeaseRecord {
   readonly target?: TargetVersions | undefined;
   /** The last hop in which it, or a run that it resumed, changed the cluster. */
   readonly hop?: BegunHop | undefined;
-  /** It has begun to change versions, although `hop` may be absent. */
-  readonly hasUnrecordedHop?: true | undefined;
+  /** It has begun to install versions, and only the cluster shows which. `target` is absent then. */
+  readonly isTargetUnknown?: true | undefined;
   /** The error code with which it, or a retry, failed. Absent after a stop or a kill. */
   readonly failure?: string | undefined;
   /** Of the last failure. */
@@ -154,7 +154,7 @@ const recordSchema = z.object({
   patches: upTo(maxPatches, version).optional(),
   target: orAbsent(targetSchema),
   hop: orAbsent(hopSchema),
-  hasUnrecordedHop: orAbsent(z.literal(true)),
+  isTargetUnknown: orAbsent(z.literal(true)),
   failure: orAbsent(name),
   diagnosis: orAbsent(diagnosis),
   failedChecks: upTo(maxChecks, name).optional(),
@@ -212,7 +212,7 @@ function render(record: LeaseRecord): string {
     patches: patches.length === 0 ? undefined : patches.slice(0, maxPatches).map(cut),
     target: record.target,
     hop: hop && fitHop(hop),
-    hasUnrecordedHop: record.hasUnrecordedHop,
+    isTargetUnknown: record.isTargetUnknown,
     failure: record.failure,
     diagnosis: withoutSecretValues(record.diagnosis),
     failedChecks: withoutSecretValues(record.failedChecks)?.slice(0, maxChecks).map(cut),

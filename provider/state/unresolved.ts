@@ -30,7 +30,7 @@ export function readUnresolved(
     ...(last?.diagnosis && { diagnosis: last.diagnosis }),
     failedChecks: last?.failedChecks,
     hasBegun:
-      hop !== undefined || hasVersions(begun) || records.some((each) => each.hasUnrecordedHop),
+      hop !== undefined || hasVersions(begun) || records.some((each) => each.isTargetUnknown),
     begun,
     hopAtStart: hop,
     backupPoint: last?.backupPoint,
@@ -71,10 +71,10 @@ export function pendingLines({ lines }: Plan, isUnverified: boolean): readonly s
 
 /** If the run's target is unknown, the newest of mixed versions stands for it. */
 function begunBy(
-  { target, hasUnrecordedHop }: LeaseRecord,
+  { target, isTargetUnknown }: LeaseRecord,
   snapshot: ClusterSnapshot,
 ): TargetVersions {
-  if (target !== undefined || !hasUnrecordedHop) return target ?? {};
+  if (!isTargetUnknown) return target ?? {};
   return highestOf((component) => {
     const versions = runningVersions(snapshot, component);
     return new Set(versions).size > 1 ? versions : [];

@@ -33,7 +33,7 @@ export async function readLastFailure(
 ): Promise<LastFailure | undefined> {
   const { request, snapshot, planned, unresolved } = job;
   const { hopAtStart: hop, failure } = unresolved;
-  // A killed run and earlier releases have stored none.
+  // A killed run has stored none.
   const diagnosis = unresolved.diagnosis ?? {
     code: failure ?? "",
     cause: regressionLines(hop).join(" "),

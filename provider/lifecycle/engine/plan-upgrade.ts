@@ -55,6 +55,7 @@ export async function planUpgrade(
     suspects: suspectNodes(hop),
     corrected: findCorrectedNodes(state.lastHop, snapshot.nodes),
     changed: hop?.nodes,
+    areRolloutsUnknown: hop?.areRolloutsUnknown,
     wayBack: findWayBack(state.lastHop, request),
     areHooksPending: state.unresolved.areHooksPending,
     begunKubernetes: hop?.kind === "kubernetes" ? hop.to : undefined,

@@ -142,7 +142,7 @@ describe("the plan of reboots", () => {
     );
   });
 
-  it("holds back a change that was undone after a run of release 0.3.0", () => {
+  it("holds back a change that was undone, if its rollout is unknown", () => {
     const facts: Case["facts"] = ({ role }) =>
       role === "worker" ? { configurationDigest: "previous" } : { staged };
     const { snapshot } = planned({ request: {}, facts });
@@ -158,10 +158,8 @@ describe("the plan of reboots", () => {
       },
     ];
     const request = { ...syntheticRequest(running, []), rebootRequest: "a" };
-    assert.equal(
-      refusalsOf(makePlan(snapshot, request, { matrix: fixedMatrix, changed })),
-      "STAGED_CHANGE_REVERTED",
-    );
+    const context = { matrix: fixedMatrix, changed, areRolloutsUnknown: true };
+    assert.equal(refusalsOf(makePlan(snapshot, request, context)), "STAGED_CHANGE_REVERTED");
   });
 
   it("leaves out locked nodes, and needs the hazard with one member", () => {

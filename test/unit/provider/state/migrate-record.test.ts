@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { deflateRawSync } from "node:zlib";
-import type { BegunHop } from "../../../../provider/model/unresolved";
+import { type BegunHop, unidentifiedCheck } from "../../../../provider/model/unresolved";
 import {
   type LeaseRecord,
   maxRecordLength,
@@ -22,6 +22,7 @@ const hop: BegunHop = {
   tolerated: [],
   nodes: [node],
 };
+const activated = { ...node, staged: { fields: "machine.env" } };
 const kubelet = {
   ...node,
   from: "1.34.1",
@@ -48,7 +49,16 @@ const rows: readonly Row[] = [
     { failure: { checks: ["a"] } },
     "X",
   ],
-  ["the indexes of health checks", { tolerated: [0, 2] }, { tolerated: [0, 2] }],
+  [
+    "the indexes of health checks",
+    { tolerated: [0, "a"], failure: { checks: [2] } },
+    { tolerated: [unidentifiedCheck, "a"], failure: { checks: [unidentifiedCheck] } },
+  ],
+  [
+    "an activation without its rollout",
+    { nodes: [activated] },
+    { nodes: [activated], areRolloutsUnknown: true },
+  ],
   ["only the last hop", { upgrades: undefined }, {}],
   [
     "only the last hop, which is a downgrade",
@@ -115,10 +125,11 @@ describe("a run record of version 1", () => {
     ["upgrade-control-plane-nodes", {}, true],
     ["upgrade-workers", {}, true],
     ["upgrade-workers", { backupPoint }, undefined],
+    ["upgrade-workers", { target: { talos: "1.13.9" } }, undefined],
   ] as const)
-    it(`has ${expected ? "an" : "no"} unrecorded hop at ${name}, with ${JSON.stringify(others)}`, () => {
+    it(`has ${expected ? "an" : "no"} unknown target at ${name}, with ${JSON.stringify(others)}`, () => {
       const record = readVersion1({ step: { name, since: backupPoint.at }, ...others });
-      assert.equal(record.hasUnrecordedHop, expected);
+      assert.equal(record.isTargetUnknown, expected);
       assert.deepEqual(parseRecord(recordText(record)), record);
     });
 

@@ -26,6 +26,7 @@ const ofHop = {
   afterKubernetes: "1.35.1",
   onNodes: ["digest"],
   needsSoakWithPods: true,
+  areRolloutsUnknown: true,
   futileTests: [],
   wasCleared: true,
   isControlPlaneVerified: true,

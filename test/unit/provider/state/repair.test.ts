@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Hop, UpgradeNode } from "../../../../provider/model/plan";
-import type { BegunHop } from "../../../../provider/model/unresolved";
+import { type BegunHop, unidentifiedCheck } from "../../../../provider/model/unresolved";
 import {
   checkId,
   findRepair,
@@ -267,7 +267,7 @@ describe("mayTolerate", () => {
     ["no other after it is removed", ids(0), ["ceph"], []],
     ["only one of two with the same name", ids(2), recorded, [2]],
     ["neither after one of them is removed", ids(1), ["alerts", "sh", "ceph"], []],
-    ["the indexes of an earlier release", [0, 3], recorded, [0, 3]],
+    ["any if one is unidentified", [unidentifiedCheck], recorded, [0, 1, 2, 3]],
   ] as const)
     it(`tolerates ${name}`, () => {
       const tolerated = [...names.keys()].filter((index) =>

@@ -27,13 +27,8 @@ describe("readUnresolved", () => {
       { hasBegun: true, begun: { talos: "1.12.9" } },
     ],
     [
-      "an unrecorded hop with a target",
-      [{ hasUnrecordedHop: true, target: { talos: "1.12.9" } }],
-      { begun: { talos: "1.12.9" } },
-    ],
-    [
-      "an unrecorded hop, by the mixed versions",
-      [{ hasUnrecordedHop: true }],
+      "an unknown target, by the mixed versions",
+      [{ isTargetUnknown: true }],
       { hasBegun: true, begun: { talos: "1.13.0" } },
     ],
     [
@@ -63,7 +58,7 @@ describe("readUnresolved", () => {
     });
 
   it("takes an unrecorded hop for begun although no version differs", () => {
-    const unfinished = [buildRecord(at("begin-hooks")), buildRecord({ hasUnrecordedHop: true })];
+    const unfinished = [buildRecord(at("begin-hooks")), buildRecord({ isTargetUnknown: true })];
     const { hasBegun, begun } = readUnresolved(
       { unfinished, pause: undefined },
       uniform,
