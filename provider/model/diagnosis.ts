@@ -8,6 +8,8 @@ export interface Diagnosis {
   readonly cause: string;
   /** The failure was also seen on a node that did not have the hop's change. */
   readonly failsWithoutChange?: true | undefined;
+  /** In a Talos hop, the run has rolled back only kubelets. */
+  readonly isOfKubelets?: true | undefined;
   /** Only health checks that guard the next change have failed, such as one for a volume that is being rebuilt. */
   readonly isOfGuards?: true | undefined;
 }

@@ -11,6 +11,16 @@ export interface UpgradeKubernetes {
   readonly from: Version;
   readonly to: Version;
   readonly prune: boolean;
+  /** Absent if the hop changes every kubelet. */
+  readonly deferred?: DeferredKubelets;
+}
+
+/** The kubelets that a Kubernetes hop leaves to a later hop. */
+interface DeferredKubelets {
+  /** Node names, sorted. */
+  readonly nodes: readonly string[];
+  /** The hop has yet to test its version on one kubelet, which the run chooses. That may be one of these. */
+  readonly triesFirst: boolean;
 }
 
 /** `requested`: by `rebootRequest`. `staged`: by `rebootIfStaged`. */
@@ -48,6 +58,8 @@ export interface UpgradeNode {
   readonly repairsConfiguration?: true;
   /** Its etcd member is down on a version that has failed, so its reboot costs no vote. */
   readonly hasFailedMember?: true;
+  /** Present if its kubelet changes after the boot, before the node returns to service. */
+  readonly kubelet?: { readonly from: Version; readonly to: Version };
   /** Why `rollbackOnFailure` will not undo it; absent if it will, and without that setting. */
   readonly noRollback?: string;
 }
@@ -71,6 +83,15 @@ export interface EtcdChange {
 /** The nodes that these changes reboot, once each and in order. */
 export function rebootedNames(changes: readonly PendingChange[]): readonly string[] {
   return [...new Set(changes.flatMap((change) => ("image" in change ? change.node : [])))];
+}
+
+/** The Kubernetes version at which these changes end, also if only kubelets in a Talos hop are left. */
+export function lastKubernetes(changes: readonly PendingChange[]): Version | undefined {
+  const versions = changes.flatMap((change) => {
+    if (change.kind === "upgrade-kubernetes") return change.to;
+    return "image" in change ? (change.kubelet?.to ?? []) : [];
+  });
+  return versions.at(-1);
 }
 
 /** The first change that reboots the node. */

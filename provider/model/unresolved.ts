@@ -153,6 +153,10 @@ export interface KubernetesChange {
   readonly controlPlane: readonly ChangedNode[];
   readonly rollouts: readonly WorkloadRollout[];
   readonly dataPath?: DataPathBaseline | undefined;
+  /** The hop has passed its checks, and has left kubelets to a later hop. A rollback of any part ends that. */
+  readonly isVerified?: true | undefined;
+  /** In the Talos hop that takes those over: the kubelets that the Kubernetes hop has changed itself. */
+  readonly kubelets?: readonly ChangedNode[] | undefined;
   /** A rollback was inconclusive, so the version has had another try. */
   readonly wasRetried?: true | undefined;
 }
@@ -251,13 +255,54 @@ export interface ChangedNode extends RecordedMachine, RecordedBoot, RecordedOutc
   readonly from: Version;
   /** Present in a Kubernetes hop. */
   readonly patched?: RecordedPatch | undefined;
+  /** In a Talos hop, present from the patch of its kubelet until that is reverted. */
+  readonly kubelet?: RecordedKubelet | undefined;
   /** The digest of the copy of this entry on its Node, which may be older. */
   readonly copy?: string | undefined;
 }
 
-/** The patches of the control plane, and then the hop's nodes. A node can be in both. */
+/** The second part of a node's turn in a Talos hop. Its version is that of `BegunHop.kubernetes`. */
+export interface RecordedKubelet extends Pick<ChangedNode, "from" | "hasFailed" | "rollback"> {
+  readonly patched: RecordedPatch;
+}
+
+/** The patches of the control plane, the kubelets of a Talos hop, and then the hop's nodes. A node can be in each. */
 export function changedNodes(hop: BegunHop | undefined): readonly ChangedNode[] {
-  return [...(hop?.kubernetes?.controlPlane ?? []), ...(hop?.nodes ?? [])];
+  const { controlPlane = [] } = hop?.kubernetes ?? {};
+  return [...controlPlane, ...kubeletsOfTalosHop(hop), ...(hop?.nodes ?? [])];
+}
+
+/** The kubelets that the hop has changed, or that the hop before has left to it, oldest first. */
+export function changedKubelets(hop: BegunHop | undefined): readonly ChangedNode[] {
+  return changedNodes(hop).filter(({ patched }) => patched?.kind === "kubelet");
+}
+
+/** The kubelets that a Talos hop has changed or has found changed, oldest first, each as the entry of a Kubernetes hop. */
+export function kubeletsOfTalosHop(hop: BegunHop | undefined): readonly ChangedNode[] {
+  if (hop?.kind !== "talos") return [];
+  const own = hop.nodes.flatMap(({ node, isControlPlane, systemUuid, nodeId, kubelet }) =>
+    kubelet === undefined ? [] : { node, isControlPlane, systemUuid, nodeId, image: "", ...kubelet },
+  );
+  return [...(hop.kubernetes?.kubelets ?? []), ...own];
+}
+
+/** The hop with other facts about a node's kubelet, or with undefined, without that kubelet. */
+export function withKubelet(
+  hop: BegunHop,
+  name: string,
+  facts: Partial<RecordedKubelet> | undefined,
+): BegunHop {
+  const { kubernetes } = hop;
+  const kubelets = kubernetes?.kubelets?.flatMap((each) => {
+    if (each.node !== name) return each;
+    return facts === undefined ? [] : { ...each, ...facts };
+  });
+  const nodes = hop.nodes.map((each) =>
+    each.node === name && each.kubelet !== undefined
+      ? { ...each, kubelet: facts && { ...each.kubelet, ...facts } }
+      : each,
+  );
+  return { ...hop, nodes, kubernetes: kubernetes && { ...kubernetes, kubelets } };
 }
 
 /** The node of a record, unless another machine has taken its name. */

@@ -23,7 +23,7 @@ import type { Hazard, NodeIdentity, Request } from "../model/request";
 import { type ClusterSnapshot } from "../model/snapshot";
 import type { StepDurations } from "../model/state";
 import { byName, mergeByNode } from "../model/text";
-import type { ChangedNode, WayBack } from "../model/unresolved";
+import type { BegunHop, ChangedNode, WayBack } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
 import { builtInMatrix } from "../releases/matrix";
 import {
@@ -62,6 +62,7 @@ import { withBrokenNodesFirst } from "./repair-order";
 import { pathRequest } from "./requested";
 import { findKeptKubernetes, findPathOrWayBack, takesOnlyWayBack } from "./way-back";
 import { allowedSubjects, allowedHazards } from "../model/allow";
+import { deferKubelets } from "./defer-kubelets";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
@@ -91,6 +92,8 @@ export interface PlanContext {
   readonly areHooksPending?: boolean;
   /** The version of the Kubernetes hop in which a run has last changed the cluster. */
   readonly begunKubernetes?: Version | undefined;
+  /** The last hop in which this run, or an unfinished earlier one, has changed the cluster. */
+  readonly lastHop?: BegunHop | undefined;
 }
 
 /**
@@ -133,7 +136,8 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
     bootable: bootableInstallations(installations, held, context.changed),
   });
   const ordered = withBrokenNodesFirst(markRepairs(unmarked, planInput), pathFacts);
-  const hops = markIrreversible(ordered, { ...planInput, matrix, held });
+  const marked = markIrreversible(ordered, { ...planInput, matrix, held });
+  const hops = deferKubelets(marked, { ...planInput, matrix, held, lastHop: context.lastHop });
   const changes = changesOf(hops, { snapshot: observed, request, context });
   const hazards = sortHazards(hops.flatMap((hop) => hop.hazards));
   const reboots = planUngated({ ...planInput, matrix });

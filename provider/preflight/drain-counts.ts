@@ -1,6 +1,6 @@
-import { kubeletPatches } from "../model/changes/node-patches";
+import { ownKubelets, kubeletDrainNames } from "../model/changes/node-patches";
 import { getOrCreate } from "../model/memoize";
-import type { PauseCount } from "../model/plan";
+import type { PauseCount, UpgradeKubernetes } from "../model/plan";
 import { groupBy } from "../model/text";
 import type { PodFacts } from "../workloads/pod";
 import { staysForKubelet } from "./assess-nodes";
@@ -13,6 +13,7 @@ interface Drains {
 }
 
 const drainsByNode = new WeakMap<Facts, ReadonlyMap<string, Drains>>();
+const drainedForKubelet = new WeakMap<UpgradeKubernetes, ReadonlySet<string>>();
 
 export function drainsOf(facts: Facts, node: string): Drains {
   return getOrCreate(drainsByNode, facts, countDrains).get(node) ?? { reboots: 0, kubelets: 0 };
@@ -21,7 +22,7 @@ export function drainsOf(facts: Facts, node: string): Drains {
 /** Has only the nodes that are drained. */
 function countDrains(facts: Facts): ReadonlyMap<string, Drains> {
   const kubelets = kubernetesMoves(facts.plan)
-    .flatMap(({ to }) => kubeletPatches(to, facts))
+    .flatMap((change) => ownKubelets(change, facts))
     .filter(({ isDrained }) => isDrained)
     .map(({ node }) => ({ node, isReboot: false }));
   const reboots = nodeMoves(facts.plan).map(({ node }) => ({ node, isReboot: true }));
@@ -42,12 +43,25 @@ export function pauseCount(
   pod: PodFacts,
   { canMove }: { canMove: boolean },
 ): PauseCount {
-  const { reboots, kubelets } = drainsOf(facts, pod.node);
-  const drains = reboots + (staysForKubelet(facts, pod) ? 0 : kubelets);
-  if (!canMove) return { min: drains, max: drains };
+  const { reboots } = drainsOf(facts, pod.node);
+  const { certain, possible } = staysForKubelet(facts, pod)
+    ? { certain: 0, possible: 0 }
+    : kubeletDrainsOf(facts, pod.node);
+  const drains = reboots + certain;
+  if (!canMove) return { min: drains, max: drains + possible };
   const { size } = getOrCreate(drainsByNode, facts, countDrains);
   return {
     min: size < facts.snapshot.nodes.length ? 1 : drains,
-    max: size > 1 ? 2 * drains : drains,
+    max: (size > 1 ? 2 * drains : drains) + possible,
   };
+}
+
+/** A node whose kubelet is deferred may be the one that the run chooses to go first. */
+function kubeletDrainsOf(facts: Facts, node: string): { certain: number; possible: number } {
+  const counts = { certain: 0, possible: 0 };
+  for (const change of kubernetesMoves(facts.plan)) {
+    const drained = getOrCreate(drainedForKubelet, change, () => new Set(kubeletDrainNames([change], facts)));
+    if (drained.has(node)) counts[change.deferred?.nodes.includes(node) ? "possible" : "certain"] += 1;
+  }
+  return counts;
 }

@@ -1,4 +1,4 @@
-import { kubeletPatches } from "../model/changes/node-patches";
+import { ownKubelets } from "../model/changes/node-patches";
 import type { NodePatch } from "../model/changes/parts";
 import { groupBy } from "../model/text";
 import { isOlder } from "../model/version";
@@ -12,7 +12,7 @@ import { type Facts, kubernetesMoves } from "./facts";
 export function watchTime(facts: Facts): number {
   return kubernetesMoves(facts.plan)
     .filter(({ from, to }) => isOlder(from, to))
-    .reduce((sum, { to }) => sum + hopWatchTime(facts, kubeletPatches(to, facts)), 0);
+    .reduce((sum, change) => sum + hopWatchTime(facts, ownKubelets(change, facts)), 0);
 }
 
 /** Each template is watched once. With `rollbackOnFailure`, the watches after the first overlap. */

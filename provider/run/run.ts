@@ -75,6 +75,9 @@ import { removeProbePods } from "./cluster/network/probe-pods";
 import { recoverStaged } from "./upgrade/kubernetes/recover-staged";
 import { inClusterTime } from "./job/node-clocks";
 import { analysis } from "./analysis/analysis";
+import { withKubeletsInFlight } from "./job/hop/deferred-kubelets";
+import { outdatedProfileFindings } from "../plan/outdated-profile";
+import { render } from "../errors/render";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -171,7 +174,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     record: recordingAcceptingEntries(upgrade.record, state.regressions),
     observe,
     plan: (snapshot) =>
-      upgrade.plan(withoutOwnProtection(withoutOwnTaints(snapshot, state), progress)),
+      upgrade.plan(withKubeletsInFlight(withoutOwnProtection(withoutOwnTaints(snapshot, state), progress), progress)),
     before,
     snapshot: before,
     planned,
@@ -289,6 +292,7 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   await abandonProtection(run, { error, isRolledBack });
   await cleanUp(run, "The afterRun hooks did not finish", finishHooks(run, error));
   const isObserved = await observeAfterFailure(run);
+  warnOfOutdatedProfile(run);
   const facts = factsOf(run, started);
   const nodes = [...facts.before.nodes, ...facts.snapshot.nodes];
   // The last observation may be the first to show the other writer.
@@ -317,6 +321,13 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   // No later job can read the Lease either, so Pulumi's state must have the advice.
   const silentChange = isObserved ? undefined : (next ?? silence);
   return { kind: "failed", error: complete, ...facts, ...(silentChange && { silentChange }) };
+}
+
+/** Not a part of the error, because a job that stops at a closed window succeeds. */
+function warnOfOutdatedProfile({ planned, snapshot, request, ports, hopRecord }: RunState): void {
+  if (hopRecord.current?.kubernetes === undefined) return;
+  for (const { message, remedy } of outdatedProfileFindings({ plan: planned.plan, snapshot, request }))
+    ports.reporter.warn(`${message} ${render(remedy)}`);
 }
 
 /** A clean-up that fails must not replace the error that explains the run's failure. */

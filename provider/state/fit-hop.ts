@@ -49,8 +49,8 @@ export function fitHop(whole: BegunHop): StoredHop {
   return toStored(lean) ?? withFewerNodes(withShortLists(lean));
 }
 
-function hasVerdict({ rollback, hasFailed, isSuspect }: ChangedNode): boolean {
-  return (rollback ?? hasFailed ?? isSuspect) !== undefined;
+function hasVerdict({ rollback, hasFailed, isSuspect, kubelet }: ChangedNode): boolean {
+  return (rollback ?? hasFailed ?? isSuspect ?? kubelet?.rollback ?? kubelet?.hasFailed) !== undefined;
 }
 
 /** A rollback that may have been sent must never be sent again. Among equals, the newest entry comes first. */

@@ -121,8 +121,11 @@ function changeFacts(
   };
 }
 
-function withoutVerdict(entry: ChangedNode): ChangedNode {
+export function withoutVerdict(entry: ChangedNode): ChangedNode {
   const { hasFailed, isSuspect, rollback, ...rest } = entry;
+  const { kubelet } = rest;
+  if (kubelet !== undefined && (kubelet.hasFailed ?? kubelet.rollback) !== undefined)
+    return { ...rest, kubelet: { from: kubelet.from, patched: kubelet.patched } };
   return (hasFailed ?? isSuspect ?? rollback) === undefined ? entry : rest;
 }
 

@@ -40,6 +40,8 @@ const kubernetesChange = z.object({
   controlPlane: validItems(patchedNodeSchema),
   rollouts: workloadRolloutsSchema,
   dataPath: orAbsent(dataPath),
+  isVerified: orAbsent(z.literal(true)),
+  kubelets: orAbsent(validItems(patchedNodeSchema)),
   wasRetried: orAbsent(z.literal(true)),
 });
 

@@ -72,7 +72,12 @@ export const patchedNodeSchema = changedNodeSchema.extend({
   }),
 });
 
-export const entrySchema = z.union([patchedNodeSchema, changedNodeSchema]);
+const kubelet = patchedNodeSchema.pick({ from: true, patched: true, hasFailed: true, rollback: true });
+
+export const entrySchema = z.union([
+  patchedNodeSchema,
+  changedNodeSchema.extend({ kubelet: orAbsent(kubelet) }),
+]);
 
 /** Above this length, the entries would leave the hop's other lists too little room. */
 const maxRecordedLength = 12_000;

@@ -119,6 +119,7 @@ const diagnosis = z.object({
   headline: orAbsent(sentences),
   cause: sentences,
   failsWithoutChange: orAbsent(z.literal(true)),
+  isOfKubelets: orAbsent(z.literal(true)),
   isOfGuards: orAbsent(z.literal(true)),
 });
 

@@ -43,6 +43,8 @@ export interface Expectation {
   readonly replacedExtensions?: readonly ReplacedExtension[];
   /** Undefined while components may run different Kubernetes versions. */
   readonly kubernetesVersion: Version | undefined;
+  /** The version of each kubelet that is not due to have `kubernetesVersion` yet. Default: none. */
+  readonly dueKubelets?: ReadonlyMap<string, Version>;
   /** Nodes that are being upgraded right now. They are not checked. */
   readonly inFlight: ReadonlySet<string>;
   /** Nodes that are checked, but that a run keeps cordoned. Default: none. */

@@ -66,12 +66,15 @@ export const kubeletVersions: Check = {
   name: "kubelet-versions",
   title: "Every kubelet runs the expected Kubernetes version",
   run: (subject) => {
-    const wanted = subject.expected.kubernetesVersion;
+    const { kubernetesVersion: wanted, dueKubelets } = subject.expected;
     if (wanted === undefined) return inapplicable("no Kubernetes version to check yet");
     return failedBy(
-      nodesToCheck(subject)
-        .filter(({ kubeletVersion }) => kubeletVersion !== wanted)
-        .map(({ name, kubeletVersion }) => `${name} runs kubelet ${kubeletVersion}, not ${wanted}`),
+      nodesToCheck(subject).flatMap(({ name, kubeletVersion }) => {
+        const expected = dueKubelets?.get(name) ?? wanted;
+        return kubeletVersion === expected
+          ? []
+          : `${name} runs kubelet ${kubeletVersion}, not ${expected}`;
+      }),
     );
   },
 };

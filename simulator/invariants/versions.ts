@@ -136,19 +136,38 @@ export const oneMinorAtATime: Invariant = {
           if (what.endsWith(" kubelet") && armedOn(sim, "kubelet-other-version", change.node))
             continue;
           const isTalos = what.endsWith(" Talos");
-          const most = isTalos ? talosMinorsPerUpgrade : 1;
+          const isKubelet = what.endsWith(" kubelet");
+          const most = isTalos ? talosMinorsPerUpgrade : isKubelet ? kubeletLag(known, former) : 1;
           // `no-unasked-downgrade` checks which images a component returns to.
           const isUndone = mayUndo && (!isTalos || rolledBack.has(change.node));
           const isRequested = isTalos && (talosMayGoBack || talosMayLeave.includes(former));
-          const least = isUndone || isRequested ? -1 : 0;
+          const least = isUndone || isRequested ? -(isKubelet ? maxKubeletSkew : 1) : 0;
           const distance = minorNumber(version) - minorNumber(former);
           if (distance < least || distance > most)
             report(`${what} went from ${former} to ${version}`);
+          const behind = versionsNamed(known, " kubelet").find(
+            (kubelet) => minorNumber(version) - minorNumber(kubelet) > maxKubeletSkew,
+          );
+          if (what.endsWith(" kube-apiserver") && distance > 0 && behind !== undefined)
+            report(`${what} went to ${version} while a kubelet runs ${behind}`);
         }
       },
     };
   },
 };
+
+/** Kubernetes Version Skew Policy, since 1.28. */
+const maxKubeletSkew = 3;
+
+/** A kubelet may skip the minors that every API server has passed. */
+function kubeletLag(known: ReadonlyMap<string, string>, kubelet: string): number {
+  const oldest = Math.min(...versionsNamed(known, " kube-apiserver").map(minorNumber));
+  return Number.isFinite(oldest) ? Math.max(1, oldest - minorNumber(kubelet)) : 1;
+}
+
+function versionsNamed(known: ReadonlyMap<string, string>, suffix: string): string[] {
+  return [...known].flatMap(([what, version]) => (what.endsWith(suffix) ? version : []));
+}
 
 /** Keeps `<node> <component> <version>` for each image that someone else has configured last. */
 function noteConfigured(byOthers: Set<string>, { node = "", detail, by }: LogEntry): void {

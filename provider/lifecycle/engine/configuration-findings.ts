@@ -1,5 +1,5 @@
 import { fieldsOf, textIn } from "../../model/fields";
-import type { Finding, Planned } from "../../model/plan";
+import { type Finding, lastKubernetes, type Planned } from "../../model/plan";
 import { isOlder, parseVersion, type Version } from "../../model/version";
 
 /** The stack that provisioned the cluster, and the versions in its outputs. */
@@ -34,9 +34,9 @@ export function configurationFindings(
   { owner, clusterStack }: ProgramFacts = {},
 ): readonly Finding[] {
   if (planned.kind === "refused" || owner === "follows") return [];
-  const [talos, version] = ["talos", "kubernetes"].map(
-    (component) => planned.plan.hops.findLast(({ kind }) => kind === component)?.to,
-  );
+  const { hops } = planned.plan;
+  const talos = hops.findLast(({ kind }) => kind === "talos")?.to;
+  const version = lastKubernetes(hops.flatMap(({ changes }) => changes));
   if (clusterStack !== undefined) return clusterStackFindings(clusterStack, talos, version);
   if (version === undefined) return [];
   // A Pulumi program that provisions a cluster usually passes one version to all of its resources.

@@ -59,6 +59,7 @@ export async function planUpgrade(
     wayBack: findWayBack(state.lastHop, request),
     areHooksPending: state.unresolved.areHooksPending,
     begunKubernetes: hop?.kind === "kubernetes" ? hop.to : undefined,
+    lastHop: state.lastHop,
   });
   // Other refusals were made without the record, so their advice may be wrong.
   if (state.unknownRecord !== undefined) {

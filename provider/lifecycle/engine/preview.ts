@@ -35,6 +35,7 @@ import { irreversibleFindings } from "../../plan/irreversible";
 import { keptKubernetesFindings } from "../../plan/way-back";
 import { withCorrectedManifests } from "../../observe/corrected-manifests";
 import { withAllowScope } from "../../plan/allow-scope";
+import { outdatedProfileFindings } from "../../plan/outdated-profile";
 
 /** The live cluster, its pending changes, and the findings of the preflight checks. */
 export interface Preview {
@@ -134,6 +135,7 @@ async function previewOn(
     ...installationFindings(plan),
     ...irreversibleFindings(plan, scoped, repair),
     ...keptKubernetesFindings(plan),
+    ...outdatedProfileFindings({ plan, snapshot, request }),
     ...outageFindings(planned, snapshot),
     ...(lastFailure ? [lastFailure] : []),
     ...(isNewUpgrade ? await userKeyFindings(request, dependencies) : []),

@@ -1,5 +1,5 @@
 import { type Node, controlPlaneNames } from "../node";
-import type { PendingChange } from "../plan";
+import type { PendingChange, UpgradeKubernetes, UpgradeNode } from "../plan";
 import type { Request } from "../request";
 import type { ClusterSnapshot } from "../snapshot";
 import { lowestVersion, minorDistance, type Version } from "../version";
@@ -23,6 +23,32 @@ export function kubeletPatches(to: Version, cluster: Cluster): readonly NodePatc
   });
 }
 
+/** The kubelets that a Kubernetes hop may change itself. Any of them can be the first. */
+export function candidateKubelets(
+  { to, deferred }: UpgradeKubernetes,
+  cluster: Cluster,
+): readonly NodePatch[] {
+  const skipped = new Set(deferred === undefined || deferred.triesFirst ? [] : deferred.nodes);
+  return kubeletPatches(to, cluster).filter(({ node }) => !skipped.has(node));
+}
+
+/** The kubelets that a Kubernetes hop changes itself. A worker stands for the first, which only the run chooses. */
+export function ownKubelets(change: UpgradeKubernetes, cluster: Cluster): readonly NodePatch[] {
+  const all = candidateKubelets(change, cluster);
+  if (change.deferred?.triesFirst !== true) return all;
+  const first = all.find(({ kind }) => kind === "upgrade-worker") ?? all[0];
+  const deferred = new Set(change.deferred.nodes);
+  return all.filter((each) => each === first || !deferred.has(each.node));
+}
+
+/** The patch that follows the boot of this change, if it has one. The node is drained for the boot. */
+export function deferredPatch({ kubelet }: UpgradeNode, node: Node): NodePatch | undefined {
+  if (kubelet === undefined) return undefined;
+  const previousTags = { kubelet: runningTag(node, "kubelet", kubelet.from) };
+  const patch = patchOf(node, { kind: "kubelet", ...kubelet, previousTags });
+  return { ...patch, isDrained: true, followsBoot: true };
+}
+
 /** A kubelet that does not start leaves the version of its predecessor in the Node. */
 function failedKubeletVersion(node: Node): Version | undefined {
   return node.kubernetesReady ? undefined : configuredVersion(node, "kubelet");
@@ -33,14 +59,14 @@ function needsDrain(from: Version, to: Version, { snapshot, request }: Cluster):
   return request.kubeletDrains === "always" || minorDistance(from, to) !== 0;
 }
 
-/** The nodes that these changes drain for a kubelet. */
+/** The nodes that these changes may drain for a kubelet alone. */
 export function kubeletDrainNames(
   changes: readonly PendingChange[],
   cluster: Cluster,
 ): readonly string[] {
   const patches = changes
     .filter((change) => change.kind === "upgrade-kubernetes")
-    .flatMap(({ to }) => kubeletPatches(to, cluster));
+    .flatMap((change) => candidateKubelets(change, cluster));
   return [...new Set(patches.filter(({ isDrained }) => isDrained).map(({ node }) => node))];
 }
 

@@ -6,8 +6,7 @@ import {
   type UpgradeNode,
   reasonClauses,
   clausePhrases,
-  type ReasonClause,
-} from "../../model/plan";
+  type ReasonClause, lastKubernetes } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, type Version } from "../../model/version";
 import type { PlanInput } from "../plan-hops";
@@ -24,6 +23,7 @@ import type { ImageChange } from "./image-changes";
 import { counted } from "../../model/text";
 import { overrideName } from "../../errors/commands";
 import { entryKinds } from "../../errors/allow-entries";
+import { ownKubelets } from "../../model/changes/node-patches";
 
 /** The level of detail of a plan: one line per node, counts of identical upgrades, or hops only. */
 export type Detail = "nodes" | "counts" | "hops";
@@ -49,7 +49,7 @@ export function describeHop(
   const { hop, images } = position;
   const nodes = hop.changes.filter((change) => change.kind !== "upgrade-kubernetes");
   const scope = detail === "hops" ? nodeCount(nodes) : observedParts(position, context);
-  const heading = fitHeading(position, scope, context.pace);
+  const heading = fitHeading(position, `${scope}${deferredKubelets(hop)}`, context.pace);
   const clauses = reasonClauses(hop);
   const notes = clauses.slice(clauses.length - heading.rest.length);
   const lines = [heading.line, ...hazardLines(hop), ...notes.flatMap(describeNote)];
@@ -71,13 +71,24 @@ function fitHeading({ hop, number, of }: HopPosition, scope: string, pace: Pace)
   return fitClauses(`${position}${describeMove(hop)}${scope}`, clauses, `, ${time}`);
 }
 
+/** Only the run knows which node has its kubelet by then, so the lines of the nodes do not list it. */
+function deferredKubelets({ kind, changes }: Hop): string {
+  const version = kind === "talos" ? lastKubernetes(changes) : undefined;
+  return version === undefined ? "" : ` with kubelet ${version}`;
+}
+
 function nodeCount(nodes: readonly UpgradeNode[]): string {
   return nodes.length === 0 ? "" : ` on ${counted(nodes.length, "node")}`;
 }
 
 /** Only the first Kubernetes hop can start from a partly upgraded cluster. */
-function observedParts({ hop, isFirstOfKind }: HopPosition, { snapshot }: PlanInput): string {
-  return hop.kind === "kubernetes" && isFirstOfKind ? kubernetesParts(snapshot, hop.to) : "";
+function observedParts({ hop, isFirstOfKind }: HopPosition, { snapshot, request }: PlanInput): string {
+  const [change] = hop.changes;
+  if (change?.kind !== "upgrade-kubernetes") return "";
+  const { deferred } = change;
+  if (deferred === undefined) return isFirstOfKind ? kubernetesParts(snapshot, hop.to) : "";
+  const own = ownKubelets(change, { snapshot, request }).length;
+  return ` on the control plane${own === 0 ? "" : ` and ${counted(own, "kubelet")}`}`;
 }
 
 function hazardLines({ hazards }: Hop): string[] {

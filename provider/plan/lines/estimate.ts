@@ -9,7 +9,7 @@ import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { StepDurations } from "../../model/state";
 import type { NodePatch } from "../../model/changes/parts";
-import { kubeletPatches } from "../../model/changes/node-patches";
+import { ownKubelets } from "../../model/changes/node-patches";
 import { minorDistance } from "../../model/version";
 import { waveSizes, workerLimit } from "../../model/waves";
 
@@ -147,7 +147,8 @@ export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
     ...(durations?.kubernetesMs !== undefined && { minorMs: 0, drainShare: measuredDrainShare }),
     durations: { ...assumed.durations, ...durations },
     ...(request.nodePauseMs !== undefined && { nodePauseMs: request.nodePauseMs }),
-    kubeletsOf: ({ to }) => kubeletPatches(to, { snapshot, request }),
+    kubeletsOf: ({ changes }) =>
+ changes.flatMap((change) => change.kind === "upgrade-kubernetes" ? ownKubelets(change, { snapshot, request }) : []),
     // One after the first node of each group and one between groups. Workers that match no selector form a group too.
     soaks: {
       kind: hasWorkers ? "upgrade-worker" : "upgrade-control-plane-node",

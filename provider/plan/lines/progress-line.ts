@@ -1,4 +1,4 @@
-import type { Hop, Plan } from "../../model/plan";
+import type { Hop, Plan, UpgradeKubernetes } from "../../model/plan";
 import type { ProgressEvent } from "../../model/progress-event";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { ReportedNode } from "../../model/state";
@@ -39,12 +39,13 @@ export function progressLine(start: RunStart): ProgressLine {
   const versions = componentVersions(start.snapshot);
   const pendingIn = (hop: Hop): readonly string[] => {
     const { kind, to, changes } = hop;
-    const components = kind === "kubernetes" ? [...versions].filter(([, now]) => now !== to) : [];
+    const components = kind === "kubernetes" ? pendingComponents(hop, versions) : [];
     const nodes = changes.map((change) => ("node" in change ? change.node : ""));
-    return [...components.map(([name]) => name), ...nodes].map((name) => `${kind} ${to} ${name}`);
+    return [...components, ...nodes].map((name) => `${kind} ${to} ${name}`);
   };
   const timeLeft = (hop: Hop): number => {
-    const share = hop.kind === "kubernetes" ? pendingIn(hop).length / (versions.size + 1) : 1;
+    const all = versions.size + 1 - deferredKubelets(hop).size;
+    const share = hop.kind === "kubernetes" ? Math.min(1, pendingIn(hop).length / all) : 1;
     return start.estimate(hop) * share;
   };
   // The added time is spent in the turns of nodes: their reboots and their kubelets.
@@ -80,6 +81,24 @@ export function progressLine(start: RunStart): ProgressLine {
       return update();
     },
   };
+}
+
+/** A kubelet that changes with its node's Talos is a part of that reboot. */
+function pendingComponents(hop: Hop, versions: ReadonlyMap<string, string>): readonly string[] {
+  const deferred = deferredKubelets(hop);
+  const behind = [...versions].filter(([, now]) => now !== hop.to).map(([name]) => name);
+  const own = behind.filter((name) => !deferred.has(name));
+  const triesFirst = deferralOf(hop)?.triesFirst === true;
+  const lacksFirst = triesFirst && [...deferred].every((name) => behind.includes(name));
+  return lacksFirst ? [...own, "kubelet first"] : own;
+}
+
+function deferredKubelets(hop: Hop): ReadonlySet<string> {
+  return new Set(deferralOf(hop)?.nodes.map((node) => `kubelet ${node}`));
+}
+
+function deferralOf({ changes: [change] }: Hop): UpgradeKubernetes["deferred"] {
+  return change?.kind === "upgrade-kubernetes" ? change.deferred : undefined;
 }
 
 function rebootsIn({ hops }: Hops): number {

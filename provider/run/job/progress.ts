@@ -1,5 +1,5 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { kubeletPatches } from "../../model/changes/node-patches";
+import { kubeletPatches, candidateKubelets } from "../../model/changes/node-patches";
 import type { NodePatch } from "../../model/changes/parts";
 import type {
   Hop,
@@ -30,13 +30,21 @@ export function pendingNodes(run: RunOfHop, kind: UpgradeNode["kind"]): readonly
   return changesNow(run).filter((change): change is UpgradeNode => change.kind === kind);
 }
 
-/** The kubelets that the current hop has yet to change, in the order of their groups. */
+/** The kubelets that the current hop has yet to change, in the order of their groups. Any may be the first. */
 export function pendingKubelets(run: KnownFacts): readonly NodePatch[] {
   const change = pendingKubernetes(run);
   if (change === undefined) return [];
   const { snapshot, request } = run;
   const nodes = inGroups(snapshot.nodes, request.workerGroups);
-  return kubeletPatches(change.to, { snapshot: { nodes }, request });
+  return candidateKubelets(change, { snapshot: { nodes }, request });
+}
+
+/** The kubelets that the current hop leaves to a later one. */
+export function deferredKubelets(run: KnownFacts): readonly NodePatch[] {
+  const change = pendingKubernetes(run);
+  if (change?.deferred === undefined || change.deferred.triesFirst) return [];
+  const names = new Set(change.deferred.nodes);
+  return kubeletPatches(change.to, run).filter(({ node }) => names.has(node));
 }
 
 /** Like `pendingNodes`, and in a Kubernetes hop its pending kubelets. */
@@ -105,14 +113,19 @@ export function changeKey(change: PendingChange): string {
   }
 }
 
-/** A contained node is empty already, and the other nodes' drains need its capacity. Nodes with a failed change follow. */
+/**
+ * A contained node is empty already, and the other nodes' drains need its capacity. Nodes with a failed change follow,
+ * and then the one with the first kubelet, so that the nodes which are still waiting have neither change.
+ */
 export function containedFirst(
-  run: Pick<RunState, "progress" | "unresolved">,
+  run: Pick<RunState, "hopRecord" | "progress" | "unresolved">,
   changes: readonly UpgradeNode[],
 ): readonly UpgradeNode[] {
+  const [first] = run.hopRecord.current?.kubernetes?.kubelets ?? [];
   const rank = (change: UpgradeNode): number => {
     if (run.progress.nodes.outOfService.has(change.node)) return 0;
-    return leavesFailedVersion(run, change) ? 1 : 2;
+    if (leavesFailedVersion(run, change)) return 1;
+    return change.node === first?.node ? 2 : 3;
   };
   return changes.toSorted((left, right) => rank(left) - rank(right));
 }

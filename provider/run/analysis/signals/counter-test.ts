@@ -27,6 +27,7 @@ import { type Placement, setTaints, steerPodsAway } from "../../cluster/drain/mo
 import { isOnItsWay, isTestedByRevert, type PodFault } from "./pod-faults";
 import { historyOf, unchangedMs, workingMs } from "../../cluster/workloads/pod-history";
 import { isPulling } from "../../cluster/images/is-pulling";
+import { reattachAfterFailure } from "../../cluster/drain/surge";
 
 const intervalMs = 2_000;
 
@@ -41,6 +42,8 @@ export interface CounterTest extends Placement {
   readonly fault: PodFault;
   /** How long a pod must work to pass. */
   readonly steadyMs: number;
+  /** The pod keeps serving while its replacement is tried. Default: it is evicted. */
+  readonly isSurged?: boolean;
 }
 
 /** For a pod that cannot be tried elsewhere. Unchanged nodes may run the same template. */
@@ -107,8 +110,9 @@ export async function tryOnRestoredNode(
 ): Promise<TestResult> {
   const { fault, targets, steadyMs } = test;
   const { pod } = fault;
-  const avoided = targets.filter((node) => !restored.includes(node));
-  run.ports.reporter.info(`${pod.node}: pod ${nameOf(pod)} is evicted to test the rollback`);
+  const avoided = [...targets, pod.node].filter((node) => !restored.includes(node));
+  const action = test.isSurged ? "gets a second replica" : "is evicted";
+  run.ports.reporter.info(`${pod.node}: pod ${nameOf(pod)} ${action} to test the rollback`);
   await setTaints(run, avoided, "present");
   try {
     const startLimitMs =
@@ -116,6 +120,7 @@ export async function tryOnRestoredNode(
     const find = replacementFinder(run, test, restored);
     return await watchTrial(run, { pod, find, steadyMs, startLimitMs });
   } finally {
+    if (test.isSurged) await reattachAfterFailure(run, pod.node, [workloadName(pod)]);
     await setTaints(run, avoided, "absent").catch(() => undefined);
   }
 }
@@ -125,17 +130,19 @@ type Found = PodFacts | PollResult<TestResult>;
 
 function replacementFinder(
   run: RunState,
-  { fault: { pod }, siblings }: CounterTest,
+  { fault: { pod }, siblings, isSurged }: CounterTest,
   unchanged: readonly string[],
 ): () => Promise<Found> {
   const known = new Set(siblings.map(({ uid }) => uid));
-  let isEvicted = false;
+  let isReplaced = false;
   return async () => {
-    if (!isEvicted) {
+    if (!isReplaced && isSurged) {
+      await run.ports.kubernetes.setPodDetached(pod, true);
+    } else if (!isReplaced) {
       const eviction = await evictFailingPod(run.ports, pod);
       if (eviction.kind === "refused") return { kind: "waiting", reason: eviction.reason };
-      isEvicted = true;
     }
+    isReplaced = true;
     const replacement = (await run.ports.kubernetes.podsIn(pod.namespace)).find(
       (each) => templateKey(each) === templateKey(pod) && isActive(each) && !known.has(each.uid),
     );

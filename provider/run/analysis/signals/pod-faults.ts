@@ -21,11 +21,10 @@ import {
   awaitingRepair,
   isClusterObserved,
   type ObservedNode,
-  unrecordedNodes,
-} from "../../job/hop/changed-nodes";
+  unrecordedNodes, nodesWithOnlyKubelet } from "../../job/hop/changed-nodes";
 import { pendingDamage } from "../../job/hop/damage";
 import { clusterNow } from "../../job/cluster-time";
-import { pendingKubernetes } from "../../job/progress";
+import { pendingKubelets } from "../../job/progress";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { whyPatchStays } from "../../upgrade/kubernetes/patch-images";
 import { exemptionOf } from "../../job/owners/excuse";
@@ -68,7 +67,7 @@ export async function observePods(
   run: RunState,
   changed: readonly ObservedNode[],
 ): Promise<PodObservation> {
-  const hosts = new Set([...changed.map(({ node }) => node), ...unrecordedNodes(run)]);
+  const hosts = new Set([...changed.map(({ node }) => node), ...unrecordedNodes(run), ...nodesWithOnlyKubelet(run)]);
   for (const template of changed.flatMap(({ verified }) => verified.unhealthy))
     run.workloads.noteUnhealthy(template);
   const testedSince = controlPlaneTestStart(run);
@@ -175,7 +174,7 @@ function mayFailToSync(run: KnownFacts, pod: PodFacts): boolean {
     !run.progress.verification.isPending("kubernetes")
   )
     return false;
-  return isClusterObserved(run) && pendingKubernetes(run) === undefined;
+  return isClusterObserved(run) && pendingKubelets(run).length === 0;
 }
 
 /** The control plane's components also exit during a reboot of etcd's leader, and under a kubelet of another minor. */

@@ -21,8 +21,7 @@ import {
 } from "../../../workloads/workload";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { isTestable, recoveryAfterRevert, reportRegression } from "../../job/regressions";
-import { continuedHop } from "../../job/hop/begun-hop";
-import { awaitingRepair, isClusterObserved, nodesWithChange } from "../../job/hop/changed-nodes";
+import { awaitingRepair, isClusterObserved, nodesWithChange, spreadingHop } from "../../job/hop/changed-nodes";
 import { isRolledBack, type KnownFacts, type RunState } from "../../job/run-state";
 import { exemptionOf } from "../../job/owners/excuse";
 import { isConfirmed, judge } from "../../job/owners/judge";
@@ -375,7 +374,7 @@ export async function findKnownFaults(run: RunState): Promise<readonly PodFindin
   if (podRegressions(run).length === 0) return [];
   const all = await listPodsWithRetry(run);
   const hosts = nodesWithChange(run);
-  const isPending = continuedHop(run) !== undefined && awaitingRepair(run).size === 0;
+  const isPending = spreadingHop(run) !== undefined && awaitingRepair(run).size === 0;
   const findings: PodFinding[] = [];
   for (const regression of podRegressions(run)) {
     const pods = all.filter((pod) => templateKey(pod) === regression.subject);

@@ -15,7 +15,7 @@ import { schematicIn } from "../../../model/images";
 import { getOrCreate } from "../../../model/memoize";
 import { isSameMachine, type Node } from "../../../model/node";
 import { isOverrulable } from "../../../model/overrulable";
-import { hasClusterChanges, isRebootOnly } from "../../../model/plan";
+import { hasClusterChanges, isRebootOnly, lastKubernetes } from "../../../model/plan";
 import type { HealthCheck } from "../../../model/request";
 import type { ClusterSnapshot } from "../../../model/snapshot";
 import type { Version } from "../../../model/version";
@@ -46,6 +46,7 @@ import { isTalosLagging } from "../workloads/static-pods";
 import { isRecoveringFromReboot } from "../workloads/still-recovering";
 import { oneAtATime } from "./shared-observations";
 import { allowedSubjects } from "../../../model/allow";
+import { dueKubelets } from "../../job/hop/deferred-kubelets";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -256,6 +257,7 @@ export function expectationOf(run: KnownFacts, now: ClusterSnapshot = run.snapsh
       .filter((change) => "image" in change)
       .findLast((change) => !isRebootOnly(change) && !isPatch(change))?.replacedExtensions,
     kubernetesVersion: run.progress.verification.kubernetesVersion ?? requestedIfReached(run),
+    dueKubelets: dueKubelets(run),
     inFlight: withNewNodes(new Set(run.progress.nodes.skipped), run.snapshot, now),
     damage: pendingDamage(run, now),
     overruled: overruledIn(run),
@@ -268,6 +270,9 @@ function requestedIfReached({
   request,
 }: Pick<RunState, "planned" | "request">): Version | undefined {
   const { hops, waiting = [], keptKubernetes } = planned.plan;
+  const [next] = hops;
+  const deferred = next?.kind === "talos" ? lastKubernetes(next.changes) : undefined;
+  if (deferred !== undefined) return deferred;
   const isMoving = [...hops, ...waiting].some(({ kind }) => kind === "kubernetes");
   return isMoving || keptKubernetes !== undefined ? undefined : request.kubernetesVersion;
 }

@@ -6,7 +6,7 @@ import { listed } from "../../../model/text";
 import { PortError } from "../../../ports";
 import { nodesThatRookWouldSkip } from "../../../storage/rook-taints";
 import { waitFor } from "../../../verify/wait-for";
-import { changeKey, pendingTurns } from "../../job/progress";
+import { changeKey, pendingTurns, deferredKubelets } from "../../job/progress";
 import { jobCache, type KnownFacts, type RunState } from "../../job/run-state";
 
 const removeDeadlineMs = 60_000;
@@ -72,6 +72,7 @@ function waitingNodes(run: KnownFacts): readonly UpgradeNode[] {
   return [
     ...pendingTurns(run, "upgrade-control-plane-node"),
     ...pendingTurns(run, "upgrade-worker"),
+    ...deferredKubelets(run),
   ].filter((change) => !nodes.inFlight.has(change.node) && !started.has(changeKey(change)));
 }
 

@@ -5,8 +5,7 @@ import {
   planSurge,
   remainingPdbs,
   type SurgePlan,
-  type SurgeView,
-} from "../../../disruption/surge/plan-surge";
+  type SurgeView, isServingReplica } from "../../../disruption/surge/plan-surge";
 import { readDeployments } from "../../../disruption/surge/read-deployments";
 import { isSelected } from "../../../model/kubernetes-objects";
 import { groupBy } from "../../../model/text";
@@ -14,6 +13,9 @@ import { type KubernetesApi, type PdbFacts, unlessPortError } from "../../../por
 import type { PlacedPodFacts } from "../../../ports/inspection";
 import type { PodFacts } from "../../../workloads/pod";
 import { workloadName } from "../../../workloads/workload";
+import { viewOfNodes } from "./assess";
+import { watched } from "../../../ports/requests";
+import { type RunState } from "../../job/run-state";
 
 /** The settings, and which nodes take pods. */
 interface Cluster {
@@ -77,4 +79,18 @@ async function readPlacement(
     takesPods: ({ node }) => usable.has(node),
   });
   return { pods: facts.pods, replicas: groupBy(facts.pods, workloadName), scheduler };
+}
+
+/** The workloads of these pods that can start another pod while that one keeps serving. Throws PortError. */
+export async function findSurgingWorkloads(
+  { ports: { kubernetes }, request, progress }: RunState,
+  pods: readonly PodFacts[],
+): Promise<ReadonlySet<string>> {
+  const nodes = viewOfNodes(await watched(kubernetes).nodes(), progress.nodes.inFlight);
+  const planner = createSurgePlanner(kubernetes, { request, nodes });
+  const surging = new Set<string>();
+  for (const [node, own] of groupBy(pods.filter(isServingReplica), (pod) => pod.node))
+    for (const [workload, outcome] of await planner.plan({ node, pods: own, pdbs: [] }, () => true))
+      if (outcome === "surges") surging.add(workload);
+  return surging;
 }

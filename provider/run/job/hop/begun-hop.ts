@@ -29,7 +29,7 @@ import {
   type WorkloadRollout,
 } from "../../../model/unresolved";
 import { timeOfDay } from "../../../ports";
-import { nextHop } from "../../../state/next-hop";
+import { nextHop, withoutVerdict } from "../../../state/next-hop";
 import {
   checkId,
   isFailureOfHop,
@@ -50,6 +50,7 @@ type Run = Pick<RunState, "planned" | "hopRecord">;
 /** Records that talosctl is about to make this change. The record is written before talosctl starts. */
 export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeNode): void {
   const { hopRecord, progress, planned } = run;
+  if (isPatch(change) && change.followsBoot) return recordDeferredKubelet(run, change);
   const kind = "node" in change && !isPatch(change) ? "talos" : "kubernetes";
   const hop: Pick<Hop, "kind" | "to"> = isRebootOnly(change)
     ? { kind: "reboot", to: run.plannedHop?.to ?? change.to }
@@ -83,6 +84,13 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   );
 }
 
+function recordDeferredKubelet({ hopRecord, progress }: RunState, change: NodePatch): void {
+  const { kind, from, previousTags } = change.part;
+  progress.begun.push(change);
+  progress.health.invalidate();
+  hopRecord.amendNode(change.node, { kubelet: { from, patched: { kind, previousTags } } });
+}
+
 function isOfOneNode(change: UpgradeKubernetes | UpgradeNode): change is UpgradeNode {
   return "node" in change && !(isPatch(change) && scopeOf(change.part) === "cluster");
 }
@@ -98,7 +106,10 @@ function kubernetesAfter(
     // After a second Talos hop, the nodes may no longer support the previous Kubernetes.
     const isFirstHop =
       last?.kind === "kubernetes" || last?.to === change.to || repair !== undefined;
-    return isFirstHop ? earlier : undefined;
+    if (!isFirstHop || earlier === undefined) return undefined;
+    const takesOver = last?.kind === "kubernetes" && earlier.isVerified === true;
+    const kubelets = takesOver ? last.nodes.map(withoutObservation) : earlier.kubelets;
+    return { ...earlier, ...(kubelets && { kubelets: kubelets.map(withoutVerdict) }) };
   }
   const { from, to } = change;
   // A repair is compared with what worked before the failure.
@@ -106,7 +117,7 @@ function kubernetesAfter(
   const at = Math.round(clusterNow(run));
   const current =
     earlier?.to === to
-      ? earlier
+      ? withoutKubelets(earlier)
       : { from, to, replaces: repair?.replaces, at, controlPlane: [], rollouts, dataPath };
   // The run has got past the earlier failure.
   const controlPlane = current.controlPlane.map(
@@ -115,6 +126,14 @@ function kubernetesAfter(
   if (!isPatch(change) || scopeOf(change.part) === "node") return { ...current, controlPlane };
   const others = controlPlane.filter(({ node }) => node !== change.node);
   return { ...current, controlPlane: [...others, patchedNode(run, change)] };
+}
+
+function withoutObservation({ verified: _verified, copy: _copy, ...entry }: ChangedNode): ChangedNode {
+  return entry;
+}
+
+function withoutKubelets({ kubelets: _kubelets, ...change }: KubernetesChange): KubernetesChange {
+  return change;
 }
 
 function patchedNode(
@@ -182,7 +201,7 @@ function changedNode(run: KnownFacts, change: UpgradeNode): ChangedNode {
 }
 
 /** Such as `1.34.1,1.35.0`. */
-export function runningKubernetes(snapshot: ClusterSnapshot): string {
+function runningKubernetes(snapshot: ClusterSnapshot): string {
   return [...new Set(kubernetesVersionsOf(snapshot))].toSorted().join();
 }
 
@@ -209,6 +228,11 @@ export function recordSoak(run: RunState, soak: BegunHop["soak"]): void {
 export function recordVerifiedControlPlane(run: RunState): void {
   const hop = continuedHop(run);
   if (hop !== undefined) run.hopRecord.replace({ ...hop, isControlPlaneVerified: true });
+}
+
+/** Whether the recorded Kubernetes hop is over, except for the kubelets that a later hop changes. */
+export function hasDeferredKubelets({ hopRecord }: Pick<RunState, "hopRecord">): boolean {
+  return hopRecord.current?.kubernetes?.isVerified === true;
 }
 
 /** After a rollback, another try must apply the manifests again. */

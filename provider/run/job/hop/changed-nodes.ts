@@ -1,16 +1,15 @@
 import { hasChangeOf, type HopChange } from "../../../model/changes/has-change";
 import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { describeParts, isRunningOn } from "../../../model/changes/part-traits";
-import { type NodeChange, recordedParts } from "../../../model/changes/parts";
+import { type NodeChange, recordedParts, recordedPatch } from "../../../model/changes/parts";
 import { isSameMachine, type Node } from "../../../model/node";
-import { type Hop, rebootedNames } from "../../../model/plan";
+import { type Hop, rebootedNames, lastKubernetes } from "../../../model/plan";
 import { listed } from "../../../model/text";
 import {
   type BegunHop,
   type ChangedNode,
   ifSameHop,
-  type Verified,
-} from "../../../model/unresolved";
+  type Verified, findMachine, kubeletsOfTalosHop } from "../../../model/unresolved";
 import { isOlder } from "../../../model/version";
 import { isRollback } from "../../../state/repair";
 import { pendingHop, pendingNodeNames } from "../progress";
@@ -45,7 +44,37 @@ export function observedNodes(run: KnownFacts, stage: HopStage): readonly Observ
 
 function hopUnderWay(run: KnownFacts): BegunHop | undefined {
   // The plan has no hop left while the last of several parallel workers is verified.
-  return continuedHop(run) ?? ifSameHop(run.hopRecord.current, run.plannedHop);
+  return spreadingHop(run) ?? ifSameHop(run.hopRecord.current, run.plannedHop);
+}
+
+/** The recorded hop, if the next hop of the plan takes its change to further nodes. */
+export function spreadingHop(run: Pick<RunState, "hopRecord" | "planned">): BegunHop | undefined {
+  const hop = run.hopRecord.current;
+  const { changes = [] } = pendingHop(run.planned.plan) ?? {};
+  const isTakenOver = hop?.kind === "kubernetes" && lastKubernetes(changes) === hop.to;
+  return isTakenOver ? hop : continuedHop(run);
+}
+
+/**
+ * In a Talos hop, the nodes that have the new kubelet and their old Talos. They are observed like changed nodes, unless
+ * they are the only ones left on which a pod can be tried without the new Talos.
+ */
+export function nodesWithOnlyKubelet(
+  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+): readonly string[] {
+  const hop = run.hopRecord.current;
+  if (hop?.kind !== "talos" || !hop.isUpgrade || hop.kubernetes?.kubelets === undefined) return [];
+  const { kubelets, to } = hop.kubernetes;
+  const begun = new Set(hop.nodes.map(({ node }) => node));
+  const waiting = run.snapshot.nodes.filter(
+    ({ name, talosVersion }) => !begun.has(name) && talosVersion !== hop.to,
+  );
+  if (waiting.every(({ kubeletVersion }) => kubeletVersion === to)) return [];
+  const { nodes, patched } = run.progress;
+  return kubelets
+    .filter((each) => findMachine(each, waiting)?.kubeletVersion === to)
+    .map(({ node }) => node)
+    .filter((node) => !nodes.inFlight.has(node) && patched.get(node) !== "revert");
 }
 
 /**
@@ -136,7 +165,7 @@ export function nodesWithChange(
   run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
 ): ReadonlySet<string> {
   const changed = run.hopRecord.current?.nodes.filter((each) => runsChange(run, each));
-  return new Set(changed?.map(({ node }) => node));
+  return new Set([...(changed ?? []).map(({ node }) => node), ...nodesWithOnlyKubelet(run)]);
 }
 
 /** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
@@ -154,7 +183,7 @@ export function unobservedNodes(
 /** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */
 export function unchangedNodes(run: KnownFacts): readonly string[] {
   const hop = run.hopRecord.current;
-  const begun = new Set(hop?.nodes.map(({ node }) => node));
+  const begun = new Set([...(hop?.nodes ?? []).map(({ node }) => node), ...nodesWithOnlyKubelet(run)]);
   // Without a record, the plan still says which nodes lack the change.
   const pending = hop === undefined ? pendingNodeNames(run) : pendingNames(run);
   const isUnchanged = ({ name, talosVersion, kubeletVersion }: Node): boolean => {
@@ -168,12 +197,15 @@ export function unchangedNodes(run: KnownFacts): readonly string[] {
 }
 
 function pendingNames(run: KnownFacts): ReadonlySet<string> {
-  return continuedHop(run) === undefined ? new Set() : pendingNodeNames(run);
+  return spreadingHop(run) === undefined ? new Set() : pendingNodeNames(run);
 }
 
-/** Such as `Talos 1.13.4`. */
+/** Such as `Talos 1.13.4`, or `Talos 1.13.4 with kubelet 1.35.0`. */
 export function describeChange(run: Pick<RunState, "hopRecord">, changed: ChangedNode): string {
-  return describeParts(partsOf(run, changed));
+  const hop = run.hopRecord.current;
+  const kubelet = kubeletsOfTalosHop(hop).find(({ node }) => node === changed.node);
+  const patch = kubelet && hop?.kubernetes && recordedPatch(kubelet, hop.kubernetes.to);
+  return describeParts([...partsOf(run, changed), ...(patch ? [patch] : [])]);
 }
 
 /** What the current hop has changed on the node. */
@@ -230,7 +262,7 @@ export function unrecordedNodes(run: KnownFacts & Pick<RunState, "before">): rea
 
 /** The names of all nodes whose pods are observed while the hop is under way. */
 export function hostsOfChange(run: KnownFacts & Pick<RunState, "before">): readonly string[] {
-  return [...observedNodes(run, "under-way").map(({ node }) => node), ...unrecordedNodes(run)];
+  return [...observedNodes(run, "under-way").map(({ node }) => node), ...unrecordedNodes(run), ...nodesWithOnlyKubelet(run)];
 }
 
 /** Says what this run cannot do, because the record of the upgrade lacks something. */

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { BegunHop, ChangedNode, KubernetesChange } from "../../../model/unresolved";
+import { type BegunHop, type ChangedNode, type KubernetesChange, type RecordedKubelet, withKubelet } from "../../../model/unresolved";
 
 interface HopStore {
   /** Passes the hop to the run record. */
@@ -51,6 +51,11 @@ export class HopRecord {
     if (hop === undefined) return;
     const nodes = hop.nodes.map((each) => (each.node === name ? { ...each, ...facts } : each));
     this.replace({ ...hop, nodes });
+  }
+
+  /** For a kubelet in a Talos hop. Undefined removes it, once it is reverted. */
+  amendKubelet(name: string, facts: Partial<RecordedKubelet> | undefined): void {
+    if (this.#current !== undefined) this.replace(withKubelet(this.#current, name, facts));
   }
 
   /** Removes nodes from the hop, once nothing of its change is left on them. */

@@ -37,6 +37,11 @@ export class Regressions {
   acceptingEntries: readonly string[] | undefined;
   /** Undefined unless the job has finished a rollback. */
   rollback: RollbackOutcome | undefined;
+  /**
+   * In a Talos hop that changes kubelets too. `suspected`: no test has shown which of the two is the cause. `reverted`: the
+   * rollback has undone only kubelets.
+   */
+  kubelets: "suspected" | "reverted" | undefined;
   /** The templates that have also failed under an old kubelet, during this job's wait for them. */
   readonly ofCluster = new Set<string>();
   /** The templates that failed together with one that also failed without the change. They may recover at any moment. */
@@ -111,8 +116,9 @@ export class Regressions {
     return [...new Set(due.flatMap((each) => judge(each)[effect]))];
   }
 
-  /** The suspected nodes on which something has failed. Any changed node may be the cause of a failure of the cluster. */
+  /** The nodes on which something has failed because of the hop's own change. Any changed node may be the cause of a failure of the cluster. */
   failedNodes(): readonly string[] {
+    if (this.kubelets === "reverted") return [];
     const located = this.concluded().filter(({ impact }) => impact !== "cluster");
     return [...new Set(located.flatMap((each) => judge(each).suspected))];
   }

@@ -29,6 +29,7 @@ export async function diagnose(run: RunState, error: UpgradeError): Promise<Diag
     headline: findHeadline(run, error) ?? catalogue[error.code].title,
     cause: boundedLine(causes.join(" "), maxCauseLength),
     ...(causesOf(error).every(isOfGuards) && { isOfGuards: true }),
+    ...(run.regressions.kubelets === "reverted" && { isOfKubelets: true }),
   };
   const earlier = run.progress.begun.length === 0 ? run.unresolved.diagnosis : undefined;
   if (isStop(error)) return own;
@@ -80,16 +81,19 @@ function findHeadline(
   const isOfRegression = hasCode(error, "CHANGE_BREAKS_NODE", "CHANGE_BREAKS_PODS");
   if (hop === undefined || (rollback === undefined && !isOfRegression)) return undefined;
   const regressions = run.regressions.concluded();
+  const { kubelets } = run.regressions;
   // A Talos hop undoes Kubernetes only after its own rollback has not helped.
-  if (hop.kind === "kubernetes" || restoredVersions.size > 0) {
+  if (hop.kind === "kubernetes" || restoredVersions.size > 0 || kubelets === "reverted") {
     const change = `Kubernetes ${(hop.kubernetes ?? hop).to}`;
     return headlineOf({ change, regressions, rollback, restoredNodes: [] });
   }
   const restoredNodes = hop.nodes.map(({ node }) => node).filter((node) => isRolledBack(run, node));
   const suspects = [...run.regressions.failedNodes(), ...restoredNodes];
   const changed = hop.nodes.find(({ node }) => suspects.includes(node));
-  const change = changed && describeBoot(changed, hop);
-  return change && headlineOf({ change, regressions, rollback, restoredNodes });
+  const parts = changed === undefined ? [] : [describeBoot(changed, hop)];
+  if (kubelets === "suspected") parts.push(`kubelet ${hop.kubernetes?.to ?? ""}`);
+  if (parts.length === 0) return undefined;
+  return headlineOf({ change: parts.join(" with "), regressions, rollback, restoredNodes });
 }
 
 function describeBoot(changed: ChangedNode, { to }: BegunHop): string {
@@ -146,6 +150,7 @@ export function factsOfFailure(
     hop: hopRecord.current && withFailure(hopRecord.current, run, error),
     diagnosis,
     failedNow: run.regressions.failedNodes(),
+    isPlanRefused: diagnosis.isOfKubelets === true && planned.kind === "refused",
     isUnreachable: !isObserved || areAllApiServersFailing(run),
   };
 }

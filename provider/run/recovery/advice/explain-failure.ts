@@ -1,4 +1,4 @@
-import { withAddresses } from "../../../errors/commands";
+import { withAddresses, chain, configSetCommand, pulumiUp } from "../../../errors/commands";
 import { type Message, joinMessages, msg } from "../../../errors/message";
 import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { hasNode } from "../../../model/snapshot";
@@ -15,7 +15,7 @@ import {
   runsPreviousConfiguration,
   runsPreviousVersion,
 } from "./failure-facts";
-import { explainMinorLimit, readRestoredRollouts, revertKubernetes } from "./kubernetes-reverts";
+import { explainMinorLimit, readRestoredRollouts, revertKubernetes, revertSuspectKubelets } from "./kubernetes-reverts";
 import { restoreConfigurations, stagedWarning } from "./previous-configurations";
 import { restoreSystems, isTalosIrreversible } from "./previous-systems";
 import { requestPreviousKubernetes, requestPreviousVersions } from "./previous-versions";
@@ -62,7 +62,41 @@ async function nextSteps(facts: FailureFacts, kubernetes: ObjectReader): Promise
     ];
   }
   if (hop.kind === "kubernetes") return undoKubernetes(facts, kubernetes);
+  if (diagnosis.isOfKubelets) return afterKubeletRollback(facts);
   if (hasRolledBack(diagnosis)) return completeRollback(facts, hop);
+  const kubelets = facts.isUnreachable ? [] : revertSuspectKubelets(facts);
+  const boots = await undoBoots(facts, hop, kubernetes);
+  if (kubelets.length === 0) return boots;
+  const [first, ...others] = boots.filter((step) => step !== undefined);
+  return [
+    "The new kubelet may be the cause. To revert it, which needs no reboot, run:",
+    ...kubelets,
+    first && msg`If that does not help, Talos is the cause. ${first}`,
+    ...others,
+  ];
+}
+
+/** The Talos hop has begun, and can go either way without the kubelets. */
+function afterKubeletRollback(facts: FailureFacts): Steps {
+  const { hop, plan, snapshot, isPlanRefused } = facts;
+  const change = hop?.kubernetes;
+  if (change === undefined) return [];
+  const hasTalosLeft = [...plan.hops, ...(plan.waiting ?? [])].some(({ kind }) => kind === "talos");
+  const finish = chain([configSetCommand("upgradeType", "os"), pulumiUp]);
+  return [
+    canReturnTo(snapshot, change.from)
+      ? requestPreviousKubernetes(facts, { keepsTalos: true })
+      : explainMinorLimit(change.to),
+    hasTalosLeft && isPlanRefused ? msg`To finish the upgrade of Talos without the kubelets: ${finish}` : undefined,
+  ];
+}
+
+async function undoBoots(
+  facts: FailureFacts,
+  hop: BegunHop,
+  kubernetes: ObjectReader,
+): Promise<Steps> {
+  const { failedNow = [] } = facts;
   const failed = failedNow.length > 0 ? failedNow : unhealthyNodes(facts);
   const configurations = restoreConfigurations(failed, facts);
   const systems = hop.kind === "talos" ? restoreSystems(failed, facts) : undefined;

@@ -8,11 +8,12 @@ import {
 } from "../../../model/changes/kubernetes-images";
 import type { KubernetesImages, Node } from "../../../model/node";
 import { imagePatch } from "../../../model/configuration-patch";
-import type {
-  BegunHop,
-  WorkloadRollout,
-  ChangedNode,
-  KubernetesChange,
+import {
+  type BegunHop,
+  type WorkloadRollout,
+  type ChangedNode,
+  changedKubelets,
+  type KubernetesChange,
 } from "../../../model/unresolved";
 import type { Version } from "../../../model/version";
 import { machineConfigCommand } from "../../../model/lossy-talosctl";
@@ -71,6 +72,14 @@ export function revertKubernetes(
   return lines;
 }
 
+/** For a Talos hop in which a kubelet may be the cause: the commands that revert those of the failing nodes. */
+export function revertSuspectKubelets({ hop, snapshot }: FailureFacts): readonly string[] {
+  const suspects = changedKubelets(hop).filter(({ hasFailed }) => hasFailed);
+  const mayRevert = ({ from }: Pick<ChangedNode, "from">): boolean =>
+    from !== hop?.kubernetes?.replaces;
+  return reversible({ hop, snapshot, mayRevert }, suspects).flatMap(revertCommand);
+}
+
 export function explainMinorLimit(version: Version): string {
   return `There is no way back to the previous minor for the API servers. If Kubernetes ${version} is the cause, request a fixed release.`;
 }
@@ -79,7 +88,7 @@ function recordedBlame(hop: BegunHop, change: KubernetesChange): Blame {
   const failed = (nodes: readonly ChangedNode[]): string[] =>
     nodes.filter(({ hasFailed, patched }) => hasFailed && patched).map(({ node }) => node);
   const components = failed(change.controlPlane);
-  const kubelets = components.length > 0 ? [] : failed(hop.nodes);
+  const kubelets = components.length > 0 ? [] : failed(changedKubelets(hop));
   const rollouts = begunRollouts(change).filter(({ isSuspect }) => isSuspect);
   return { components, kubelets, rollouts };
 }

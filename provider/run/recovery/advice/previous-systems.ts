@@ -10,7 +10,7 @@ import {
 import { type Message, msg, uniqueMessages } from "../../../errors/message";
 import { desiredSystem } from "../../../model/desired-system";
 import { extensionsWithout } from "../../../model/images";
-import { hasLifecycleApi } from "../../../model/plan";
+import { hasLifecycleApi, lastKubernetes } from "../../../model/plan";
 import { hasNode } from "../../../model/snapshot";
 import type { BegunHop, ChangedNode } from "../../../model/unresolved";
 import type { Version } from "../../../model/version";
@@ -19,7 +19,7 @@ import { allowEntries, downgradeEntry, extensionEntry } from "../../../model/all
 import { upgradesOf } from "../../../state/way-back";
 import { kindOfCode } from "../../job/error-kinds";
 import { type FailureFacts, findLiveNode, runsPreviousVersion } from "./failure-facts";
-import { isHeldByEtcd, requestPreviousVersions } from "./previous-versions";
+import { isHeldByEtcd, requestPreviousVersions, mayFinishKubelets } from "./previous-versions";
 
 /** What a node ran before the hop, and the settings that return it to that system. */
 interface Rollback {
@@ -190,10 +190,8 @@ function overrideCommands(rollbacks: readonly Rollback[], { request }: FailureFa
 }
 
 /** Otherwise the run that rolls the nodes back would go on to install the same system on the others. */
-function holdCommands(
-  names: readonly string[],
-  { plan, request, snapshot, hop }: FailureFacts,
-): Message[] {
+function holdCommands(names: readonly string[], facts: FailureFacts): Message[] {
+  const { plan, request, snapshot, hop } = facts;
   const changes = [...plan.hops, ...(plan.waiting ?? [])].flatMap((hop) => hop.changes);
   // The plan omits a node that cannot be read, although the hop may still reach it.
   const unread = snapshot.unreadable.filter(
@@ -203,7 +201,7 @@ function holdCommands(
     ...changes.flatMap((change) => ("node" in change ? change.node : [])),
     ...unread.map(({ name }) => name),
   ].some((name) => !names.includes(name));
-  const hasKubernetes = changes.some(({ kind }) => kind === "upgrade-kubernetes");
+  const hasKubernetes = lastKubernetes(changes) !== undefined && !mayFinishKubelets(facts);
   return [
     ...(hasOthers && request.nodeSelector ? [configRemoveCommand("nodeSelector")] : []),
     ...(hasOthers ? [configSetCommand("nodes", names.join(","))] : []),

@@ -4,7 +4,7 @@ import { allowEntries, downgradeEntry } from "../../../model/allow";
 import { desiredSystem } from "../../../model/desired-system";
 import type { Component } from "../../../model/gate";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../../model/snapshot";
-import type { BegunHop } from "../../../model/unresolved";
+import { type BegunHop, changedKubelets } from "../../../model/unresolved";
 import { isOlder, lowestVersion, minorOf, type Version } from "../../../model/version";
 import { isRequestedNode } from "../../../plan/requested";
 import { findWayBack, upgradesOf } from "../../../state/way-back";
@@ -35,14 +35,15 @@ export function requestPreviousVersions(facts: FailureFacts): Message | undefine
   return describeEdit(commands);
 }
 
-/** The edit that undoes the Kubernetes hop before a Talos hop, and the Talos hop too if that can go back. */
-export function requestPreviousKubernetes(facts: FailureFacts): Message | undefined {
+/** The edit that undoes the Kubernetes hop before a Talos hop, and the Talos hop too if that can go back and is a suspect. */
+export function requestPreviousKubernetes(facts: FailureFacts, { keepsTalos = false } = {}): Message | undefined {
   const { hop, request } = facts;
   if (hop === undefined || !isFailureRecorded(facts)) return undefined;
   const kubernetes = previousVersion("kubernetes", facts, hop);
   if (kubernetes === undefined) return undefined;
   const talos = previousVersion("talos", facts, hop);
   const commands = [configSetCommand("kubernetesVersion", kubernetes)];
+  if (keepsTalos) return describeEdit(commands);
   if (talos === undefined) commands.push(...holdCommands("talos", facts));
   else if (talos !== request.talosVersion) commands.push(configSetCommand("talosVersion", talos));
   return describeEdit(commands);
@@ -117,8 +118,16 @@ export function isHeldByEtcd(
   return !isEtcdReversible({ from: `${from}.0`, to: `${to}.0` }, others);
 }
 
+/** Whether only kubelets are left of the requested Kubernetes, and none is a suspect. They follow the way back of Talos. */
+export function mayFinishKubelets({ hop, request }: FailureFacts): boolean {
+  const { isVerified, to } = hop?.kubernetes ?? {};
+  const isSuspect = changedKubelets(hop).some(({ hasFailed }) => hasFailed);
+  return isVerified === true && to === request.kubernetesVersion && !isSuspect;
+}
+
 /** Otherwise the run that rolls back would also upgrade the other component. */
 function holdCommands(component: Component, facts: FailureFacts): readonly Message[] {
+  if (component === "kubernetes" && mayFinishKubelets(facts)) return [];
   const requested = facts.request[`${component}Version`];
   const running =
     component === "talos"

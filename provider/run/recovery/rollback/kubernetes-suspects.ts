@@ -11,8 +11,7 @@ import {
   findMachine,
   type KubernetesChange,
   type WorkloadRollout,
-  type BegunHop,
-} from "../../../model/unresolved";
+  type BegunHop, changedKubelets } from "../../../model/unresolved";
 import { minorDistance } from "../../../model/version";
 import { describeWorkload } from "../../../workloads/workload";
 import { isConfirmed, type ObservedRegression } from "../../job/owners/judge";
@@ -104,7 +103,7 @@ function mayRevert(run: RunState, changed: Pick<ChangedNode, "node" | "from">): 
  */
 export function orderRounds(scope: RevertScope, blame: Blame): readonly Round[] {
   const change = clusterWideChange(scope.hop);
-  const kubelets = changedKubelets(scope, blame);
+  const kubelets = revertibleKubelets(scope, blame);
   const ofCluster = change === undefined ? emptyRound : clusterRound(scope, change, blame);
   let rounds = [{ ...emptyRound, kubelets }, ofCluster];
   if (blame.kubelets.length > 0) {
@@ -129,8 +128,8 @@ function isWithinMinor({ controlPlane, to }: KubernetesChange): boolean {
   return controlPlane.every(({ from }) => minorDistance(from, to) === 0);
 }
 
-function changedKubelets(scope: RevertScope, blame: Blame): readonly PatchedNode[] {
-  const changed = scope.hop?.nodes.toReversed() ?? [];
+function revertibleKubelets(scope: RevertScope, blame: Blame): readonly PatchedNode[] {
+  const changed = changedKubelets(scope.hop).toReversed();
   return blamedFirst(reversible(scope, changed), blame.kubelets);
 }
 
@@ -193,9 +192,9 @@ function finishedKubelets(
 ): readonly PatchedNode[] {
   if (first === undefined) return [];
   const { from, to } = first.part;
-  const listed = scope.hop?.nodes.filter(({ patched }) => patched).map(({ node }) => node);
+  const listed = changedKubelets(scope.hop).map(({ node }) => node);
   return scope.snapshot.nodes
-    .filter((node) => !listed?.includes(node.name) && configuredVersion(node, "kubelet") === to)
+    .filter((node) => !listed.includes(node.name) && configuredVersion(node, "kubelet") === to)
     .filter(({ name }) => scope.mayRevert({ node: name, from }))
     .toSorted((left, right) => Number(left.kubernetesReady) - Number(right.kubernetesReady))
     .map((node) => {

@@ -11,6 +11,7 @@ import { throwIfStopped } from "../../job/stopping";
 import { patchEffects } from "../../upgrade/kubernetes/patch-effects";
 import { readConfigured } from "../../upgrade/kubernetes/patch-images";
 import { replaceImages } from "../../upgrade/kubernetes/replace-images";
+import { groupBy, listed } from "../../../model/text";
 
 /** A node, and the part of a Kubernetes hop that it has got. */
 export interface PatchedNode {
@@ -24,6 +25,13 @@ export function describeReverts(run: Pick<RunState, "summary">): readonly string
     const subject = nodes.size === 1 ? `${[...nodes].join()} was` : `${nodes.size} nodes were`;
     return `${subject} rolled back to ${target}`;
   });
+}
+
+/** Such as `w-1, w-2 to kubelet 1.34.1`. */
+export function describeReverted(patches: readonly PatchedNode[]): readonly string[] {
+  return [...groupBy(patches, ({ part }) => describePrevious([part]))].map(
+    ([target, group]) => `${listed(group.map(({ node }) => node.name))} to ${target}`,
+  );
 }
 
 /**
@@ -51,7 +59,7 @@ export async function revertPatch(
       reporter.warn(`${name}: rolling back to ${target}`);
       await replaceImages(run, node, previousImages(part, node));
     }
-    run.progress.patched.noteRevert(name);
+    run.progress.patched.noteRevert(name, part);
     run.summary.noteRevert(name, target);
     reporter.emit({ kind: "phase-started", of: "node", name, does: "settles" });
     const reason = await patchEffects[part.kind].awaitReverted(run, node, part);

@@ -30,7 +30,7 @@ import {
   successOutcome,
   verify,
 } from "../../upgrade/node/return-to-service";
-import { nodesRunningChange, nodesWithChange } from "../../job/hop/changed-nodes";
+import { nodesRunningChange, nodesWithChange, nodesWithOnlyKubelet } from "../../job/hop/changed-nodes";
 import { requireNoLoss } from "../../analysis/signals/detect-regressions";
 import { moveFailingPods, setTaints } from "../../cluster/drain/move-pods";
 import { listTemplate } from "../../analysis/signals/pod-signal";
@@ -88,8 +88,10 @@ export async function applyRemedies(
 
 function noteUnrecordedSuspects(run: RunState, suspects: readonly Suspect[]): void {
   const changed = nodesRunningChange(run);
+  const withOldTalos = nodesWithOnlyKubelet(run);
   const names = run.regressions
     .judgedNodes("reverted")
+    .filter((node) => !withOldTalos.includes(node))
     .filter((node) => changed.has(node) && suspects.every(({ turn }) => turn.node.name !== node));
   for (const name of names) noteRefusal(run, name, "no record says what it had before");
 }

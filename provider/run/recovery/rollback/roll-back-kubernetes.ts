@@ -5,10 +5,9 @@ import {
   isKubeProxy,
   isSameWorkload,
 } from "../../../model/changes/kubernetes-change";
-import { describePrevious } from "../../../model/changes/part-traits";
 import { patchKinds, type Rejection } from "../../../model/fallback";
 import { isSameRegression } from "../../../model/regression";
-import { groupBy, listed } from "../../../model/text";
+import { listed } from "../../../model/text";
 import type { ChangedNode, KubernetesChange } from "../../../model/unresolved";
 import { patchRejection, templateRejection } from "../../../state/held-kubernetes";
 import { isSystemTemplate, templateKey } from "../../../workloads/workload";
@@ -33,7 +32,7 @@ import { requireRecovery } from "../../cluster/workloads/workload-baseline";
 import type { UndoneChange, Verdict } from "./end-rollback";
 import { type Round, suspectRollouts } from "./kubernetes-suspects";
 import { problemOf } from "./outcomes";
-import type { PatchedNode } from "./revert-patch";
+import { describeReverted, type PatchedNode } from "./revert-patch";
 import { revertRound } from "./revert-round";
 import {
   awaitSteadyReplacements,
@@ -44,6 +43,7 @@ import {
   retestSignals,
   testedRegressions,
 } from "./rollback-test";
+import { changedKubelets } from "../../../model/unresolved";
 
 export interface KubernetesRollback {
   readonly change: KubernetesChange;
@@ -142,7 +142,7 @@ function recordRound(run: RunState, rollback: KubernetesRollback, round: Round):
   run.record.note({ kind: "rejected", rejection: rejectionFor(run, rollback, round) });
 }
 
-function withdrawRejections(run: RunState, change: KubernetesChange): void {
+export function withdrawRejections(run: RunState, change: KubernetesChange): void {
   for (const kind of patchKinds) {
     const { node, image } = patchRejection("", { ...change, kind });
     run.record.note({ kind: "rejection-withdrawn", node, image });
@@ -238,6 +238,9 @@ function closeRecord(run: RunState, done: readonly Round[]): void {
     for (const { node, rollback } of hop.nodes)
       if (rollback !== undefined) recordRollback(run, node, undefined);
     run.hopRecord.forgetNodes(done.flatMap(({ kubelets }) => namesOf(kubelets)));
+  } else {
+    for (const node of done.flatMap(({ kubelets }) => namesOf(kubelets)))
+      run.hopRecord.amendKubelet(node, undefined);
   }
   const reverted = done.flatMap(({ controlPlane }) => controlPlane);
   const restored = done.flatMap(({ addOns }) => addOns);
@@ -252,6 +255,7 @@ function closeRecord(run: RunState, done: readonly Round[]): void {
     return left.length === 0 ? [] : { ...each, patched };
   };
   run.hopRecord.amendKubernetes({
+    isVerified: undefined,
     controlPlane: controlPlane.flatMap(remainder),
     rollouts: rollouts.filter((each) => !restored.some((other) => isSameWorkload(each, other))),
   });
@@ -262,7 +266,7 @@ function describeRemaining({
   hopRecord: { current: hop },
 }: Pick<RunState, "hopRecord">): readonly string[] {
   const { to = "", controlPlane = [] } = hop?.kubernetes ?? {};
-  const kubelets = hop?.nodes.filter(({ patched }) => patched).map(({ node }) => node) ?? [];
+  const kubelets = changedKubelets(hop).map(({ node }) => node);
   return [
     ...(controlPlane.length > 0 ? [`the control plane of Kubernetes ${to}`] : []),
     ...(kubelets.length > 0 ? [`kubelet ${to} on ${listed(kubelets)}`] : []),
@@ -274,13 +278,6 @@ function namesOf(patched: readonly PatchedNode[]): readonly string[] {
   return patched.map(({ node }) => node.name);
 }
 
-/** Such as `w-1, w-2 to kubelet 1.34.1`. */
 function describeRound({ kubelets, addOns, controlPlane }: Round): readonly string[] {
-  const groups = [
-    ...groupBy([...kubelets, ...controlPlane], ({ part }) => describePrevious([part])),
-  ];
-  return [
-    ...addOns.map(describeRestored),
-    ...groups.map(([target, nodes]) => `${listed(namesOf(nodes))} to ${target}`),
-  ];
+  return [...addOns.map(describeRestored), ...describeReverted([...kubelets, ...controlPlane])];
 }

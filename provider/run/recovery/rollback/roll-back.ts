@@ -4,6 +4,7 @@ import type { UpgradeError } from "../../../errors/upgrade-error";
 import { patchStateOn } from "../../../model/changes/kubernetes-images";
 import { isSameRegression, updateEvidence } from "../../../model/regression";
 import { listed } from "../../../model/text";
+import type { ChangedNode, OpenRollback } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { openRollbacks } from "../../../state/rollbacks";
 import { callFailedError } from "../../../verify/wait-for";
@@ -47,6 +48,8 @@ import {
   rollBackKubernetes,
 } from "./roll-back-kubernetes";
 import type { NodeRollback } from "./roll-back-node";
+import { findSuspectKubelets } from "./suspect-kubelets";
+import { rollBackKubelets } from "./roll-back-kubelets";
 
 /** A fault that many kubelets have shows in the logs of any of them. */
 const maxSavedLogs = 3;
@@ -79,10 +82,23 @@ async function undoFailedChange(run: RunState, error: UpgradeError): Promise<Upg
     return (await undoKubernetes(run, cause, dueRegressions(run))) ?? error;
   }
   await prepareForEarlierTurns(run);
-  const rollbacks = await applyRemedies(run, error);
+  const kubelets = await findSuspectKubelets(run, dueRegressions(run), { isOfBoot: isOfBoot(error) });
+  return (await undoTalosHop(run, cause, kubelets)) ?? error;
+}
+
+/** First the `kubelets` that may be the cause. Returns the error that says how it ended; undefined if nothing was due. */
+async function undoTalosHop(
+  run: RunState,
+  cause: Cause,
+  kubelets: readonly ChangedNode[],
+): Promise<UpgradeError | undefined> {
+  const failure = { ...cause, kubelets, regressions: dueRegressions(run) };
+  const ofKubelets = kubelets.length > 0 ? await rollBackKubelets(run, failure) : undefined;
+  if (ofKubelets !== undefined) return ofKubelets;
+  const rollbacks = await applyRemedies(run, cause);
   if (rollbacks.length > 0) return undoBoots(run, cause, rollbacks);
   const ofCluster = dueRegressions(run).filter(({ nodes }) => nodes.length === 0);
-  return (await undoKubernetes(run, cause, ofCluster)) ?? error;
+  return undoKubernetes(run, cause, ofCluster);
 }
 
 /** A node that an earlier job has changed, and that is broken now, fails the first health check, which precedes the backup. */
@@ -129,20 +145,31 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   if (rollbacks.length > 0 && dueRegressions(run).length === 0 && originOf(unrecorded) !== "system")
     concludeRegression(run, unrecorded);
   if (rollbacks.length > 0) throw await undoBoots(run, cause, rollbacks);
-  const kubelets = isClusterRollbackOpen(run) ? [] : opened.map(({ node }) => node);
-  const result = await undoKubernetes(
-    run,
-    cause,
-    asKubernetesRegressions(dueRegressions(run), cause.code, kubelets),
-  );
   throw (
-    result ??
+    (await resumePatches(run, cause, opened)) ??
     unfinishedError(
       planned.map(({ node }) => node),
       cause.failure,
       callFailedError("nothing of it may be reverted now"),
     )
   );
+}
+
+function resumePatches(
+  run: RunState,
+  cause: Cause,
+  opened: readonly OpenRollback[],
+): Promise<UpgradeError | undefined> {
+  const isOfCluster = isClusterRollbackOpen(run);
+  if (isOfCluster || run.hopRecord.current?.kind === "kubernetes") {
+    const kubelets = isOfCluster ? [] : opened.map(({ node }) => node);
+    const regressions = asKubernetesRegressions(dueRegressions(run), cause.code, kubelets);
+    return undoKubernetes(run, cause, regressions);
+  }
+  const tested = opened.filter(({ hasFailed }) => hasFailed);
+  const names = tested.map(({ node }) => node);
+  if (dueRegressions(run).length === 0) concludeRegression(run, regressionOfCode(cause.code, names));
+  return undoTalosHop(run, cause, tested);
 }
 
 /** A rollback ends a change that has begun, so a maintenance window or a deadline does not stop it. A person does. */

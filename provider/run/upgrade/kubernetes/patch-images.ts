@@ -78,7 +78,7 @@ export async function applyPatch(run: RunState, node: Node, change: NodePatch): 
     const missing = `the new images in the machine configuration of ${node.name}`;
     throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values: { from, to, outcome, missing } });
   }
-  run.progress.patched.notePatch(node.name);
+  run.progress.patched.notePatch(node.name, part);
   updatePatch(run, node.name, { kind: part.kind, isApplied: true });
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
 }
@@ -93,8 +93,10 @@ export function updatePatch(
   );
   if (known?.patched === undefined) return;
   const patched = { ...known.patched, ...facts };
-  if (facts.kind === "kubelet") run.hopRecord.amendNode(node, { patched });
-  else updateControlPlane(run, (each) => (each === known ? { ...each, patched } : each));
+  if (facts.kind === "control-plane")
+    updateControlPlane(run, (each) => (each === known ? { ...each, patched } : each));
+  else if (run.hopRecord.current?.kind === "talos") run.hopRecord.amendKubelet(node, { patched });
+  else run.hopRecord.amendNode(node, { patched });
 }
 
 async function requireUnlocked({ ports }: RunState, node: string): Promise<void> {

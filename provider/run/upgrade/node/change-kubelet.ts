@@ -20,15 +20,21 @@ export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise
   const { run } = turn;
   // The nodes that were drained before this one may have had no pod to probe until now.
   if (change.isDrained) await requirePodNetwork(run);
+  return applyKubelet(turn, change);
+}
+
+/** Like `restartKubelet`, without the check of the other nodes. */
+export async function applyKubelet(turn: NodeTurn, change: NodePatch): Promise<number> {
+  const { run } = turn;
   // Talos stops the old kubelet before it pulls the new one (v1.13.0 …/controllers/k8s/kubelet_service.go).
   await requireImage(run, change, turn.deadlineMs);
   const node = await preparePatch(run, turn.node, change);
-  turn.change = { ...change, address: node.address };
+  turn.change = { ...turn.change, address: node.address };
   // Its pods keep running, so they are compared with their state under the old kubelet.
-  await run.analysis.startObservation(run, node.name);
+  if (!change.followsBoot) await run.analysis.startObservation(run, node.name);
   await applyPatch(run, node, change);
   turn.hasBooted = true;
-  const problem = await awaitKubelet(run, turn.change);
+  const problem = await awaitKubelet(run, { ...change, address: node.address });
   const startedAt = run.ports.clock.now();
   const missing = problem?.reason ?? (await awaitStaticPods(run, node, change.part));
   if (missing === undefined) return startedAt;
@@ -43,11 +49,14 @@ export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise
  *
  * @throws UpgradeError of `watchKubelet` and `requireRecovery`.
  */
-export async function verifyRemainingPods(
-  { run, change }: NodeTurn,
-  runningMs: number,
-): Promise<void> {
+export async function verifyRemainingPods(turn: NodeTurn, runningMs: number): Promise<void> {
+  const { run, change } = turn;
   if (isOlder(change.from, change.to)) await watchKubelet(run, change.node, runningMs);
+  await verifyNodeParts(turn);
+}
+
+/** Requires the node's pod network and its devices. Throws UpgradeError of `requirePodNetwork` and `requireRecovery`. */
+export async function verifyNodeParts({ run, change }: NodeTurn): Promise<void> {
   await requirePodNetwork(run, change.node);
   // Every device plugin has to register again.
   const isSteady = (): Promise<boolean> => Promise.resolve(true);

@@ -5,11 +5,11 @@ import type { Node } from "../../../model/node";
 import type { UpgradeNode } from "../../../model/plan";
 import type { ChangedNode } from "../../../model/unresolved";
 import { digestConfiguration } from "../../../observe/staged-configuration";
-import { runningKubernetes } from "../../job/hop/begun-hop";
 import { runsChange } from "../../job/hop/changed-nodes";
 import type { RunState } from "../../job/run-state";
 import { isUnverified } from "../../cluster/workloads/workload-baseline";
 import { newTurn, type NodeTurn } from "./node-turn";
+import { kubernetesVersionsOf } from "../../../model/snapshot";
 
 /** Whether an earlier run was killed or lost its connection in the node's turn, so that no run has judged its boot. */
 export function wasInterrupted(
@@ -81,7 +81,9 @@ function whyNotReversible(
     return "an earlier run activated its machine configuration";
   if (reversibleWith === undefined)
     return "the run that changed it had planned no rollback, or it has rebooted since";
-  if (reversibleWith !== runningKubernetes(run.snapshot))
+  // The previous version disappears with the last kubelet.
+  const supported = reversibleWith.split(",");
+  if (kubernetesVersionsOf(run.snapshot).some((version) => !supported.includes(version)))
     return "Kubernetes has changed since its upgrade";
   // Someone may have upgraded it again, which overwrites the previous system.
   if (verified !== undefined && verified.bootId !== live.bootId)

@@ -1,17 +1,15 @@
 import { knownAddOns } from "../../../add-ons/catalogue";
 import { findAddOn } from "../../../add-ons/match";
-import { isServingReplica } from "../../../disruption/surge/plan-surge";
 import { UpgradeError } from "../../../errors/upgrade-error";
 import { groupBy, listed } from "../../../model/text";
-import { watched } from "../../../ports/requests";
 import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
 import { isApplicationPod } from "../../../workloads/kubelet-watch";
 import { isActive, isServing, type PodFacts } from "../../../workloads/pod";
 import { isKind, workloadName, workloadOf } from "../../../workloads/workload";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { removeTaints, taintWaitingNodes } from "../../cluster/cordon/taints";
-import { viewOfNodes } from "../../cluster/drain/assess";
-import { createSurgePlanner } from "../../cluster/drain/plan-live-surge";
+import { liveScheduler, namespacesOf } from "../../cluster/drain/assess";
+import { findSurgingWorkloads } from "../../cluster/drain/plan-live-surge";
 import { reattachAfterFailure, reattachPods } from "../../cluster/drain/surge";
 import { currentLoadBalancers } from "../../cluster/drain/withdraw-traffic";
 import type { RunState } from "../../job/run-state";
@@ -24,6 +22,8 @@ import { clusterNow } from "../../job/cluster-time";
 
 /** Later nodes keep their pods, so that a patch of a large cluster stays quick. */
 const triedNodes = 2;
+/** About as many applications as one node runs. */
+const maxAttracted = 20;
 
 /** How a pod gets a replacement without a pause of its workload. */
 export type Restart = "surge" | "evict";
@@ -71,56 +71,96 @@ function changedNodeNames({ hopRecord }: Pick<RunState, "hopRecord">): readonly 
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, and those of `requirePodsHealthy`.
  */
-export async function tryNewPods(run: RunState, node: string): Promise<void> {
+export function tryNewPods(run: RunState, node: string): Promise<void> {
+  const select = (pods: readonly PodFacts[]): Promise<readonly PodFacts[]> =>
+    Promise.resolve(pods.filter((pod) => pod.node === node));
+  return replacePods(run, node, { select });
+}
+
+interface Trial {
+  /** Chooses among the ready pods of all applications. May throw PortError. */
+  readonly select: (pods: readonly PodFacts[]) => Promise<readonly PodFacts[]>;
+  /** The node is out of the load balancers, so a pod that starts on it takes no traffic from them. */
+  readonly isExcluded?: boolean;
+  /** Runs while the new pods do, also if there are none. */
+  readonly meanwhile?: () => Promise<void>;
+}
+
+/** Like `tryNewPods`, with the applications of other nodes too. Those with the most replicas come first. */
+export function attractNewPods(
+  run: RunState,
+  node: string,
+  options: Omit<Trial, "select"> = {},
+): Promise<void> {
+  const select = async (pods: readonly PodFacts[]): Promise<readonly PodFacts[]> => {
+    if (run.request.kubeletDrains === "never" || pods.length === 0) return [];
+    const workloads = [...groupBy(pods, workloadName).values()].toSorted((a, b) => b.length - a.length);
+    const facts = await run.ports.kubernetes.scheduling(namespacesOf(pods));
+    const scheduler = liveScheduler({ ...facts, addOns: run.request.addOns });
+    const placed = new Map(facts.pods.map((pod) => [pod.uid, pod]));
+    const attracted: PodFacts[] = [];
+    for (const replicas of workloads) {
+      if (attracted.length === maxAttracted) break;
+      const pod = placed.get(replicas[0].uid);
+      if (replicas.some((each) => each.node === node) || pod === undefined) continue;
+      if (scheduler.schedulableNodes(pod).includes(node)) attracted.push(replicas[0]);
+    }
+    return [...pods.filter((pod) => pod.node === node), ...attracted];
+  };
+  return replacePods(run, node, { ...options, select });
+}
+
+async function replacePods(run: RunState, node: string, trial: Trial): Promise<void> {
   const { ports } = run;
   const all = await listPodsWithRetry(run, {}, "watch");
-  const request = (): Promise<Map<PodFacts, Restart>> => planRestarts(run, node, all);
+  const serving = all.filter((pod) => isApplicationPod(pod) && isServing(pod));
+  const request = async (): Promise<Map<PodFacts, Restart>> =>
+    planRestarts(run, await trial.select(serving), { ...trial, all });
   const restarts = await withRetry(ports, { node, what: "its applications to be read", request });
-  if (restarts.size === 0) return;
+  if (restarts.size === 0) return trial.meanwhile?.();
   // The replacements then prefer the nodes that have the new kubelet.
   await taintWaitingNodes(run);
-  const surged = [...restarts].flatMap(([pod, how]) => (how === "surge" ? workloadName(pod) : []));
+  const surged = [...restarts].flatMap(([pod, how]) => (how === "surge" ? pod : []));
+  const hosts = groupBy(surged, (pod) => pod.node);
   try {
     const replaced = await restart(run, node, restarts);
     await awaitNewPods(run, node, { replaced, earlier: new Set(all.map(({ uid }) => uid)) });
+    await trial.meanwhile?.();
   } catch (error) {
-    if (surged.length > 0) await reattachAfterFailure(run, node, surged);
+    for (const [host, pods] of hosts) await reattachAfterFailure(run, host, pods.map(workloadName));
     throw error;
   }
   // Each ReplicaSet then deletes its surplus pod, an unready one first.
-  if (surged.length > 0) await reattachPods(ports, node);
+  for (const host of hosts.keys()) await reattachPods(ports, host);
   await removeTaints(run);
 }
 
-/** One pod of each workload that has not started one under the new kubelet yet. Throws PortError. */
+/** One of the `selected` pods of each workload that has not started one under the new kubelet yet. Throws PortError. */
 async function planRestarts(
   run: RunState,
-  node: string,
-  all: readonly PodFacts[],
+  selected: readonly PodFacts[],
+  { all, isExcluded = false }: Pick<Trial, "isExcluded"> & { readonly all: readonly PodFacts[] },
 ): Promise<Map<PodFacts, Restart>> {
-  const { request, progress } = run;
-  const { kubernetes } = run.ports;
   const replicas = groupBy(all.filter(isActive), workloadName);
-  const own = all.filter((pod) => pod.node === node && isApplicationPod(pod) && isServing(pod));
-  const pods = [...groupBy(own, workloadName)]
-    .filter(([workload]) => !progress.triedWorkloads.has(workload))
+  const pods = [...groupBy(selected, workloadName)]
+    .filter(([workload]) => !run.progress.triedWorkloads.has(workload))
     .map(([, [pod]]) => pod);
   if (pods.length === 0) return new Map();
-  const nodes = viewOfNodes(await watched(kubernetes).nodes(), progress.nodes.inFlight);
-  const view = { node, pods: pods.filter(isServingReplica), pdbs: [] };
-  const surges = await createSurgePlanner(kubernetes, { request, nodes }).plan(view, () => true);
+  const surging = await findSurgingWorkloads(run, pods);
   const local = (await currentLoadBalancers(run)).filter(({ isLocal }) => isLocal);
   const reads = newCachedReads(run);
   const restarts = new Map<PodFacts, Restart>();
   for (const pod of pods) {
     const siblings = replicas.get(workloadName(pod)) ?? [];
+    const canSurge = surging.has(workloadName(pod));
     const chosen = chooseRestart({
       kind: workloadOf(pod).kind,
       replicas: siblings.length,
       readyReplicas: siblings.filter(isServing).length,
-      canSurge: surges.get(workloadName(pod)) === "surges",
+      canSurge,
       isProtected: await isProtected(run, pod),
-      hasLocalTraffic: local.some(({ namespace }) => namespace === pod.namespace),
+      hasLocalTraffic:
+        local.some(({ namespace }) => namespace === pod.namespace) && !(isExcluded && canSurge),
     });
     if (chosen !== undefined && (await canStartAgain(run, reads, pod))) restarts.set(pod, chosen);
   }

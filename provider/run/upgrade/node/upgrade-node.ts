@@ -54,6 +54,8 @@ import { requireEtcdImage } from "../../cluster/images/etcd-image";
 import { isOlder } from "../../../model/version";
 import { measureKubeletPath } from "../manifests/data-path";
 import { isDueForNewPods, tryNewPods } from "./try-new-pods";
+import { changeDeferredKubelet, requireDeferredImage } from "./deferred-kubelet";
+import { isLoneKubelet, verifyLoneKubelet } from "./lone-kubelet";
 
 /**
  * Upgrades one node, after naming the workloads whose last ready replica runs on it.
@@ -186,15 +188,16 @@ async function changeSystem(turn: NodeTurn): Promise<void> {
   await takeOutOfService(turn);
   await install(turn);
   await reboot(turn);
+  // It can pull once it is ready, and its pods take a while longer.
+  await awaitNodeReady(turn.run, turn.change, turn.bootId);
   // Workers that take their turns together would pull for the same next one.
   if (turn.node.role === "worker" && turn.run.progress.nodes.inFlight.size > 1)
     return verifyAndReturn(turn);
-  // It can pull once it is ready, and its pods take a while longer.
-  await awaitNodeReady(turn.run, turn.change, turn.bootId);
   await pullingAhead(turn.run, turn.node.name, () => verifyAndReturn(turn));
 }
 
 async function verifyAndReturn(turn: NodeTurn): Promise<void> {
+  await changeDeferredKubelet(turn);
   const verification = await verify(turn);
   // Until its own pods are ready, its network agent may not be. It is then compared once it is in service.
   if (verification.hasOwnPods)
@@ -211,10 +214,14 @@ async function changeKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
   const isTried = !isDrained && isOlder(change.from, to) && (await isDueForNewPods(run, node));
   await measureKubeletPath(run, node, { needsNewPod: isTried });
   const startedAt = await restartKubelet(turn, change);
-  if (isDrained) await returnToService(turn, await verify(turn));
-  // A drained node gets some of its pods only now.
-  await verifyRemainingPods(turn, isDrained ? 0 : run.ports.clock.now() - startedAt);
-  if (isTried && run.request.kubeletDrains !== "never") await tryNewPods(run, node);
+  if (isLoneKubelet(run)) {
+    await verifyLoneKubelet(turn, change, run.ports.clock.now() - startedAt);
+  } else {
+    if (isDrained) await returnToService(turn, await verify(turn));
+    // A drained node gets some of its pods only now.
+    await verifyRemainingPods(turn, isDrained ? 0 : run.ports.clock.now() - startedAt);
+    if (isTried && run.request.kubeletDrains !== "never") await tryNewPods(run, node);
+  }
   if (isDrained) await turn.run.analysis.requireEvictedWorkloads(turn);
   else run.ports.reporter.emit({ kind: "node-upgraded", node, version: to, component: "kubelet" });
   await closeHooks(turn, successOutcome(to, "kubelet"));
@@ -225,6 +232,7 @@ async function changeKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
 async function check(turn: NodeTurn): Promise<void> {
   const { run, node, change, deadlineMs } = turn;
   await requireImage(run, change, deadlineMs);
+  await requireDeferredImage(turn);
   await run.analysis.awaitTestablePods(run, node.name);
   await run.analysis.requireChangedNodesHealthy(run);
   const clearEarlierNodes = run.turns.prepareClearance();

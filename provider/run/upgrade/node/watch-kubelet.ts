@@ -25,7 +25,7 @@ const aloneMs = defaultWatchMs;
  * @throws UpgradeError RUN_STOPPED, and those of `requireChangedNodesHealthy`.
  */
 export async function watchKubelet(run: RunState, node: string, runningMs = 0): Promise<void> {
-  const until = await openWatch(run, node, runningMs);
+  const until = await openKubeletWatch(run, node, runningMs);
   const { clock } = run.ports;
   const limit = mayOverlap(run, node) ? clock.now() + pacedMs(clock, aloneMs) : Infinity;
   await observeUntil(run, Math.min(until, limit), node);
@@ -33,7 +33,8 @@ export async function watchKubelet(run: RunState, node: string, runningMs = 0): 
 
 /** Observes the kubelets until all their periods have ended. Throws as `watchKubelet`. */
 export async function finishKubeletWatches(run: RunState): Promise<void> {
-  for (const { node, until } of run.inFlight.kubeletWatches()) await observeUntil(run, until, node);
+  const last = [...run.inFlight.kubeletWatches()].toSorted((a, b) => a.until - b.until).at(-1);
+  if (last !== undefined) await observeUntil(run, last.until, last.node);
 }
 
 /** Observes the running kubelets whose periods an earlier run has not finished. Throws as `watchKubelet`. */
@@ -45,7 +46,7 @@ export async function resumeKubeletWatches(run: RunState): Promise<void> {
   for (const node of new Set(detached.map((pod) => pod.node))) await reattachPods(run.ports, node);
   for (const changed of hop.nodes.filter(({ patched }) => !patched?.isWatched)) {
     const isRunning = findMachine(changed, run.snapshot.nodes)?.kubeletVersion === hop.to;
-    if (isRunning) await openWatch(run, changed.node);
+    if (isRunning) await openKubeletWatch(run, changed.node);
   }
   await finishKubeletWatches(run);
 }
@@ -63,10 +64,10 @@ function mayOverlap(
   return watched.some((each) => !isWorker || !each.isControlPlane);
 }
 
-/** Returns when the period ends. */
-async function openWatch(run: RunState, node: string, runningMs = 0): Promise<number> {
+/** Starts the period of a kubelet, and returns when it ends. `finishKubeletWatches` must follow. */
+export async function openKubeletWatch(run: RunState, node: string, runningMs = 0): Promise<number> {
   const pods = await readPods(run, node);
-  const proven = run.waits.verifiedTemplates(run.hopRecord.current?.to ?? "");
+  const proven = run.waits.verifiedTemplates(kubeletVersionOf(run));
   const { clock } = run.ports;
   const until = clock.now() + pacedMs(clock, watchDuration(pods, proven, runningMs));
   run.inFlight.openKubeletWatch({ node, pods, until });
@@ -98,7 +99,7 @@ async function observeUntil(run: RunState, until: number, node: string): Promise
 }
 
 async function closeWatch(run: RunState, node: string, pods: readonly PodFacts[]): Promise<void> {
-  const version = run.hopRecord.current?.to ?? "";
+  const version = kubeletVersionOf(run);
   run.inFlight.closeKubeletWatch(node);
   // A node that was removed meanwhile has not shown that the kubelet works.
   if (await isDeleted(run.ports.kubernetes, node)) return;
@@ -107,6 +108,10 @@ async function closeWatch(run: RunState, node: string, pods: readonly PodFacts[]
   const remaining = new Set((await readPods(run, node)).map(({ uid }) => uid));
   for (const pod of pods)
     if (remaining.has(pod.uid)) run.waits.noteVerifiedTemplate(version, templateKey(pod));
+}
+
+function kubeletVersionOf({ hopRecord: { current: hop } }: Pick<RunState, "hopRecord">): string {
+  return (hop?.kubernetes ?? hop)?.to ?? "";
 }
 
 async function readPods({ ports }: RunState, node: string): Promise<readonly PodFacts[]> {

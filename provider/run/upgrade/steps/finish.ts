@@ -4,8 +4,7 @@ import {
   hasClusterChanges,
   type Plan,
   type ProfileVersions,
-  type UpdateProfile,
-} from "../../../model/plan";
+  type UpdateProfile, lastKubernetes } from "../../../model/plan";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../../model/snapshot";
 import {
   checks,
@@ -31,11 +30,12 @@ import { forgetAddOnSettings } from "../manifests/add-on-settings";
 import { requirePodNetwork } from "../manifests/data-path";
 import { undoUnfinishedTrial } from "../manifests/trial-template";
 import { requireRollouts, requireSuspectRollouts } from "../manifests/verify-rollouts";
-import { pendingHop, pendingKubelets } from "../../job/progress";
+import { pendingHop, pendingKubelets, pendingKubernetes } from "../../job/progress";
 import { requireBackup, type RunState, type Step } from "../../job/run-state";
 import { ignoringGracefulStops, throwIfStopped } from "../../job/stopping";
 import { clearBaselines } from "../../cluster/workloads/stored-baselines";
 import { probeRecovery, requireRecovery } from "../../cluster/workloads/workload-baseline";
+import { finishKubeletWatches } from "../node/watch-kubelet";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
@@ -62,6 +62,7 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
       run.ports.reporter.info(`Not checked: ${name}, because ${result.reason}.`);
     }
   }
+  await finishKubeletWatches(run);
   await run.analysis.endObservation(run);
   await requireEarlierDataPath(run);
   await requireExcusedPdbs(run);
@@ -123,7 +124,8 @@ export const verifyKubernetes: Step = {
     const leavesKubelets =
       pending.length > 0 && snapshot.nodes.some(({ kubeletVersion }) => kubeletVersion !== hop?.to);
     const isReached = !leavesKubelets && pending.every(({ to }) => to !== hop?.to);
-    if (isReached) progress.verification.expectKubernetes(hop?.to);
+    const defersKubelets = pendingKubernetes(run)?.deferred !== undefined;
+    if (isReached || defersKubelets) progress.verification.expectKubernetes(hop?.to);
     await run.analysis.endObservation(run);
     const nodes = [...progress.workloadBaselines.keys()];
     // Probed early, so that the workloads are confirmed in the same period as the checks.
@@ -157,6 +159,9 @@ export const verifyKubernetes: Step = {
       run.hopRecord.forgetNodes(hopRecord.current?.nodes.map(({ node }) => node) ?? []);
     if (isComplete) recordSuspectRollouts(run, []);
     progress.verification.complete("kubernetes");
+    if (!defersKubelets) return;
+    hopRecord.amendKubernetes({ isVerified: true });
+    run.planned = await run.plan(run.snapshot);
   },
 };
 
@@ -177,6 +182,7 @@ export const verifyTalos: Step = {
 async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise<void> {
   const what = "the whole cluster to pass every check before the next hop";
   await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
+  await finishKubeletWatches(run);
   await run.analysis.endObservation(run);
   run.progress.verification.complete("talos");
 }
@@ -206,13 +212,17 @@ function profileAfterHop({
   const change = pendingProfile(planned.plan);
   if (hop === undefined || change === undefined || pendingHop(planned.plan) === undefined)
     return undefined;
-  if (hop.kind === "reboot") return undefined;
-  const isTalos = hop.kind === "talos";
-  const running = isTalos ? talosVersionsOf(snapshot) : kubernetesVersionsOf(snapshot);
-  const move = change.moves.find(({ component }) => (component === "Talos") === isTalos);
-  if (move === undefined || move.from === hop.to || running.some((version) => version !== hop.to))
-    return undefined;
-  return { ...change, moves: [{ ...move, to: hop.to }] };
+  const reached = {
+    Talos: hop.kind === "talos" ? hop.to : undefined,
+    Kubernetes: lastKubernetes(hop.changes),
+  };
+  const running = { Talos: talosVersionsOf(snapshot), Kubernetes: kubernetesVersionsOf(snapshot) };
+  const moves = change.moves.flatMap((move) => {
+    const to = reached[move.component];
+    if (to === undefined || move.from === to) return [];
+    return running[move.component].every((version) => version === to) ? { ...move, to } : [];
+  });
+  return moves.length === 0 ? undefined : { ...change, moves };
 }
 
 export const updateProfile: Step = {

@@ -9,7 +9,7 @@ import { throwIfDeleted } from "../../cluster/cordon/cordon";
 import { chooseCanary } from "../kubernetes/choose-canary";
 import { upgradeNodeAlone } from "../node/upgrade-node";
 import { finishKubeletWatches, resumeKubeletWatches } from "../node/watch-kubelet";
-import { pendingKubelets, pendingNodeNames, requireAllowed } from "../../job/progress";
+import { pendingKubelets, pendingNodeNames, requireAllowed, pendingKubernetes } from "../../job/progress";
 import { recordAdded, replan } from "../../job/replan";
 import { requireBackup, type RunState, type Step } from "../../job/run-state";
 import { detectingRemoval } from "../workers/removed-worker";
@@ -19,6 +19,7 @@ import { apiServerVersionsOf } from "../../../model/snapshot";
 import { minorDistance } from "../../../model/version";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { hopPolicy } from "../../job/hop/hop-policy";
+import { attractNewPods } from "../node/try-new-pods";
 
 /** One node first, then the workers by their settings, and then the control-plane nodes one at a time. */
 export const upgradeKubelets: Step = {
@@ -26,7 +27,7 @@ export const upgradeKubelets: Step = {
   title: "Upgrade the kubelets",
   repeats: "once",
   changesCluster: true,
-  isDue: (run) => pendingKubelets(run).length > 0,
+  isDue: (run) => pendingKubelets(run).length > 0 || hasLoneKubelet(run),
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
   action: upgradeAll,
@@ -55,6 +56,12 @@ async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
   if (!isDrained && soakMs === 0 && nodePauseMs === undefined) addToHopTiming(run, started);
 }
 
+/** Whether the hop has changed a kubelet, and leaves others to the Talos hop. */
+function hasLoneKubelet(run: RunState): boolean {
+  const isDeferring = pendingKubernetes(run)?.deferred !== undefined;
+  return isDeferring && (continuedHop(run)?.nodes.length ?? 0) > 0;
+}
+
 /** Call before the control plane changes. A rollout cannot finish on a node whose kubelet does not work. */
 export async function repairFailedKubelets(run: RunState): Promise<void> {
   if (!hopPolicy(run).startsWithFailedParts) return;
@@ -78,10 +85,13 @@ async function startWithCanary(run: RunState, deadlineMs: number): Promise<void>
   );
   if (last === undefined) await upgradeCanary(run, deadlineMs);
   else await resumeKubeletWatches(run);
+  if (last !== undefined && !last.patched?.isWatched && hasLoneKubelet(run))
+    await attractNewPods(run, last.node);
   // The roll of the workers has its own soak periods.
   const remaining = pendingKubelets(run);
   const due = dueSoak(run);
-  if (due !== undefined && remaining.length > 0 && !remaining.some(isWorker))
+  const isFollowed = remaining.length > 0 || hasLoneKubelet(run);
+  if (due !== undefined && isFollowed && !remaining.some(isWorker))
     await soak(run, due.node, due.since);
 }
 

@@ -1,0 +1,41 @@
+// What a job expects of the kubelets that a Kubernetes hop has left to a later one.
+import { isPatch } from "../../../model/changes/parts";
+import type { ClusterSnapshot } from "../../../model/snapshot";
+import type { Version } from "../../../model/version";
+import type { KnownFacts, RunState } from "../run-state";
+import { hasDeferredKubelets } from "./begun-hop";
+
+/** The version that each kubelet must still have, because its turn has not come or this job has reverted it. */
+export function dueKubelets(run: KnownFacts): ReadonlyMap<string, Version> {
+  const { planned, plannedHop, snapshot } = run;
+  const { hops, waiting = [] } = planned.plan;
+  const changes = [...hops, ...waiting, ...(plannedHop ? [plannedHop] : [])].flatMap(
+    (hop) => hop.changes,
+  );
+  const isAnyLeft = hasDeferredKubelets(run) && hops.some(({ kind }) => kind === "kubernetes");
+  const deferred = new Set(
+    changes.flatMap((change) => {
+      if (change.kind === "upgrade-kubernetes") return change.deferred?.nodes ?? [];
+      return change.kubelet === undefined ? [] : change.node;
+    }),
+  );
+  const due = snapshot.nodes
+    .filter(({ name }) => isAnyLeft || deferred.has(name))
+    .map(({ name, kubeletVersion }) => [name, kubeletVersion] as const);
+  // The snapshot may predate this job's patches.
+  return new Map([...due, ...run.progress.patched.kubelets]);
+}
+
+/** The snapshot to plan from. A worker between its boot and its kubelet needs no hop for that kubelet. */
+export function withKubeletsInFlight(
+  snapshot: ClusterSnapshot,
+  { begun, nodes: { inFlight } }: RunState["progress"],
+): ClusterSnapshot {
+  const boots = begun.filter((change) => "node" in change).filter((change) => !isPatch(change));
+  const latest = new Map(boots.map((change) => [change.node, change]));
+  const nodes = snapshot.nodes.map((node) => {
+    const { to, kubelet } = (inFlight.has(node.name) ? latest.get(node.name) : undefined) ?? {};
+    return kubelet && node.talosVersion === to ? { ...node, kubeletVersion: kubelet.to } : node;
+  });
+  return inFlight.size === 0 ? snapshot : { ...snapshot, nodes };
+}

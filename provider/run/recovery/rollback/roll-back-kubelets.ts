@@ -1,0 +1,222 @@
+// The first remedy in a Talos hop that also changes kubelets. Their revert takes seconds, and tells the two changes apart.
+import type { Message } from "../../../errors/message";
+import type { UpgradeError } from "../../../errors/upgrade-error";
+import { type Evidence, updateEvidence, withoutEvidence } from "../../../model/regression";
+import { listed } from "../../../model/text";
+import { type ChangedNode, kubeletsOfTalosHop } from "../../../model/unresolved";
+import { patchRejection } from "../../../state/held-kubernetes";
+import { setTaints } from "../../cluster/drain/move-pods";
+import { nodesWithChange } from "../../job/hop/changed-nodes";
+import { isConfirmed, type ObservedRegression, originOf } from "../../job/owners/judge";
+import { concludeRegression, reportRegression } from "../../job/regressions";
+import type { RunState } from "../../job/run-state";
+import { whyPatchStays } from "../../upgrade/kubernetes/patch-images";
+import { containOrWarn, settleService } from "../../upgrade/node/containment";
+import { evacuateIsolatedNodes } from "../../upgrade/node/evacuate";
+import { saveEvidence } from "../../upgrade/node/evidence";
+import { clearAfterUpgrade } from "../../upgrade/node/fallback";
+import { endRollback, unfinishedError, type Verdict } from "./end-rollback";
+import { reversible } from "./kubernetes-suspects";
+import { type PatchedNode, revertPatch, describeReverted } from "./revert-patch";
+import { withdrawRejections } from "./roll-back-kubernetes";
+import { listSuspects, type Suspect } from "./suspects";
+import { type KubeletTestResult, testKubelets, findSuspectPods } from "./test-kubelets";
+import { render } from "../../../errors/render";
+import { summarize } from "./outcomes";
+
+export interface KubeletFailure {
+  /** The code of the error that has caused the rollback. */
+  readonly code: string;
+  readonly failure: Message;
+  readonly regressions: readonly ObservedRegression[];
+  /** Those of the failing nodes. */
+  readonly kubelets: readonly ChangedNode[];
+}
+
+/**
+ * Reverts the kubelets of the failing nodes, and if that helps, all others. Returns the error with which the run ends, or
+ * undefined if Talos is next. Kubernetes is then not held.
+ */
+export async function rollBackKubelets(
+  run: RunState,
+  failed: KubeletFailure,
+): Promise<UpgradeError | undefined> {
+  const names = failed.kubelets.map(({ node }) => node);
+  for (const name of names) run.hopRecord.amendKubelet(name, { hasFailed: true });
+  run.regressions.kubelets = "suspected";
+  const patches = revertiblePatches(run, failed.kubelets);
+  const mayRevert = run.request.rollbackOnFailure && run.progress.backup !== undefined;
+  if (!mayRevert || patches.length < names.length) return undefined;
+  run.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: "Roll back" });
+  const suspects = listSuspects(run);
+  try {
+    await protectWorkloads(run, suspects, names);
+    const test = { nodes: names, regressions: failed.regressions };
+    const pods = await findSuspectPods(run, test);
+    const problem = await revertAll(run, patches, failed.code);
+    const turns = suspects.map(({ turn }) => turn).filter(({ node }) => names.includes(node.name));
+    const result: KubeletTestResult =
+      problem === undefined
+        ? await testKubelets(run, { ...test, turns, pods })
+        : { outcome: "keeps-failing", problem };
+    if (result.outcome === "works") return await revertOthers(run, failed, { ...result, patches });
+    return await clearKubelets(run, failed, { ...result, patches });
+  } catch (error) {
+    for (const { turn } of suspects) await settleService(turn, turn.cordon !== undefined);
+    return unfinishedError(names, failed.failure, error);
+  }
+}
+
+function revertiblePatches(
+  run: RunState,
+  kubelets: readonly ChangedNode[],
+): readonly PatchedNode[] {
+  const mayRevert = (changed: Pick<ChangedNode, "node" | "from">): boolean =>
+    run.stopping.reason() === undefined && whyPatchStays(run, changed) === undefined;
+  const { hopRecord, snapshot, progress } = run;
+  return reversible(
+    { hop: hopRecord.current, snapshot, patched: progress.patched, mayRevert },
+    kubelets,
+  );
+}
+
+/** The test takes minutes, in which no traffic may go to a broken node. */
+async function protectWorkloads(
+  run: RunState,
+  suspects: readonly Suspect[],
+  failing: readonly string[],
+): Promise<void> {
+  for (const node of failing) await saveEvidence(run, node);
+  for (const { turn, isBroken } of suspects) {
+    if (isBroken) await containOrWarn(turn);
+    if (turn.node.role === "worker") run.progress.nodes.excuse(turn.node.name);
+  }
+  await evacuateIsolatedNodes(run);
+}
+
+/** Returns the error if a node does not run its previous kubelet either. After a kill, the next run tests again. */
+async function revertAll(
+  run: RunState,
+  patches: readonly PatchedNode[],
+  code: string,
+): Promise<UpgradeError | undefined> {
+  run.record.note({ kind: "step-started", step: "roll-back" });
+  for (const { node, part } of patches) {
+    const rollback = { code, bootId: "none", version: part.to, hasPassed: true, isRequested: false };
+    run.hopRecord.amendKubelet(node.name, { rollback });
+  }
+  let problem: UpgradeError | undefined;
+  for (const each of patches) problem = (await revertPatch(run, each)) ?? problem;
+  return problem;
+}
+
+/** The result of the test, and the kubelets that were reverted for it. */
+type Tested<Outcome> = Extract<KubeletTestResult, { outcome: Outcome }> & {
+  readonly patches: readonly PatchedNode[];
+};
+
+/** Ends the run only if no failing node has the new Talos, whose rollback would then test nothing. */
+async function clearKubelets(
+  run: RunState,
+  { failure, regressions }: KubeletFailure,
+  { outcome, problem, patches }: Tested<"keeps-failing" | "untested">,
+): Promise<UpgradeError | undefined> {
+  forgetKubelets(run, patches);
+  const withdrawHold = (): Promise<void> => Promise.resolve(withdrawKubeletHold(run));
+  await withdrawHold();
+  if (outcome === "keeps-failing") run.regressions.kubelets = undefined;
+  const upgraded = nodesWithChange(run);
+  const remaining = regressions.map((each) => ({
+    ...each,
+    nodes: each.nodes.filter((node) => upgraded.has(node)),
+  }));
+  if (remaining.some(({ nodes }) => nodes.length > 0)) {
+    for (const each of remaining) concludeRegression(run, each);
+    const verdict = outcome === "untested" ? "could not be tested" : "has not helped";
+    run.ports.reporter.warn(`The previous kubelet ${verdict}: ${render(summarize(problem))}`);
+    return undefined;
+  }
+  await releaseSuspects(run, patches);
+  run.regressions.kubelets = "reverted";
+  const cleared = conclude(run, regressions, () => "keeps-failing");
+  const undone = describeReverted(patches);
+  const change = { regressions: cleared, remaining: [], wasRetried: false, undone, withdrawHold };
+  return endRollback(run, { failure, changes: [change], problem });
+}
+
+async function revertOthers(
+  run: RunState,
+  { code, failure, regressions }: KubeletFailure,
+  { patches, hasRestartedPods }: Tested<"works">,
+): Promise<UpgradeError> {
+  const wasRetried = run.hopRecord.current?.kubernetes?.wasRetried === true;
+  for (const { node, part } of patches.slice(0, 1))
+    run.record.note({ kind: "rejected", rejection: patchRejection(node.name, part) });
+  const isTested = ({ node }: ChangedNode): boolean =>
+    patches.some((each) => each.node.name === node);
+  const left = kubeletsOfTalosHop(run.hopRecord.current).filter((each) => !isTested(each));
+  const others = revertiblePatches(run, left.toReversed());
+  const problem = await revertAll(run, others, code);
+  await releaseSuspects(run, patches);
+
+  forgetKubelets(run, [...patches, ...others]);
+  // Another try changes the kubelets in a hop of their own, after Talos.
+  run.hopRecord.amendKubernetes({ isVerified: undefined });
+  run.regressions.kubelets = "reverted";
+  const recovered = conclude(run, regressions, (each) =>
+    wasRetried || isBeyondRestart(each, { hasRestartedPods }) ? "works" : "recovers-late",
+  );
+  for (const each of regressions) reportRegression(run, withoutEvidence(each));
+  const withdrawHold = (verdict: Verdict): Promise<void> => {
+    withdrawKubeletHold(run);
+    if (verdict === "retried") run.hopRecord.amendKubernetes({ wasRetried: true });
+    return Promise.resolve();
+  };
+  const kept = kubeletsOfTalosHop(run.hopRecord.current).map(({ node }) => node);
+  const remaining = kept.length === 0 ? [] : [`the kubelet on ${listed(kept)}`];
+  const undone = describeReverted([...patches, ...others]);
+  const change = { regressions: recovered, remaining, wasRetried, undone, withdrawHold };
+  return endRollback(run, { failure, changes: [change], problem });
+}
+
+/**
+ * Whether the restart of a kubelet or of its pods cannot explain that the regression has ended. A confirmed one has
+ * failed where another start works.
+ */
+export function isBeyondRestart(
+  regression: ObservedRegression,
+  { hasRestartedPods }: { readonly hasRestartedPods: boolean },
+): boolean {
+  if (regression.mayBeTransient === true) return false;
+  return isConfirmed(regression) || (originOf(regression) === "system" && !hasRestartedPods);
+}
+
+function conclude(
+  run: RunState,
+  regressions: readonly ObservedRegression[],
+  resultOf: (regression: ObservedRegression) => Evidence["withoutChange"],
+): readonly ObservedRegression[] {
+  const tested = regressions.map((each) => updateEvidence(each, { withoutChange: resultOf(each) }));
+  for (const each of tested) concludeRegression(run, each);
+  return tested;
+}
+
+/** Talos has shown no fault on them. One that is still cordoned was in its turn, and the next run verifies it. */
+async function releaseSuspects(run: RunState, tested: readonly PatchedNode[]): Promise<void> {
+  const names = [...run.regressions.judgedNodes("avoided"), ...tested.map(({ node }) => node.name)];
+  await setTaints(run, [...new Set(names)], "absent");
+  for (const { turn } of listSuspects(run)) {
+    if (turn.cordon === undefined) await clearAfterUpgrade(run, turn.node.name);
+    await settleService(turn, false);
+  }
+}
+
+/** A reverted kubelet that stayed in the record would look like an operator's revert. */
+function forgetKubelets(run: RunState, patches: readonly PatchedNode[]): void {
+  for (const { node } of patches) run.hopRecord.amendKubelet(node.name, undefined);
+}
+
+function withdrawKubeletHold(run: RunState): void {
+  const change = run.hopRecord.current?.kubernetes;
+  if (change !== undefined) withdrawRejections(run, change);
+}

@@ -1,0 +1,64 @@
+// After a failure in a Talos hop that also changes kubelets: whether the kubelet is tested before Talos goes back.
+import { lossSignals, type SignalName } from "../../../model/regression";
+import { type ChangedNode, findMachine, kubeletsOfTalosHop } from "../../../model/unresolved";
+import { unlessPortError } from "../../../ports";
+import type { ObservedRegression } from "../../job/owners/judge";
+import type { RunState } from "../../job/run-state";
+
+/** What no kubelet can break. */
+const signalsOfTalos: readonly SignalName[] = [
+  "boots",
+  ...lossSignals.filter((signal) => signal !== "pod-network"),
+];
+
+/** A changed node on which something has failed. */
+export interface FailingNode {
+  readonly hasNewKubelet: boolean;
+  /** Its etcd is not healthy, or its Talos API does not respond. */
+  readonly hasFailedService: boolean;
+}
+
+export interface FaultFacts {
+  /** A node has not come back from its reboot as it should. */
+  readonly isOfBoot: boolean;
+  readonly signals: readonly SignalName[];
+  readonly nodes: readonly FailingNode[];
+}
+
+/** A fault that any node shows with its old kubelet is not the kubelet's. */
+export function mayBeOfKubelet({ isOfBoot, signals, nodes }: FaultFacts): boolean {
+  if (isOfBoot || signals.some((signal) => signalsOfTalos.includes(signal))) return false;
+  return nodes.length > 0 && nodes.every((node) => node.hasNewKubelet && !node.hasFailedService);
+}
+
+/** The kubelets of the nodes on which these regressions show, if they may be the cause. */
+export async function findSuspectKubelets(
+  run: RunState,
+  regressions: readonly ObservedRegression[],
+  { isOfBoot }: Pick<FaultFacts, "isOfBoot">,
+): Promise<readonly ChangedNode[]> {
+  const failing = new Set(regressions.flatMap(({ nodes }) => nodes));
+  const kubelets = kubeletsOfTalosHop(run.hopRecord.current).filter(
+    ({ node, patched }) => failing.has(node) && patched?.isApplied,
+  );
+  if (kubelets.length === 0) return [];
+  const nodes: FailingNode[] = [];
+  for (const name of failing) {
+    const kubelet = kubelets.find(({ node }) => node === name);
+    nodes.push({
+      hasNewKubelet: kubelet !== undefined,
+      hasFailedService: kubelet !== undefined && (await hasFailedService(run, kubelet)),
+    });
+  }
+  const signals = regressions.map(({ signal }) => signal);
+  return mayBeOfKubelet({ isOfBoot, signals, nodes }) ? kubelets : [];
+}
+
+/** No kubelet can be reverted on a node that does not respond. */
+async function hasFailedService(run: RunState, changed: ChangedNode): Promise<boolean> {
+  const node = findMachine(changed, run.snapshot.nodes);
+  const services = node && (await unlessPortError(run.ports.talos.services(run.addresses.of(node))));
+  return (
+    services?.some(({ id, running, healthy }) => id === "etcd" && !(running && healthy)) ?? true
+  );
+}

@@ -1,0 +1,204 @@
+import assert from "node:assert/strict";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { imageVersion } from "../../../simulator/cluster/compatibility";
+import { programComponents } from "../../../simulator/cluster/node/component-programs";
+import { watchInvariants } from "../../../simulator/invariants";
+import { hourMs, type KubeletStack, kubeletStack, minor, old, patch } from "./kubelet-stack";
+import { internalsOf } from "../../../simulator/cluster/internals";
+import { parseRecord } from "../../../provider/state/run-record";
+import { recordAnnotation } from "../../../provider/ports/leases";
+import { namedIn } from "../bad-changes/promises/blame";
+
+const [oldTalos, newTalos] = ["1.13.4", "1.13.14"];
+const both = (kubernetesVersion = minor) => ({ talosVersion: newTalos, kubernetesVersion });
+const talosOf = ({ nodes }: KubeletStack) =>
+  [...new Set(nodes.map(({ running }) => running.talosVersion))].toSorted();
+
+/** What the run record holds back. */
+function held({ sim }: KubeletStack) {
+  const lease = internalsOf(sim).store.peek("Lease", "kube-system", "pulumi-talos-upgrade");
+  const { rejected = [] } = parseRecord(lease?.metadata.annotations?.[recordAnnotation]) ?? {};
+  return [...new Set(rejected.map(({ part = "Talos" }) => part))];
+}
+
+/** Runs jobs until one leaves a hold, which may take a second try. Returns the headline of each. */
+async function rollBack(stack: KubeletStack, request = both()) {
+  const headlines: string[] = [];
+  while (headlines.length < 2 && held(stack).length === 0) {
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "ROLLED_BACK", text);
+    headlines.push(text.split("\n")[0] ?? "");
+  }
+  return headlines;
+}
+
+async function assertFinishes(stack: KubeletStack, request: ReturnType<typeof both>) {
+  const { code, text } = await stack.up(request);
+  assert.ok(code === "done" || code === "same", text);
+  assert.deepEqual(stack.kubelets(), [request.kubernetesVersion]);
+  assert.deepEqual(talosOf(stack), [request.talosVersion]);
+  await stack.wait(60_000);
+  stack.assertInService();
+}
+
+/** Calls `act` when the second worker reboots. The first is the one that has had its kubelet before Talos. */
+function onLaterWorker(stack: KubeletStack, act: (node: string) => void) {
+  stack.at("down", 5, () => act(stack.logged("down")[4]?.node ?? ""));
+}
+
+describe("an upgrade of Kubernetes and Talos", () => {
+  for (const [version, workers, drains] of [
+    [patch, 3, 6],
+    [minor, 3, 7],
+    [minor, 0, 4],
+    ["1.36.8", 3, 7],
+  ] as const)
+    it(`drains ${drains} times for ${version} on 3+${workers} nodes`, async () => {
+      const stack = await kubeletStack({ workers });
+      const invariants = watchInvariants(stack.sim);
+      await assertFinishes(stack, both(version));
+      assert.equal(stack.logged("cordon").length, drains);
+      assert.deepEqual(invariants.violations(), []);
+    });
+
+  it("changes one kubelet on the old Talos, and every other after its node's boot", async () => {
+    const stack = await kubeletStack();
+    await assertFinishes(stack, both());
+    const { log } = stack.sim;
+    const isAfterBoot = stack.applied("kubelet", minor).map((entry) =>
+      log.slice(0, log.indexOf(entry)).some(({ action, node }) => action === "down" && node === entry.node),
+    );
+    assert.deepEqual(isAfterBoot, [false, true, true, true, true, true]);
+  });
+
+  for (const [kind, replicas] of [["Deployment", 1], ["StatefulSet", 3]] as const)
+    it(`finds on the first kubelet that it cannot start a ${kind} of ${replicas}`, async () => {
+      const stack = await kubeletStack({ kind, replicas });
+      stack.breakPods({ pods: "new", kubernetesVersion: minor });
+      assert.equal((await stack.up(both())).code, "ROLLED_BACK");
+      assert.equal(stack.applied("kubelet", minor).length, 1);
+      assert.deepEqual([stack.kubelets(), talosOf(stack)], [[old], [oldTalos]]);
+    });
+
+  it("leaves a node that Talos skips to the Kubernetes hop", async () => {
+    const stack = await kubeletStack();
+    const nodes = stack.names.slice(0, -1).join(",");
+    assert.equal((await stack.up({ ...both(), nodes })).code, "done");
+    assert.deepEqual([stack.kubelets(), talosOf(stack)], [[minor], [newTalos, oldTalos]]);
+    assert.ok(stack.logged("cordon").length <= 7);
+  });
+
+  for (const times of [1, 2, 5, 6])
+    for (const end of ["kill", "endJob"] as const)
+      it(`finishes after ${end} at kubelet ${times}`, async () => {
+        const stack = await kubeletStack();
+        stack.onApplied("kubelet", minor, times, () => stack[end]());
+        await stack.up(both());
+        await stack.wait(hourMs);
+        await assertFinishes(stack, both());
+        assert.deepEqual(stack.boots(), [1, 1, 1, 1, 1, 1]);
+      });
+
+  it("gives a node its kubelet in a last hop after a kill during its boot", async () => {
+    const stack = await kubeletStack();
+    stack.at("down", 2, stack.kill);
+    assert.equal((await stack.up(both())).code, "killed");
+    await stack.wait(hourMs);
+    await assertFinishes(stack, both());
+    assert.equal(stack.applied("kubelet", minor).at(-1)?.node, stack.logged("down")[1]?.node);
+  });
+
+  it("finishes the kubelets if Talos is withdrawn half-way", async () => {
+    const stack = await kubeletStack();
+    stack.at("down", 2, stack.endJob);
+    await stack.up(both());
+    assert.equal((await stack.up({ ...both(), upgradeType: "k8s" })).code, "done");
+    assert.deepEqual([stack.kubelets(), stack.logged("down").length], [[minor], 2]);
+  });
+});
+
+const faults = {
+  "a kubelet that does not start": (stack: KubeletStack, version: string, node: string) =>
+    programComponents(stack.sim, (start) => {
+      const isNew = start.component === "kubelet" && imageVersion(start.image) === version;
+      return isNew && start.node.name === node ? 0 : Infinity;
+    }),
+  "a kubelet that fails probes": (stack: KubeletStack, version: string) =>
+    stack.breakPods({ kubernetesVersion: version }),
+};
+
+describe("a fault that shows after a node has both changes", () => {
+  for (const [title, inject] of Object.entries(faults))
+    for (const version of [patch, minor])
+      it(`holds Kubernetes ${version} for ${title}, and keeps Talos`, async () => {
+        const stack = await kubeletStack({ kind: "DaemonSet" });
+        onLaterWorker(stack, (node) => inject(stack, version, node));
+        for (const headline of await rollBack(stack, both(version)))
+          assert.deepEqual(namedIn(headline), ["Kubernetes"], headline);
+        assert.deepEqual([stack.kubelets(), stack.logged("rollback")], [[old], []]);
+        assert.deepEqual(held(stack), ["kubelet"]);
+        assert.equal((await stack.up(both(version))).code, "NODE_FELL_BACK_BEFORE");
+
+        assert.equal((await stack.up({ ...both(version), upgradeType: "os" })).code, "done");
+        assert.deepEqual([stack.kubelets(), talosOf(stack)], [[old], [newTalos]]);
+        stack.assertInService();
+      });
+
+  for (const [kind, replicas] of [["DaemonSet", 0], ["Deployment", 1], ["Deployment", 3], ["StatefulSet", 1]] as const)
+    it(`holds Talos if it crashes a ${kind} of ${replicas}, and then finishes the kubelets`, async () => {
+      const stack = await kubeletStack({ kind, replicas });
+      stack.onApplied("kubelet", minor, 4, () =>
+        injectDefect(stack.sim, { kind: "pods-crash", app: "shop", talosVersion: newTalos }),
+      );
+      for (const headline of await rollBack(stack))
+        assert.deepEqual(namedIn(headline), ["Talos"], headline);
+      assert.deepEqual(held(stack), ["Talos"]);
+      await assertFinishes(stack, { ...both(), talosVersion: oldTalos });
+    });
+
+  it("reverts Talos without a test of the kubelet if the default route is lost", async () => {
+    const stack = await kubeletStack();
+    stack.onApplied("kubelet", minor, 5, (node) =>
+      injectDefect(stack.sim, { kind: "inventory-lost", item: "default-route", talosVersion: newTalos, node }),
+    );
+    assert.equal((await stack.up(both())).code, "ROLLED_BACK");
+    assert.deepEqual([stack.applied("kubelet", old), stack.logged("rollback").length], [[], 1]);
+  });
+
+  for (const reverts of [1, 2])
+    it(`finishes the rollback of the kubelets after a kill at revert ${reverts}`, async () => {
+      const stack = await kubeletStack();
+      onLaterWorker(stack, (node) => faults["a kubelet that does not start"](stack, minor, node));
+      stack.onApplied("kubelet", old, reverts, stack.kill);
+      assert.equal((await stack.up(both())).code, "killed");
+      await stack.wait(hourMs);
+      const { code, text } = await stack.up(both());
+      assert.equal(code, "ROLLED_BACK", text);
+      assert.deepEqual([stack.kubelets(), stack.logged("rollback")], [[old], []]);
+      assert.deepEqual(held(stack), ["kubelet"]);
+      await stack.wait(60_000);
+      stack.assertInService();
+    });
+
+  it("goes on to Talos after a kill during a test that does not help", async () => {
+    const stack = await kubeletStack({ kind: "DaemonSet" });
+    stack.onApplied("kubelet", minor, 5, () =>
+      injectDefect(stack.sim, { kind: "pods-crash", app: "shop", talosVersion: newTalos }),
+    );
+    stack.onApplied("kubelet", old, 1, stack.kill);
+    assert.equal((await stack.up(both())).code, "killed");
+    await stack.wait(hourMs);
+    const { code, text } = await stack.up(both());
+    assert.equal(code, "ROLLED_BACK", text);
+    assert.notDeepEqual(stack.logged("rollback"), []);
+    assert.ok(!held(stack).includes("kubelet"));
+  });
+
+  it("prints the revert of the kubelet first without rollbackOnFailure", async () => {
+    const stack = await kubeletStack();
+    onLaterWorker(stack, (node) => faults["a kubelet that does not start"](stack, minor, node));
+    const { text } = await stack.up({ ...both(), rollbackOnFailure: false });
+    assert.match(text, new RegExp(`kubelet:v${old}[^]*talosVersion ${oldTalos}`));
+    assert.deepEqual(stack.applied("kubelet", old), []);
+  });
+});
