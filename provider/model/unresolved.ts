@@ -281,7 +281,9 @@ export function changedKubelets(hop: BegunHop | undefined): readonly ChangedNode
 export function kubeletsOfTalosHop(hop: BegunHop | undefined): readonly ChangedNode[] {
   if (hop?.kind !== "talos") return [];
   const own = hop.nodes.flatMap(({ node, isControlPlane, systemUuid, nodeId, kubelet }) =>
-    kubelet === undefined ? [] : { node, isControlPlane, systemUuid, nodeId, image: "", ...kubelet },
+    kubelet === undefined
+      ? []
+      : { node, isControlPlane, systemUuid, nodeId, image: "", ...kubelet },
   );
   return [...(hop.kubernetes?.kubelets ?? []), ...own];
 }

@@ -47,7 +47,8 @@ function isOrdinaryUpgrade(hops: readonly Hop[], facts: DeferralFacts): boolean 
   const replacesFailure =
     lastHop?.failure !== undefined &&
     (["talos", "kubernetes"] as const).some(
-      (kind) => lastHop.goal[kind] !== undefined && lastHop.goal[kind] !== goalOf(hops, kind, facts),
+      (kind) =>
+        lastHop.goal[kind] !== undefined && lastHop.goal[kind] !== goalOf(hops, kind, facts),
     );
   const isRepair = ({ hazards, repairs }: Hop): boolean =>
     hazards.includes("downgrade") || repairs !== undefined;
@@ -119,7 +120,8 @@ function kubeletsBehind(
   reached: Version | undefined,
   facts: DeferralFacts,
 ): ReadonlyMap<string, Version> {
-  if (reached !== undefined) return new Map(facts.snapshot.nodes.map(({ name }) => [name, reached]));
+  if (reached !== undefined)
+    return new Map(facts.snapshot.nodes.map(({ name }) => [name, reached]));
   return new Map(kubeletPatches(to, facts).map(({ node, from }) => [node, from]));
 }
 

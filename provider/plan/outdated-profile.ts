@@ -25,7 +25,8 @@ export function outdatedProfileFindings({ plan, snapshot, request }: Upgrade): r
       code: "profile-behind",
       severity: "warning",
       message: `The profile ${request.profile} gets Kubernetes ${version} only with the last kubelet. Until then, a machine configuration made from it takes an upgraded control plane back.`,
-      remedy: "Add the patch of runningVersions() to such configurations: see docs/machine-configuration.md in the package.",
+      remedy:
+        "Add the patch of runningVersions() to such configurations: see docs/machine-configuration.md in the package.",
     },
   ];
 }

@@ -60,8 +60,13 @@ export function pauseCount(
 function kubeletDrainsOf(facts: Facts, node: string): { certain: number; possible: number } {
   const counts = { certain: 0, possible: 0 };
   for (const change of kubernetesMoves(facts.plan)) {
-    const drained = getOrCreate(drainedForKubelet, change, () => new Set(kubeletDrainNames([change], facts)));
-    if (drained.has(node)) counts[change.deferred?.nodes.includes(node) ? "possible" : "certain"] += 1;
+    const drained = getOrCreate(
+      drainedForKubelet,
+      change,
+      () => new Set(kubeletDrainNames([change], facts)),
+    );
+    if (drained.has(node))
+      counts[change.deferred?.nodes.includes(node) ? "possible" : "certain"] += 1;
   }
   return counts;
 }

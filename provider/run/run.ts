@@ -174,7 +174,12 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     record: recordingAcceptingEntries(upgrade.record, state.regressions),
     observe,
     plan: (snapshot) =>
-      upgrade.plan(withKubeletsInFlight(withoutOwnProtection(withoutOwnTaints(snapshot, state), progress), progress)),
+      upgrade.plan(
+        withKubeletsInFlight(
+          withoutOwnProtection(withoutOwnTaints(snapshot, state), progress),
+          progress,
+        ),
+      ),
     before,
     snapshot: before,
     planned,
@@ -326,7 +331,11 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
 /** Not a part of the error, because a job that stops at a closed window succeeds. */
 function warnOfOutdatedProfile({ planned, snapshot, request, ports, hopRecord }: RunState): void {
   if (hopRecord.current?.kubernetes === undefined) return;
-  for (const { message, remedy } of outdatedProfileFindings({ plan: planned.plan, snapshot, request }))
+  for (const { message, remedy } of outdatedProfileFindings({
+    plan: planned.plan,
+    snapshot,
+    request,
+  }))
     ports.reporter.warn(`${message} ${render(remedy)}`);
 }
 

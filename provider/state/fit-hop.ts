@@ -50,7 +50,9 @@ export function fitHop(whole: BegunHop): StoredHop {
 }
 
 function hasVerdict({ rollback, hasFailed, isSuspect, kubelet }: ChangedNode): boolean {
-  return (rollback ?? hasFailed ?? isSuspect ?? kubelet?.rollback ?? kubelet?.hasFailed) !== undefined;
+  return (
+    (rollback ?? hasFailed ?? isSuspect ?? kubelet?.rollback ?? kubelet?.hasFailed) !== undefined
+  );
 }
 
 /** A rollback that may have been sent must never be sent again. Among equals, the newest entry comes first. */

@@ -72,7 +72,12 @@ export const patchedNodeSchema = changedNodeSchema.extend({
   }),
 });
 
-const kubelet = patchedNodeSchema.pick({ from: true, patched: true, hasFailed: true, rollback: true });
+const kubelet = patchedNodeSchema.pick({
+  from: true,
+  patched: true,
+  hasFailed: true,
+  rollback: true,
+});
 
 export const entrySchema = z.union([
   patchedNodeSchema,

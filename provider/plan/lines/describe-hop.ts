@@ -6,7 +6,9 @@ import {
   type UpgradeNode,
   reasonClauses,
   clausePhrases,
-  type ReasonClause, lastKubernetes } from "../../model/plan";
+  type ReasonClause,
+  lastKubernetes,
+} from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, type Version } from "../../model/version";
 import type { PlanInput } from "../plan-hops";
@@ -82,13 +84,16 @@ function nodeCount(nodes: readonly UpgradeNode[]): string {
 }
 
 /** Only the first Kubernetes hop can start from a partly upgraded cluster. */
-function observedParts({ hop, isFirstOfKind }: HopPosition, { snapshot, request }: PlanInput): string {
+function observedParts(
+  { hop, isFirstOfKind }: HopPosition,
+  { snapshot, request }: PlanInput,
+): string {
   const [change] = hop.changes;
   if (change?.kind !== "upgrade-kubernetes") return "";
   const { deferred } = change;
   if (deferred === undefined) return isFirstOfKind ? kubernetesParts(snapshot, hop.to) : "";
   const own = ownKubelets(change, { snapshot, request }).length;
-  return ` on the control plane${own === 0 ? "" : ` and ${counted(own, "kubelet")}`}`;
+  return own === 0 ? " without kubelets" : ` with ${counted(own, "kubelet")}`;
 }
 
 function hazardLines({ hazards }: Hop): string[] {

@@ -148,7 +148,9 @@ export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
     durations: { ...assumed.durations, ...durations },
     ...(request.nodePauseMs !== undefined && { nodePauseMs: request.nodePauseMs }),
     kubeletsOf: ({ changes }) =>
- changes.flatMap((change) => change.kind === "upgrade-kubernetes" ? ownKubelets(change, { snapshot, request }) : []),
+      changes.flatMap((change) =>
+        change.kind === "upgrade-kubernetes" ? ownKubelets(change, { snapshot, request }) : [],
+      ),
     // One after the first node of each group and one between groups. Workers that match no selector form a group too.
     soaks: {
       kind: hasWorkers ? "upgrade-worker" : "upgrade-control-plane-node",

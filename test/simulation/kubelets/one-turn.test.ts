@@ -65,13 +65,20 @@ describe("an upgrade of Kubernetes and Talos", () => {
     const stack = await kubeletStack();
     await assertFinishes(stack, both());
     const { log } = stack.sim;
-    const isAfterBoot = stack.applied("kubelet", minor).map((entry) =>
-      log.slice(0, log.indexOf(entry)).some(({ action, node }) => action === "down" && node === entry.node),
-    );
+    const isAfterBoot = stack
+      .applied("kubelet", minor)
+      .map((entry) =>
+        log
+          .slice(0, log.indexOf(entry))
+          .some(({ action, node }) => action === "down" && node === entry.node),
+      );
     assert.deepEqual(isAfterBoot, [false, true, true, true, true, true]);
   });
 
-  for (const [kind, replicas] of [["Deployment", 1], ["StatefulSet", 3]] as const)
+  for (const [kind, replicas] of [
+    ["Deployment", 1],
+    ["StatefulSet", 3],
+  ] as const)
     it(`finds on the first kubelet that it cannot start a ${kind} of ${replicas}`, async () => {
       const stack = await kubeletStack({ kind, replicas });
       stack.breakPods({ pods: "new", kubernetesVersion: minor });
@@ -144,7 +151,12 @@ describe("a fault that shows after a node has both changes", () => {
         stack.assertInService();
       });
 
-  for (const [kind, replicas] of [["DaemonSet", 0], ["Deployment", 1], ["Deployment", 3], ["StatefulSet", 1]] as const)
+  for (const [kind, replicas] of [
+    ["DaemonSet", 0],
+    ["Deployment", 1],
+    ["Deployment", 3],
+    ["StatefulSet", 1],
+  ] as const)
     it(`holds Talos if it crashes a ${kind} of ${replicas}, and then finishes the kubelets`, async () => {
       const stack = await kubeletStack({ kind, replicas });
       stack.onApplied("kubelet", minor, 4, () =>
@@ -159,7 +171,12 @@ describe("a fault that shows after a node has both changes", () => {
   it("reverts Talos without a test of the kubelet if the default route is lost", async () => {
     const stack = await kubeletStack();
     stack.onApplied("kubelet", minor, 5, (node) =>
-      injectDefect(stack.sim, { kind: "inventory-lost", item: "default-route", talosVersion: newTalos, node }),
+      injectDefect(stack.sim, {
+        kind: "inventory-lost",
+        item: "default-route",
+        talosVersion: newTalos,
+        node,
+      }),
     );
     assert.equal((await stack.up(both())).code, "ROLLED_BACK");
     assert.deepEqual([stack.applied("kubelet", old), stack.logged("rollback").length], [[], 1]);

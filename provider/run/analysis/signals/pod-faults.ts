@@ -21,7 +21,9 @@ import {
   awaitingRepair,
   isClusterObserved,
   type ObservedNode,
-  unrecordedNodes, nodesWithOnlyKubelet } from "../../job/hop/changed-nodes";
+  unrecordedNodes,
+  nodesWithOnlyKubelet,
+} from "../../job/hop/changed-nodes";
 import { pendingDamage } from "../../job/hop/damage";
 import { clusterNow } from "../../job/cluster-time";
 import { pendingKubelets } from "../../job/progress";
@@ -67,7 +69,11 @@ export async function observePods(
   run: RunState,
   changed: readonly ObservedNode[],
 ): Promise<PodObservation> {
-  const hosts = new Set([...changed.map(({ node }) => node), ...unrecordedNodes(run), ...nodesWithOnlyKubelet(run)]);
+  const hosts = new Set([
+    ...changed.map(({ node }) => node),
+    ...unrecordedNodes(run),
+    ...nodesWithOnlyKubelet(run),
+  ]);
   for (const template of changed.flatMap(({ verified }) => verified.unhealthy))
     run.workloads.noteUnhealthy(template);
   const testedSince = controlPlaneTestStart(run);

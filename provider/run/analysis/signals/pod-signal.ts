@@ -21,7 +21,12 @@ import {
 } from "../../../workloads/workload";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { isTestable, recoveryAfterRevert, reportRegression } from "../../job/regressions";
-import { awaitingRepair, isClusterObserved, nodesWithChange, spreadingHop } from "../../job/hop/changed-nodes";
+import {
+  awaitingRepair,
+  isClusterObserved,
+  nodesWithChange,
+  spreadingHop,
+} from "../../job/hop/changed-nodes";
 import { isRolledBack, type KnownFacts, type RunState } from "../../job/run-state";
 import { exemptionOf } from "../../job/owners/excuse";
 import { isConfirmed, judge } from "../../job/owners/judge";

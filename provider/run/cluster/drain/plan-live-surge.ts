@@ -5,7 +5,9 @@ import {
   planSurge,
   remainingPdbs,
   type SurgePlan,
-  type SurgeView, isServingReplica } from "../../../disruption/surge/plan-surge";
+  type SurgeView,
+  isServingReplica,
+} from "../../../disruption/surge/plan-surge";
 import { readDeployments } from "../../../disruption/surge/read-deployments";
 import { isSelected } from "../../../model/kubernetes-objects";
 import { groupBy } from "../../../model/text";

@@ -128,7 +128,11 @@ function kubernetesAfter(
   return { ...current, controlPlane: [...others, patchedNode(run, change)] };
 }
 
-function withoutObservation({ verified: _verified, copy: _copy, ...entry }: ChangedNode): ChangedNode {
+function withoutObservation({
+  verified: _verified,
+  copy: _copy,
+  ...entry
+}: ChangedNode): ChangedNode {
   return entry;
 }
 

@@ -9,7 +9,10 @@ import {
   type BegunHop,
   type ChangedNode,
   ifSameHop,
-  type Verified, findMachine, kubeletsOfTalosHop } from "../../../model/unresolved";
+  type Verified,
+  findMachine,
+  kubeletsOfTalosHop,
+} from "../../../model/unresolved";
 import { isOlder } from "../../../model/version";
 import { isRollback } from "../../../state/repair";
 import { pendingHop, pendingNodeNames } from "../progress";
@@ -183,7 +186,10 @@ export function unobservedNodes(
 /** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */
 export function unchangedNodes(run: KnownFacts): readonly string[] {
   const hop = run.hopRecord.current;
-  const begun = new Set([...(hop?.nodes ?? []).map(({ node }) => node), ...nodesWithOnlyKubelet(run)]);
+  const begun = new Set([
+    ...(hop?.nodes ?? []).map(({ node }) => node),
+    ...nodesWithOnlyKubelet(run),
+  ]);
   // Without a record, the plan still says which nodes lack the change.
   const pending = hop === undefined ? pendingNodeNames(run) : pendingNames(run);
   const isUnchanged = ({ name, talosVersion, kubeletVersion }: Node): boolean => {
@@ -262,7 +268,11 @@ export function unrecordedNodes(run: KnownFacts & Pick<RunState, "before">): rea
 
 /** The names of all nodes whose pods are observed while the hop is under way. */
 export function hostsOfChange(run: KnownFacts & Pick<RunState, "before">): readonly string[] {
-  return [...observedNodes(run, "under-way").map(({ node }) => node), ...unrecordedNodes(run), ...nodesWithOnlyKubelet(run)];
+  return [
+    ...observedNodes(run, "under-way").map(({ node }) => node),
+    ...unrecordedNodes(run),
+    ...nodesWithOnlyKubelet(run),
+  ];
 }
 
 /** Says what this run cannot do, because the record of the upgrade lacks something. */

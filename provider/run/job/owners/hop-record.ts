@@ -1,5 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import { type BegunHop, type ChangedNode, type KubernetesChange, type RecordedKubelet, withKubelet } from "../../../model/unresolved";
+import {
+  type BegunHop,
+  type ChangedNode,
+  type KubernetesChange,
+  type RecordedKubelet,
+  withKubelet,
+} from "../../../model/unresolved";
 
 interface HopStore {
   /** Passes the hop to the run record. */

@@ -15,7 +15,12 @@ import {
   runsPreviousConfiguration,
   runsPreviousVersion,
 } from "./failure-facts";
-import { explainMinorLimit, readRestoredRollouts, revertKubernetes, revertSuspectKubelets } from "./kubernetes-reverts";
+import {
+  explainMinorLimit,
+  readRestoredRollouts,
+  revertKubernetes,
+  revertSuspectKubelets,
+} from "./kubernetes-reverts";
 import { restoreConfigurations, stagedWarning } from "./previous-configurations";
 import { restoreSystems, isTalosIrreversible } from "./previous-systems";
 import { requestPreviousKubernetes, requestPreviousVersions } from "./previous-versions";
@@ -87,7 +92,9 @@ function afterKubeletRollback(facts: FailureFacts): Steps {
     canReturnTo(snapshot, change.from)
       ? requestPreviousKubernetes(facts, { keepsTalos: true })
       : explainMinorLimit(change.to),
-    hasTalosLeft && isPlanRefused ? msg`To finish the upgrade of Talos without the kubelets: ${finish}` : undefined,
+    hasTalosLeft && isPlanRefused
+      ? msg`To finish the upgrade of Talos without the kubelets: ${finish}`
+      : undefined,
   ];
 }
 

@@ -36,7 +36,10 @@ export function requestPreviousVersions(facts: FailureFacts): Message | undefine
 }
 
 /** The edit that undoes the Kubernetes hop before a Talos hop, and the Talos hop too if that can go back and is a suspect. */
-export function requestPreviousKubernetes(facts: FailureFacts, { keepsTalos = false } = {}): Message | undefined {
+export function requestPreviousKubernetes(
+  facts: FailureFacts,
+  { keepsTalos = false } = {},
+): Message | undefined {
   const { hop, request } = facts;
   if (hop === undefined || !isFailureRecorded(facts)) return undefined;
   const kubernetes = previousVersion("kubernetes", facts, hop);

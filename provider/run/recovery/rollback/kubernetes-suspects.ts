@@ -11,7 +11,9 @@ import {
   findMachine,
   type KubernetesChange,
   type WorkloadRollout,
-  type BegunHop, changedKubelets } from "../../../model/unresolved";
+  type BegunHop,
+  changedKubelets,
+} from "../../../model/unresolved";
 import { minorDistance } from "../../../model/version";
 import { describeWorkload } from "../../../workloads/workload";
 import { isConfirmed, type ObservedRegression } from "../../job/owners/judge";

@@ -30,7 +30,11 @@ import {
   successOutcome,
   verify,
 } from "../../upgrade/node/return-to-service";
-import { nodesRunningChange, nodesWithChange, nodesWithOnlyKubelet } from "../../job/hop/changed-nodes";
+import {
+  nodesRunningChange,
+  nodesWithChange,
+  nodesWithOnlyKubelet,
+} from "../../job/hop/changed-nodes";
 import { requireNoLoss } from "../../analysis/signals/detect-regressions";
 import { moveFailingPods, setTaints } from "../../cluster/drain/move-pods";
 import { listTemplate } from "../../analysis/signals/pod-signal";

@@ -102,7 +102,13 @@ async function revertAll(
 ): Promise<UpgradeError | undefined> {
   run.record.note({ kind: "step-started", step: "roll-back" });
   for (const { node, part } of patches) {
-    const rollback = { code, bootId: "none", version: part.to, hasPassed: true, isRequested: false };
+    const rollback = {
+      code,
+      bootId: "none",
+      version: part.to,
+      hasPassed: true,
+      isRequested: false,
+    };
     run.hopRecord.amendKubelet(node.name, { rollback });
   }
   let problem: UpgradeError | undefined;

@@ -82,7 +82,9 @@ async function undoFailedChange(run: RunState, error: UpgradeError): Promise<Upg
     return (await undoKubernetes(run, cause, dueRegressions(run))) ?? error;
   }
   await prepareForEarlierTurns(run);
-  const kubelets = await findSuspectKubelets(run, dueRegressions(run), { isOfBoot: isOfBoot(error) });
+  const kubelets = await findSuspectKubelets(run, dueRegressions(run), {
+    isOfBoot: isOfBoot(error),
+  });
   return (await undoTalosHop(run, cause, kubelets)) ?? error;
 }
 
@@ -168,7 +170,8 @@ function resumePatches(
   }
   const tested = opened.filter(({ hasFailed }) => hasFailed);
   const names = tested.map(({ node }) => node);
-  if (dueRegressions(run).length === 0) concludeRegression(run, regressionOfCode(cause.code, names));
+  if (dueRegressions(run).length === 0)
+    concludeRegression(run, regressionOfCode(cause.code, names));
   return undoTalosHop(run, cause, tested);
 }
 

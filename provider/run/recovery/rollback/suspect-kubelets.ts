@@ -57,7 +57,8 @@ export async function findSuspectKubelets(
 /** No kubelet can be reverted on a node that does not respond. */
 async function hasFailedService(run: RunState, changed: ChangedNode): Promise<boolean> {
   const node = findMachine(changed, run.snapshot.nodes);
-  const services = node && (await unlessPortError(run.ports.talos.services(run.addresses.of(node))));
+  const services =
+    node && (await unlessPortError(run.ports.talos.services(run.addresses.of(node))));
   return (
     services?.some(({ id, running, healthy }) => id === "etcd" && !(running && healthy)) ?? true
   );

@@ -9,7 +9,12 @@ import { awaitApiServer } from "./verify-node";
 import { openKubeletWatch } from "./watch-kubelet";
 
 /** Call before the drain, so that a missing image stops the run while the node is in service. Throws as `requireImage`. */
-export async function requireDeferredImage({ run, node, change, deadlineMs }: NodeTurn): Promise<void> {
+export async function requireDeferredImage({
+  run,
+  node,
+  change,
+  deadlineMs,
+}: NodeTurn): Promise<void> {
   const patch = deferredPatch(change, node);
   if (patch !== undefined) await requireImage(run, patch, deadlineMs);
 }

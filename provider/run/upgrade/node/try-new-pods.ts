@@ -94,7 +94,9 @@ export function attractNewPods(
 ): Promise<void> {
   const select = async (pods: readonly PodFacts[]): Promise<readonly PodFacts[]> => {
     if (run.request.kubeletDrains === "never" || pods.length === 0) return [];
-    const workloads = [...groupBy(pods, workloadName).values()].toSorted((a, b) => b.length - a.length);
+    const workloads = [...groupBy(pods, workloadName).values()].toSorted(
+      (a, b) => b.length - a.length,
+    );
     const facts = await run.ports.kubernetes.scheduling(namespacesOf(pods));
     const scheduler = liveScheduler({ ...facts, addOns: run.request.addOns });
     const placed = new Map(facts.pods.map((pod) => [pod.uid, pod]));

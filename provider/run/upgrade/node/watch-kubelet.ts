@@ -65,7 +65,11 @@ function mayOverlap(
 }
 
 /** Starts the period of a kubelet, and returns when it ends. `finishKubeletWatches` must follow. */
-export async function openKubeletWatch(run: RunState, node: string, runningMs = 0): Promise<number> {
+export async function openKubeletWatch(
+  run: RunState,
+  node: string,
+  runningMs = 0,
+): Promise<number> {
   const pods = await readPods(run, node);
   const proven = run.waits.verifiedTemplates(kubeletVersionOf(run));
   const { clock } = run.ports;

@@ -4,7 +4,9 @@ import {
   hasClusterChanges,
   type Plan,
   type ProfileVersions,
-  type UpdateProfile, lastKubernetes } from "../../../model/plan";
+  type UpdateProfile,
+  lastKubernetes,
+} from "../../../model/plan";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../../model/snapshot";
 import {
   checks,

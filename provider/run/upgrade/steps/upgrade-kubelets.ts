@@ -9,7 +9,12 @@ import { throwIfDeleted } from "../../cluster/cordon/cordon";
 import { chooseCanary } from "../kubernetes/choose-canary";
 import { upgradeNodeAlone } from "../node/upgrade-node";
 import { finishKubeletWatches, resumeKubeletWatches } from "../node/watch-kubelet";
-import { pendingKubelets, pendingNodeNames, requireAllowed, pendingKubernetes } from "../../job/progress";
+import {
+  pendingKubelets,
+  pendingNodeNames,
+  requireAllowed,
+  pendingKubernetes,
+} from "../../job/progress";
 import { recordAdded, replan } from "../../job/replan";
 import { requireBackup, type RunState, type Step } from "../../job/run-state";
 import { detectingRemoval } from "../workers/removed-worker";

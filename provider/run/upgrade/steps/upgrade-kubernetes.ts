@@ -4,7 +4,12 @@ import { minorDistance, type Version } from "../../../model/version";
 import { awaitNodeConditions } from "../../cluster/conditions/node-conditions";
 import { renewBackup } from "../../cluster/etcd/backup";
 import { awaitEtcdHealth, guardEtcd } from "../../cluster/etcd/quorum";
-import { continuedHop, recordChange, recordCheckedControlPlane, hasDeferredKubelets } from "../../job/hop/begun-hop";
+import {
+  continuedHop,
+  recordChange,
+  recordCheckedControlPlane,
+  hasDeferredKubelets,
+} from "../../job/hop/begun-hop";
 import { runsChange } from "../../job/hop/changed-nodes";
 import { hopPolicy } from "../../job/hop/hop-policy";
 import { pullAll } from "../../cluster/images/pull-image";
@@ -66,7 +71,8 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   const started = run.ports.clock.now();
   // A partial upgrade is not used for duration estimates.
   const components = run.snapshot.nodes.flatMap((node) => node.components);
-  const isFullUpgrade = change.deferred === undefined && components.every(({ version }) => version !== change.to);
+  const isFullUpgrade =
+    change.deferred === undefined && components.every(({ version }) => version !== change.to);
   if (components.some(({ version }) => minorDistance(version, change.to) > 0))
     await requireUpgradeChecks(run, change);
   await patchControlPlane(run, change.to, {
