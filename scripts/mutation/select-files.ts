@@ -1,16 +1,25 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, posix } from "node:path";
 
-/** The pure modules that decide on safety. */
+/** The modules that decide on safety. */
 export const safetyModules: readonly string[] = [
   "provider/disruption",
   "provider/gate",
   "provider/run/cluster/conditions",
+  "provider/run/cluster/etcd/backup.ts",
   "provider/run/cluster/etcd/quorum.ts",
   "provider/run/job/owners/excuse.ts",
   "provider/run/job/owners/judge.ts",
   "provider/run/upgrade/manifests/rollout-status.ts",
+  "provider/run/cluster/workloads/excused-losses.ts",
   "provider/run/cluster/workloads/excuses.ts",
+  "provider/run/recovery/rollback/end-rollback.ts",
+  "provider/run/recovery/rollback/kubernetes-suspects.ts",
+  "provider/run/recovery/rollback/revert-patch.ts",
+  "provider/run/recovery/rollback/roll-back-boots.ts",
+  "provider/run/recovery/rollback/roll-back-node.ts",
+  "provider/run/recovery/rollback/roll-back.ts",
+  "provider/run/recovery/rollback/suspects.ts",
   "provider/state",
   "provider/workloads",
 ];

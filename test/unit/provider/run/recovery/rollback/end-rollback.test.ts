@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import type { Evidence } from "../../../../../../provider/model/regression";
-import { decideHold } from "../../../../../../provider/run/recovery/rollback/end-rollback";
+import type { BegunHop } from "../../../../../../provider/model/unresolved";
+import type { RunState } from "../../../../../../provider/run/job/run-state";
+import {
+  decideHold,
+  endRollback,
+  type Verdict,
+} from "../../../../../../provider/run/recovery/rollback/end-rollback";
+import { sampleError } from "../../../../../support/sample-error";
+import { jobStateAfter } from "../../job-state";
 
 const subjects = {
   "kube-proxy": { signal: "pods", subject: "DaemonSet kube-system/kube-proxy 5d7" },
@@ -27,6 +35,7 @@ describe("decideHold", () => {
     ["a workload", ["works"], "held", "held"],
     ["a workload", ["works", "keeps-failing"], "held", "held"],
     ["a workload", ["recovers-late"], "retried", "held"],
+    ["a workload", ["untested", "keeps-failing"], "cleared", "cleared"],
     ["a workload", ["untested"], "retried", "retried"],
     ["a workload", ["keeps-failing"], "cleared", "cleared"],
     ["a workload", ["keeps-failing", "recovers-late"], "cleared", "held"],
@@ -52,4 +61,36 @@ describe("decideHold", () => {
   it("holds a machine configuration in any case", () => {
     assert.equal(decideHold({ ...persisting, remaining: [], isAlwaysHeld: true }), "held");
   });
+});
+
+describe("endRollback", () => {
+  const persists = sampleError("CHECKS_FAILED");
+  const ports = { clock: { now: () => 0 }, reporter: { emit: () => undefined } };
+  // prettier-ignore
+  for (const [title, result, canWithdraw, withdrawn, isHeld, futileTests] of [
+    ["keeps the hold of a confirmed failure", "works", true, [], true, []],
+    ["withdraws the hold after a late recovery", "recovers-late", true, ["retried"], false, []],
+    ["withdraws the hold, and tests no further workload, if it has not helped", "keeps-failing", true, ["cleared"], false, ["workload"]],
+    ["reports a hold that it cannot withdraw", "keeps-failing", false, ["cleared"], true, []],
+  ] as const)
+    it(title, async () => {
+      const regressions = [regression("a workload", result)];
+      const hop = { kind: "talos", nodes: [], regressions } as unknown as BegunHop;
+      const run = { ...jobStateAfter(hop), ports } as unknown as RunState;
+      run.progress.backup = { path: "/srv/a", size: 1, sha256: "00", etcdRevision: 1 };
+      const verdicts: Verdict[] = [];
+      const withdrawHold = (verdict: Verdict): Promise<void> => {
+        verdicts.push(verdict);
+        return canWithdraw ? Promise.resolve() : Promise.reject(sampleError("CLUSTER_CALL_FAILED"));
+      };
+      const changes = [{ regressions, remaining: [], wasRetried: false, undone: ["w-1"], withdrawHold }];
+      const hasHelped = result !== "keeps-failing";
+
+      const error = await endRollback(run, { failure: "", changes, problem: hasHelped ? undefined : persists });
+      assert.equal(error.code, hasHelped ? "ROLLED_BACK" : "ROLLBACK_DID_NOT_HELP");
+      assert.equal("released" in error.values, !isHeld);
+      assert.deepEqual(verdicts, withdrawn);
+      assert.deepEqual(run.regressions.rollback, { hasHelped, isHeld, isPartial: false });
+      assert.deepEqual(run.hopRecord.current?.futileTests ?? [], futileTests);
+    });
 });
