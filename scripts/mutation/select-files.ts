@@ -5,6 +5,7 @@ import { join, posix } from "node:path";
 export const safetyModules: readonly string[] = [
   "provider/disruption",
   "provider/gate",
+  "provider/plan/defer-kubelets.ts",
   "provider/run/cluster/conditions",
   "provider/run/cluster/etcd/backup.ts",
   "provider/run/cluster/etcd/quorum.ts",

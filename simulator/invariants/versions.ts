@@ -108,7 +108,7 @@ function pairsOf(sim: SimulatedCluster, name: string): string[] {
   return node === undefined ? [] : unsupportedPairs(node);
 }
 
-/** The client never skips or goes back a minor of Kubernetes or Talos, except as the Talos options allow. */
+/** The client never skips or goes back a minor of Kubernetes or Talos, except as the Talos options or the skew of kubelets allow. */
 export const oneMinorAtATime: Invariant = {
   name: "one-minor-at-a-time",
   watch(sim, report, { talosMinorsPerUpgrade, talosMayGoBack, talosMayLeave, mayUndo }) {

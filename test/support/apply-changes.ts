@@ -78,3 +78,11 @@ function bootImage(node: Node, image: string): Node {
     install: { ...node.install, image },
   };
 }
+
+/** The plan's changes as if each Kubernetes hop changed all kubelets, as it does in `applyChanges`. */
+export function withoutDeferrals({ changes }: { readonly changes: readonly PendingChange[] }): readonly PendingChange[] {
+  return changes.map((change) => {
+    const { deferred: _deferred, kubelet: _kubelet, ...rest } = { deferred: 0, kubelet: 0, ...change };
+    return rest;
+  });
+}

@@ -106,6 +106,35 @@ describe("an upgrade of Kubernetes and Talos", () => {
         assert.deepEqual(stack.boots(), [1, 1, 1, 1, 1, 1]);
       });
 
+  for (const [stop, kubelets] of [["endJob", 3], ["interrupt", 2]] as const)
+    it(`verifies a node that boots at ${stop}, and leaves ${kubelets} new kubelets`, async () => {
+      const stack = await kubeletStack();
+      stack.at("down", 2, stack[stop]);
+      await stack.up(both());
+      assert.equal(stack.applied("kubelet", minor).length, kubelets);
+      assert.equal(stack.logged("uncordon").length, stack.logged("cordon").length);
+      await assertFinishes(stack, both());
+    });
+
+  it("says at a stop and in the next preview that the profile is behind", async () => {
+    const stack = await kubeletStack();
+    const profile = "/srv/cluster.yaml";
+    stack.files.writeBytes(profile, Buffer.from(`talos:\n  version: ${oldTalos}\n  kubernetes_version: ${old}\n`));
+    const warnings = () => stack.lines.filter((line) => line.includes("runningVersions()") && line.includes(profile)).length;
+    let beforeStop = 0;
+    stack.at("down", 1, () => {
+      beforeStop = warnings();
+      stack.endJob();
+    });
+    await stack.up({ ...both(), profile });
+    assert.deepEqual([beforeStop > 0, warnings() - beforeStop], [true, 1]);
+    await stack.plan({ ...both(), profile });
+    assert.equal(warnings() - beforeStop, 2);
+    assert.ok((await stack.files.readText(profile))?.includes(old));
+    assert.equal((await stack.up({ ...both(), profile })).code, "done");
+    assert.ok((await stack.files.readText(profile))?.includes(minor));
+  });
+
   it("gives a node its kubelet in a last hop after a kill during its boot", async () => {
     const stack = await kubeletStack();
     stack.at("down", 2, stack.kill);

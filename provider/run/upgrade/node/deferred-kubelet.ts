@@ -1,5 +1,6 @@
 // The kubelet of a node whose turn in a Talos hop changes both.
 import { deferredPatch } from "../../../model/changes/node-patches";
+import type { StopCause } from "../../../ports/external";
 import { requireImage } from "../../cluster/images/pull-image";
 import { applyKubelet } from "./change-kubelet";
 import type { NodeTurn } from "./node-turn";
@@ -7,6 +8,10 @@ import { verify } from "./return-to-service";
 import { requireNotReverted } from "./reverted";
 import { awaitApiServer } from "./verify-node";
 import { openKubeletWatch } from "./watch-kubelet";
+import { ignoringGracefulStops } from "../../job/stopping";
+
+/** These let a turn finish, or its node would need a second drain. After any other stop, the node is only verified. */
+const scheduledStops: readonly StopCause[] = ["deadline", "window-closed", "gate-closed"];
 
 /** Call before the drain, so that a missing image stops the run while the node is in service. Throws as `requireImage`. */
 export async function requireDeferredImage({
@@ -31,7 +36,9 @@ export async function changeDeferredKubelet(turn: NodeTurn): Promise<void> {
   if (patch === undefined) return;
   if (isFirstOfHop(turn)) await verifyWithOldKubelet(turn);
   else await awaitApiServer(turn);
-  await applyKubelet(turn, { ...patch, address: turn.change.address });
+  const { cause } = run.stopping.reason() ?? {};
+  if (cause !== undefined && !scheduledStops.includes(cause)) return;
+  await applyKubelet({ ...turn, run: ignoringGracefulStops(run) }, { ...patch, address: turn.change.address });
   await openKubeletWatch(run, node.name);
   const event = { node: node.name, version: patch.to, component: "kubelet" } as const;
   run.ports.reporter.emit({ kind: "node-upgraded", ...event });

@@ -23,6 +23,7 @@ import {
 import { buildNode, buildSnapshot, vanillaSchematicId } from "../../../support/snapshot-builder";
 import { fallbackOf, imageOf, withFallbacks } from "./fallbacks/fallbacks-builder";
 import { changeKey } from "../../../../provider/run/job/progress";
+import { withoutDeferrals } from "../../../support/apply-changes";
 
 describe("fallbacks", () => {
   const node = "demo-control-plane-2";
@@ -111,7 +112,7 @@ describe("fallbacks", () => {
         const fallbacks = [hint];
         const planned = makePlan(buildSnapshot(), buildRequest(), { fallbacks });
         assert.equal(planned.kind === "refused" ? planned.refusals[0]?.code : "", code);
-        assert.deepEqual(planned.plan.changes, plain.plan.changes);
+        assert.deepEqual(withoutDeferrals(planned.plan), withoutDeferrals(plain.plan));
         const retried = buildRequest({ allow: allowing(`retry-fallback:${node}`) });
         const cleared = makePlan(buildSnapshot(), retried, { fallbacks });
         assert.equal(cleared.kind, "plan");

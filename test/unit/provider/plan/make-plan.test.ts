@@ -8,7 +8,7 @@ import type { Request } from "../../../../provider/model/request";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { isOlder, minorDistance } from "../../../../provider/model/version";
 import { makePlan, planCordons, planProfile } from "../../../../provider/plan/make-plan";
-import { applyChanges } from "../../../support/apply-changes";
+import { applyChanges, withoutDeferrals } from "../../../support/apply-changes";
 import { farRequest, farStart } from "../../../support/multi-hop-plan";
 import { buildRequest, allowing } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";
@@ -252,10 +252,10 @@ describe("a multi-hop upgrade", () => {
       const overrides = { ...request, ...other };
       const planned = makePlan(buildSnapshot(farStart), overrides);
       assert.equal(planned.kind, "plan", JSON.stringify(planned));
-      const { changes } = planned.plan;
+      const changes = withoutDeferrals(planned.plan);
       assert.ok(changes.length >= 4);
       const end = changes.reduce((cluster, change, index) => {
-        const left = makePlan(cluster, overrides).plan.changes;
+        const left = withoutDeferrals(makePlan(cluster, overrides).plan);
         assert.deepEqual(left, changes.slice(index));
         return applyChanges(cluster, [change]);
       }, buildSnapshot(farStart));

@@ -45,6 +45,19 @@ describe("the hop in a run record", () => {
     assert.deepEqual(parseRecord(recordText(record)), record);
   });
 
+  it("is read back with both parts of a turn, and the first kubelet", () => {
+    const patched = { kind: "kubelet", previousTags: { kubelet: "v1.34.1" }, isApplied: true } as const;
+    const kubelet = { from: "1.34.1", patched, hasFailed: true } as const;
+    const kubelets = [{ ...node, node: "worker-3", image: "", ...kubelet }];
+    const change = { from: "1.34.1", to: "1.35.1", controlPlane: [], rollouts: [] };
+    const both: BegunHop = {
+      ...hop,
+      nodes: [{ ...node, kubelet }],
+      kubernetes: { ...change, isVerified: true, kubelets },
+    };
+    assert.deepEqual(read(both), both);
+  });
+
   const { failure: _, ...withoutFailure } = hop;
 
   it("does not get a failure that did not count for it", () => {

@@ -97,6 +97,8 @@ const expectations: Readonly<Record<string, Partial<Expectation>>> = {
     inFlight: new Set([worker]),
   },
   "Kubernetes 1.34.1": { kubernetesVersion: "1.34.1" },
+  "that kubelet is due": { kubernetesVersion: "1.34.1", dueKubelets: new Map([[worker, "1.33.1"]]) },
+  "an older kubelet is due": { kubernetesVersion: "1.34.1", dueKubelets: new Map([[worker, "1.32.1"]]) },
   "Talos 1.13.0": { talosVersions: new Map([[worker, "1.13.0"]]) },
   "cordoned before": { before: withNode(before, worker, { unschedulable: true }) },
   "i915-ucode before": { before: withNode(before, worker, withExtension("i915-ucode")) },
@@ -123,6 +125,8 @@ const rows = rowsOf(`
   kubelets-reported | kubelet of an unknown boot | left an unknown boot |
   kubelet-versions | old kubelet | | skipped: no Kubernetes version …
   kubelet-versions | old kubelet | Kubernetes 1.34.1 | failed: ${worker} runs kubelet 1.33.1, not 1.34.1
+  kubelet-versions | old kubelet | that kubelet is due |
+  kubelet-versions | old kubelet | an older kubelet is due | failed: ${worker} runs kubelet 1.33.1, not 1.32.1
   control-plane-components | newer components | |
   kube-proxy | no kube-proxy | | skipped: … no kube-proxy
   kube-proxy | unready kube-proxy | | failed: kube-proxy on ${worker} is not ready

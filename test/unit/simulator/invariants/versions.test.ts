@@ -77,6 +77,18 @@ const toKubernetes =
     }
   };
 
+const toApiServers =
+  (...versions: readonly string[]) =>
+  ({ sim, rest }: SmallCluster): void => {
+    const members = [...sim.nodes.values()].filter(({ role }) => role === "controlplane");
+    for (const version of versions)
+      for (const node of members) {
+        const yaml = node.machineConfig.replace(/kube-apiserver:v[\d.]+/, `kube-apiserver:v${version}`);
+        applyConfiguration(sim, node, { yaml, mode: "no-reboot", dryRun: false });
+        rest();
+      }
+  };
+
 const kubernetes = { kubernetesVersion: "1.33.0" };
 const kubeletChanged = [/demo-worker-1 kubelet went from 1\.33\.0/];
 const talosChanged = [/demo-worker-1 Talos went from /];
@@ -92,6 +104,18 @@ describeInvariant(oneMinorAtATime, {
     sim: kubernetes,
     act: toKubernetes("1.35.0"),
     found: kubeletChanged,
+  },
+  "allows a kubelet to skip a minor that the API servers have passed": {
+    sim: kubernetes,
+    act: (cluster) => {
+      toApiServers("1.34.0", "1.35.0")(cluster);
+      toKubernetes("1.35.0")(cluster);
+    },
+  },
+  "fails if the API servers get four minors ahead of a kubelet": {
+    sim: { kubernetesVersion: "1.31.0" },
+    act: toApiServers("1.32.0", "1.33.0", "1.34.0", "1.35.0"),
+    found: Array.from({ length: 3 }, () => /kube-apiserver went to 1\.35\.0 while a kubelet runs 1\.31\.0/),
   },
   "fails if Kubernetes goes back a minor": {
     sim: kubernetes,
