@@ -226,6 +226,14 @@ describe("a fault that shows after a node has both changes", () => {
       stack.assertInService();
     });
 
+  it("installs a fixed release on every kubelet, and then finishes Talos", async () => {
+    const stack = await kubeletStack();
+    onLaterWorker(stack, (node) => faults["a kubelet that does not start"](stack, minor, node));
+    const manual = { ...both(), rollbackOnFailure: false };
+    assert.equal((await stack.up(manual)).code, "KUBERNETES_NOT_UPGRADED");
+    await assertFinishes(stack, both("1.35.5"));
+  });
+
   it("goes on to Talos after a kill during a test that does not help", async () => {
     const stack = await kubeletStack({ kind: "DaemonSet" });
     stack.onApplied("kubelet", minor, 5, () =>

@@ -28,6 +28,7 @@ export interface KubeletFailure {
   /** The code of the error that has caused the rollback. */
   readonly code: string;
   readonly failure: Message;
+  /** Those for which a rollback is due. Without any, the kubelets are only noted as suspects. */
   readonly regressions: readonly ObservedRegression[];
   /** Those of the failing nodes. */
   readonly kubelets: readonly ChangedNode[];
@@ -45,8 +46,8 @@ export async function rollBackKubelets(
   for (const name of names) run.hopRecord.amendKubelet(name, { hasFailed: true });
   run.regressions.kubelets = "suspected";
   const patches = revertiblePatches(run, failed.kubelets);
-  const mayRevert = run.request.rollbackOnFailure && run.progress.backup !== undefined;
-  if (!mayRevert || patches.length < names.length) return undefined;
+  const isDue = run.request.rollbackOnFailure && failed.regressions.length > 0;
+  if (!isDue || run.progress.backup === undefined || patches.length < names.length) return undefined;
   run.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: "Roll back" });
   const suspects = listSuspects(run);
   try {

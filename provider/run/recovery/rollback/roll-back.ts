@@ -25,8 +25,7 @@ import {
   isConfirmed,
   isRollbackDue,
   type ObservedRegression,
-  originOf,
-} from "../../job/owners/judge";
+  originOf, judge } from "../../job/owners/judge";
 import { backUpEtcd } from "../../upgrade/steps/back-up";
 import { recordBaseline } from "../../cluster/workloads/workload-baseline";
 import { endRollback, unfinishedError } from "./end-rollback";
@@ -82,7 +81,7 @@ async function undoFailedChange(run: RunState, error: UpgradeError): Promise<Upg
     return (await undoKubernetes(run, cause, dueRegressions(run))) ?? error;
   }
   await prepareForEarlierTurns(run);
-  const kubelets = await findSuspectKubelets(run, dueRegressions(run), {
+  const kubelets = await findSuspectKubelets(run, suspectRegressions(run), {
     isOfBoot: isOfBoot(error),
   });
   return (await undoTalosHop(run, cause, kubelets)) ?? error;
@@ -188,6 +187,13 @@ interface Cause {
 
 function dueRegressions(run: Pick<RunState, "regressions">): readonly ObservedRegression[] {
   return run.regressions.concluded().filter(isRollbackDue);
+}
+
+/** Without a rollback, the advice is for any that still fail. */
+function suspectRegressions(run: Pick<RunState, "regressions">): readonly ObservedRegression[] {
+  const due = dueRegressions(run);
+  if (due.length > 0) return due;
+  return run.regressions.concluded().filter((each) => judge(each).suspected.length > 0);
 }
 
 function isClusterRollbackOpen({ hopRecord }: Pick<RunState, "hopRecord">): boolean {
