@@ -37,6 +37,7 @@ import {
 import { replacementFirst } from "./replacements";
 import { atMostOneApiServerDown } from "./api-servers";
 import { localDataKept } from "./local-data";
+import { wavesEmptyNoZone, wavesGrowGradually, wavesShareNoStatefulSet } from "./waves";
 
 /** Every invariant that the checker evaluates. */
 export const invariants: readonly Invariant[] = [
@@ -52,6 +53,9 @@ export const invariants: readonly Invariant[] = [
   lockedNodesNotUpgraded,
   canaryFirst,
   workersDownLimit,
+  wavesGrowGradually,
+  wavesShareNoStatefulSet,
+  wavesEmptyNoZone,
   noUnsupportedPair,
   oneMinorAtATime,
   noUnrequestedDowngrade,

@@ -41,7 +41,9 @@ export function performAction(
     case "keep-node":
       return resistCordon(sim, action);
     case "label":
-      return label(sim, action.node, action.pool);
+      return label(sim, action.node, { pool: action.pool });
+    case "zone":
+      return label(sim, action.node, { "topology.kubernetes.io/zone": action.zone });
     case "budget":
       return addPdb(sim, action);
     case "bare-pod":
@@ -83,10 +85,10 @@ function lock(sim: SimulatedCluster, node: string, reason: string): Undo {
   };
 }
 
-function label(sim: SimulatedCluster, node: string, pool: string): Undo {
+function label(sim: SimulatedCluster, node: string, labels: Readonly<Record<string, string>>): Undo {
   changeNode(sim, node, (found) => ({
     ...found,
-    metadata: { ...found.metadata, labels: { ...found.metadata.labels, pool } },
+    metadata: { ...found.metadata, labels: { ...found.metadata.labels, ...labels } },
   }));
   return noUndo;
 }

@@ -18,6 +18,7 @@ import {
   withSurge,
   withLocalData,
 } from "./generate-settings";
+import { withDefaultWaves, withWaveCluster } from "./generate-waves";
 import { withRareCases } from "./rare-cases";
 import type { Kill, Scenario } from "./scenario";
 
@@ -29,7 +30,7 @@ export function generateScenario(seed: number): Scenario {
   const drawn = drawMove(random);
   const onDocuments = drawDocumentsCluster(seed);
   const move = onDocuments?.move ?? drawn;
-  const options = { ...drawCluster(random, seed, move), ...onDocuments?.options };
+  const options = withWaveCluster({ ...drawCluster(random, seed, move), ...onDocuments?.options }, seed);
   const request = drawRequest(random, options, move);
   // Used only for the names of nodes and objects. Running the scenario creates its own cluster.
   const sim = createCluster(options, virtualClock());
@@ -56,8 +57,9 @@ export function generateScenario(seed: number): Scenario {
     refreshes: happens(random, 15) ? [1 + random.integer(3)] : [],
     destroys: happens(random, 5),
   };
+  const workers = [...sim.nodes.values()].filter(({ role }) => role === "worker").map(({ name }) => name);
   const complete = withInterruptedWork(
-    withDescribedOperator(withSoakAndLeftPods(withRareCases(scenario, move))),
+    withDescribedOperator(withSoakAndLeftPods(withRareCases(withDefaultWaves(scenario, workers), move))),
   );
   const nodes = [...sim.nodes.keys()];
   const configured = withReboots(

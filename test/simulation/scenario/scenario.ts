@@ -65,6 +65,8 @@ export type ExternalAction =
     }
   /** The node gets the label that divides workers into groups. */
   | { readonly kind: "label"; readonly node: string; readonly pool: string }
+  /** The node gets the label of a zone. */
+  | { readonly kind: "zone"; readonly node: string; readonly zone: string }
   /** A second PDB for the pods of a workload. */
   | { readonly kind: "budget"; readonly workload: string; readonly minAvailable: number }
   /** A pod without a controller on the node. */
