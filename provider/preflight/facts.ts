@@ -41,6 +41,7 @@ import type { ImageRegistry } from "../ports/images";
 import type { Damage } from "../model/damage";
 import type { ShippedWorkload } from "../workloads/shipped-workloads";
 import type { Unresolved, WorkloadRollout } from "../model/unresolved";
+import type { WaveStorage } from "../storage/wave-storage";
 
 /** A failed read. The checks that depend on it are skipped. */
 export interface FailedRead {
@@ -144,6 +145,7 @@ export interface Facts {
   readonly request: Request;
   readonly matrix: SupportMatrix;
   readonly estimatedMs: number | undefined;
+  readonly waveStorage?: WaveStorage | undefined;
   /** Undefined if this run is not in a pod. */
   readonly ownPod: OwnPod | undefined;
   /** Local time in Unix milliseconds. */
@@ -302,6 +304,8 @@ export interface PreflightInput {
   readonly unresolved?: Unresolved | undefined;
   /** The estimated duration of the plan, if known. */
   readonly estimatedMs?: number;
+  /** Omitted if workers go one at a time anyway, or if it could not be read. It affects only the estimate. */
+  readonly waveStorage?: WaveStorage | undefined;
   /** Omitted if this run is not in a pod. */
   readonly ownPod?: OwnPod | undefined;
 }

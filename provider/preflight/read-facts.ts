@@ -85,6 +85,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
     damage: input.damage,
     repair: input.repair,
     estimatedMs: input.estimatedMs,
+    waveStorage: input.waveStorage,
     ownPod: input.ownPod,
     lacksFallback: input.lacksFallback,
     now: timeOfDay(ports.clock),

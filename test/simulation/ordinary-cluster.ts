@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../provider/lifecycle/engine/properties";
+import { withSpec } from "../../simulator/cluster/add-ons/install-objects";
 import { pdbObject, workloadObject } from "../../simulator/cluster/add-ons/stateful-operators";
 import { injectObjects } from "../../simulator/cluster/defects/workload-defects";
 import { internalsOf } from "../../simulator/cluster/internals";
@@ -15,12 +16,20 @@ export interface OrdinaryShape {
   readonly workers: number;
   /** One single replica on each host has a probe that takes 150 s to fail. */
   readonly hasLongProbes?: boolean;
+  /** Each host also has a single replica that cannot be surged. */
+  readonly hasRecreatedApps?: boolean;
 }
 
 export const upgrades = {
   talos: { talosVersion: "1.13.6" },
   patch: { kubernetesVersion: "1.34.3" },
   minor: { kubernetesVersion: "1.35.5" },
+} as const;
+
+/** Both versions at once, which the targets against the careful loop are about. */
+export const bothUpgrades = {
+  "both patches": { talosVersion: "1.13.14", kubernetesVersion: "1.34.3" },
+  "both minors": { talosVersion: "1.14.8", kubernetesVersion: "1.35.12" },
 } as const;
 
 const versions = { talosVersion: "1.13.4", kubernetesVersion: "1.34.1" };
@@ -49,7 +58,8 @@ export async function ordinaryCluster(shape: OrdinaryShape): Promise<Stack> {
   return { ...stack, up: (request) => stack.up({ ...settings, ...request }) };
 }
 
-function addApplications(sim: SimulatedCluster, { workers, hasLongProbes }: OrdinaryShape): void {
+function addApplications(sim: SimulatedCluster, shape: OrdinaryShape): void {
+  const { workers, hasLongProbes, hasRecreatedApps } = shape;
   const hosts = [...sim.nodes.values()].filter(({ role }) => workers === 0 || role === "worker");
   const trios = Array.from({ length: Math.ceil(hosts.length / 3) }, (_, index) => `trio-${index}`);
   let placed = 0;
@@ -65,6 +75,10 @@ function addApplications(sim: SimulatedCluster, { workers, hasLongProbes }: Ordi
     for (const name of trios) deploy(name, 3);
     for (let index = 0; index < 2 * hosts.length; index += 1)
       deploy(`single-${index}`, 1, hasLongProbes === true && index < hosts.length);
+    for (const [index, host] of (hasRecreatedApps ? hosts : []).entries()) {
+      const app = withSpec(workload("Deployment", `store-${index}`), { strategy: { type: "Recreate" } });
+      placeReplicas(sim, internalsOf(sim).store.create(app), [host]);
+    }
   });
   const pdbs = ["gateway", ...trios].map((name) =>
     pdbObject(

@@ -22,6 +22,8 @@ import { validateConfiguration } from "../../preflight/read-rejected";
 import { runPreflight, sortFindings } from "../../preflight/preflight";
 import { advisoryFinding } from "../../releases/advisories";
 import { previewStorage } from "../../storage/storage-risks";
+import { readWaveStorage } from "../../storage/wave-storage";
+import { workerLimit } from "../../model/waves";
 import type { Dependencies, PreflightRequest } from "../connect/dependencies";
 import { clusterAdvisories } from "./cluster-advisories";
 import { readStayingPods } from "../../run/cluster/drain/stranded-pods";
@@ -189,7 +191,9 @@ async function checkCluster(
 ): Promise<readonly Finding[]> {
   const ownPod = readOwnPod === undefined ? undefined : await readOwnPod();
   const { inspection, talos, kubernetes } = cluster;
+  const hasWaves = workerLimit(request.workersParallel, snapshot.nodes) > 1;
   return runPreflight({
+    waveStorage: hasWaves ? await unlessPortError(readWaveStorage(kubernetes, request)) : undefined,
     snapshot,
     plan,
     request,

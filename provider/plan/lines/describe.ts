@@ -107,7 +107,7 @@ function leaderLines(hops: readonly HopPosition[]): readonly string[] {
 
 /** `upgrade workers in waves of 1, 2, 4 and then up to 6`. The run narrows a wave wherever the workloads require it. */
 function waveLines(hops: readonly Hop[], pace: Pace): readonly string[] {
-  const workers = Math.max(0, ...hops.map((hop) => workerTurns(hop, pace)));
+  const workers = Math.max(0, ...hops.map((hop) => workerTurns(hop, pace).length));
   const sizes = waveSizes(workers, pace.workerConcurrency);
   const widest = Math.max(1, ...sizes);
   if (widest === 1) return [];

@@ -81,10 +81,10 @@ export function hopDuration(hop: Hop, pace: Pace): number {
   );
 }
 
-/** How many workers the hop changes, by a boot or by their kubelets. */
-export function workerTurns(hop: Hop, { kubeletsOf }: Pace): number {
+/** The names of the workers that the hop changes, by a boot or by their kubelets. */
+export function workerTurns(hop: Hop, { kubeletsOf }: Pace): readonly string[] {
   const kubelets = hop.kind === "kubernetes" ? (kubeletsOf?.(hop) ?? []) : [];
-  return [...hop.changes, ...kubelets].filter(({ kind }) => kind === "upgrade-worker").length;
+  return [...hop.changes, ...kubelets].flatMap((change) => (change.kind === "upgrade-worker" ? change.node : []));
 }
 
 /** Milliseconds that these nodes are expected to take: control-plane nodes one at a time, then the workers. */

@@ -11,6 +11,7 @@ import { type Facts, isSingleNode } from "../facts";
 import { rescheduleCheck, strandedPodFinder } from "../placement";
 import { surgingPods } from "../surge";
 import { watchTime } from "../watch-time";
+import { serialShare, waveTime } from "../wave-time";
 
 /** Assumptions: the pull of an image of some hundred megabytes, three at a time, and the start of a pod. */
 const pullMs = 15_000;
@@ -29,7 +30,11 @@ const minReportedShare = 0.1;
 /** The time that the workloads add to the upgrade. The plan leaves it out, because it depends on where pods run. */
 export function drainDuration(facts: Facts): readonly Finding[] {
   const drains = !isSingleNode(facts);
+  const narrowWaves = facts.waveStorage?.needsOneAtATime
+    ? "to upgrade one worker at a time, because of storage that cannot be checked"
+    : "for workers that cannot go together";
   const parts = [
+    { ms: Math.round(waveTime(facts)), purpose: narrowWaves },
     { ms: drains ? pullTime(facts) : 0, purpose: "to pull images" },
     { ms: drains ? memberTime(facts) : 0, purpose: "to move StatefulSet pods in turn" },
     { ms: returnTime(facts), purpose: "for pods that wait for their node" },
@@ -67,7 +72,8 @@ function pullTime(facts: Facts): number {
     const pods = [...[...outages.values()].flat(), ...(surging.get(node) ?? [])];
     const leaving = pods.filter((pod) => !staysForKubelet(facts, pod));
     const { reboots, kubelets } = drainsOf(facts, node);
-    return sum + reboots * timeFor(pods) + kubelets * timeFor(leaving);
+    const ms = reboots * timeFor(pods) + kubelets * timeFor(leaving);
+    return sum + Math.round(ms * serialShare(facts, node));
   }, 0);
 }
 
@@ -79,7 +85,8 @@ function returnTime(facts: Facts): number {
   return assessNodes(facts).reduce((sum, { node, evicted, isAlone }) => {
     const pods = evicted.filter((pod) => isServing(pod) && mayBePinned(pod));
     const waiting = isAlone ? pods.filter(isApplicationPod) : findStranded(pods);
-    return waiting.length === 0 ? sum : sum + drainsOf(facts, node).reboots * returnMs;
+    const ms = waiting.length === 0 ? 0 : drainsOf(facts, node).reboots * returnMs;
+    return sum + Math.round(ms * serialShare(facts, node));
   }, 0);
 }
 

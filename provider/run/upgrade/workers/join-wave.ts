@@ -7,6 +7,7 @@ import type { UpgradeNode } from "../../../model/plan";
 import { listed, nameOf } from "../../../model/text";
 import { unlessPortError } from "../../../ports";
 import { watched } from "../../../ports/requests";
+import { findSharedVolume, readLonghornVolumes } from "../../../storage/wave-storage";
 import { withRetry } from "../../../verify/wait-for";
 import type { PodFacts } from "../../../workloads/pod";
 import { describeWorkload, type WorkloadRef } from "../../../workloads/workload";
@@ -114,8 +115,20 @@ async function dataObstacle(
 ): Promise<string | undefined> {
   const risks = await parallelStorageRisks(run, node, running);
   if (risks !== undefined) return `${risks} ${whileDown(running)}`;
+  const volume = await sharedVolume(run, node, running);
+  if (volume !== undefined)
+    return `the Longhorn volume ${volume} would lose a second replica ${whileDown(running)}`;
   const shared = await sharedResource(run, node, running);
   return shared && `${shared} must recover from the upgrade of ${listed(running)}`;
+}
+
+async function sharedVolume(
+  { ports, request }: RunState,
+  node: string,
+  running: readonly string[],
+): Promise<string | undefined> {
+  if (request.storage === "off") return undefined;
+  return findSharedVolume(await readLonghornVolumes(ports.kubernetes), node, running);
 }
 
 /** The rules on the worker's last replicas, and on where its pods go. Throws PortError. */

@@ -5,7 +5,7 @@ import { groupBy } from "../../../model/text";
 import type { BegunHop, ChangedNode } from "../../../model/unresolved";
 import { waveWidth, workerLimit } from "../../../model/waves";
 import { pacedMs } from "../../../ports";
-import { readUncheckedStorage } from "../../../storage/unchecked-storage";
+import { needsOneAtATime } from "../../../storage/wave-storage";
 import { isApplicationPod } from "../../../workloads/kubelet-watch";
 import { isActive, type PodFacts } from "../../../workloads/pod";
 import { minSteadyMs } from "../../../workloads/pod-symptoms";
@@ -15,13 +15,10 @@ import { continuedHop } from "../../job/hop/begun-hop";
 import { pendingTurns } from "../../job/progress";
 import type { KnownFacts, RunState } from "../../job/run-state";
 
-/** The most workers that may be in flight. Any two of them may hold all replicas of a volume that cannot be checked. */
+/** The most workers that may be in flight. */
 export async function readWorkerLimit({ ports, request, snapshot }: RunState): Promise<number> {
   const limit = workerLimit(request.workersParallel, snapshot.nodes);
-  if (limit === 1 || request.workersParallel.isDefault !== true) return limit;
-  // With `wait`, storage that cannot be listed counts as unchecked.
-  const unchecked = await readUncheckedStorage(ports.kubernetes, { ...request, storage: "wait" });
-  return unchecked.length > 0 ? 1 : limit;
+  return limit === 1 || (await needsOneAtATime(ports.kubernetes, request)) ? 1 : limit;
 }
 
 export interface PassView {
