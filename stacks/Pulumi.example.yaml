@@ -41,9 +41,9 @@ config:
   #     days: 90
   #     perVersionPair: true
 
-  # How many workers to upgrade at once, and in which order. Control-plane nodes are always upgraded one at a time.
+  # The most workers to upgrade at once (default 25%), and their order. Control-plane nodes are always upgraded one at a time.
   # pulumi-talos-upgrade:workers:
-  #   parallel: 25%
+  #   parallel: 2
   #   groups: [zone=a, zone=b]
   #   soakSeconds: 600      # monitor the first worker of each group for this long
 

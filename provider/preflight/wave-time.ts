@@ -7,6 +7,7 @@ import { takesPods } from "../model/node";
 import { groupBy, nameOf } from "../model/text";
 import { waveSizes, waveWidth, workerLimit } from "../model/waves";
 import { paceOf, planDuration, workerTurns } from "../plan/lines/estimate";
+import type { PdbFacts } from "../ports";
 import { assessNodes } from "./assess-nodes";
 import type { Facts } from "./facts";
 import { strandedPodFinder } from "./placement";
@@ -88,9 +89,12 @@ function conflictCheck(facts: Facts): Conflict {
   const sharesGroup = (left: string, right: string): boolean =>
     [...(groups.get(left) ?? [])].some((group) => groups.get(right)?.has(group));
   const alone = hostsOfPinnedReplicas(facts);
+  const exhausted = (facts.pdbs ?? []).filter(({ disruptionsAllowed }) => disruptionsAllowed < 1);
+  const blocked = new Set(hostsOfPdbs(facts, exhausted).flatMap((hosts) => [...hosts]));
   const nodes = facts.snapshot.nodes.map((node) => ({ ...node, ready: true }));
   const zones: PoolView = { nodes, loadBalancers: [], pods: [] };
   return (worker, wave) =>
+    blocked.has(worker) ||
     [worker, ...wave].some((each) => alone.has(each)) ||
     wave.some((other) => sharesGroup(worker, other)) ||
     findEmptiedPool(new Set([worker, ...wave]), zones) !== undefined;
@@ -128,10 +132,18 @@ function limitWithRoom(facts: Facts, workers: readonly string[], limit: number):
 /** The most drains that must follow each other: those that pause a workload, or those that need one PDB. */
 function serialDrains(facts: Facts, workers: ReadonlySet<string>): number {
   const drained = assessNodes(facts).filter(({ node }) => workers.has(node));
-  const nodeOf = new Map(drained.flatMap(({ node, evicted }) => evicted.map((pod) => [nameOf(pod), node])));
-  const ofPdbs = (facts.pdbs ?? []).map(
-    ({ namespace, pods }) =>
-      new Set(pods.flatMap((name) => nodeOf.get(nameOf({ namespace, name })) ?? [])).size,
+  const ofPdbs = hostsOfPdbs(facts, facts.pdbs ?? []).map(
+    (hosts) => [...hosts].filter((node) => workers.has(node)).length,
   );
   return Math.max(drained.filter(({ outages }) => outages.size > 0).length, ...ofPdbs);
+}
+
+/** For each PDB, the nodes whose drains evict one of its pods. */
+function hostsOfPdbs(facts: Facts, pdbs: readonly PdbFacts[]): readonly ReadonlySet<string>[] {
+  const evicted = assessNodes(facts).flatMap((assessment) => assessment.evicted);
+  const nodeOf = new Map(evicted.map((pod) => [nameOf(pod), pod.node]));
+  return pdbs.map(
+    ({ namespace, pods }) =>
+      new Set(pods.flatMap((name) => nodeOf.get(nameOf({ namespace, name })) ?? [])),
+  );
 }

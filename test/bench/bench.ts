@@ -17,7 +17,7 @@ import { describeTable, type Table } from "./table";
 import { measurePlainLoop, measureRequests } from "./measure-requests";
 import { measureKubernetesHop } from "./measure-kubernetes-hop";
 import { measureKubernetes } from "./measure-kubernetes";
-import { measureDurations, measureEstimates } from "./measure-durations";
+import { measureDurations, measureEstimates, measureRatios } from "./measure-durations";
 
 interface BenchOptions {
   /** Size of the measured backup. */
@@ -37,6 +37,7 @@ const measurements = {
   rehearse: measureRehearsals,
   evictions: measureEvictions,
   durations: measureDurations,
+  ratios: measureRatios,
   estimates: measureEstimates,
   traffic: measureTraffic,
   soak: measureSoak,

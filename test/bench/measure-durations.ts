@@ -1,4 +1,5 @@
 import {
+  bothUpgrades,
   ordinaryCluster,
   type OrdinaryShape,
   timeUpgrade,
@@ -51,6 +52,36 @@ export async function measureDurations(): Promise<readonly Table[]> {
   ];
 }
 
+/** The highest accepted ratios to the careful loop, for both patches and for both minors. */
+const ratioTargets = [
+  { workers: 3, "both patches": 0.95, "both minors": 1.1 },
+  { workers: 10, "both patches": 0.75, "both minors": 0.85 },
+  { workers: 50, "both patches": 0.35, "both minors": 0.35 },
+] as const;
+
+/** Both versions with the default settings, against the careful loop with one worker at a time. */
+export async function measureRatios(): Promise<readonly Table[]> {
+  const rows: string[][] = [];
+  for (const { workers, ...targets } of ratioTargets)
+    for (const name of ["both patches", "both minors"] as const) {
+      const request = bothUpgrades[name];
+      const stack = await ordinaryCluster({ workers });
+      const { seconds, estimatedSeconds } = await timeUpgrade(stack, request);
+      const loopSeconds = await timeLoop(await ordinaryCluster({ workers }), request);
+      rows.push([
+        name,
+        describeShape({ workers }),
+        inSeconds(seconds),
+        inSeconds(loopSeconds),
+        ratio(seconds, loopSeconds, targets[name]),
+        String(stack.logged("cordon").length),
+        ratio(estimatedSeconds, seconds),
+      ]);
+    }
+  const columns = ["", "nodes", "pulumi up", "loop", "ratio", "drains", "estimate"];
+  return [{ title: "Simulated upgrades of both versions", columns, rows }];
+}
+
 async function measurePassingChecks(): Promise<Table> {
   const healthChecks = [{ command: ["true"] }];
   const rows: string[][] = [];
@@ -74,6 +105,7 @@ export async function measureEstimates(): Promise<readonly Table[]> {
   const shapes = [
     { controlPlanes: 1, workers: 0 },
     ...[0, 3, 10, 50].map((workers) => ({ workers })),
+    { workers: 20, hasRecreatedApps: true },
   ];
   const rows: string[][] = [];
   for (const shape of shapes) {
@@ -91,8 +123,8 @@ export async function measureEstimates(): Promise<readonly Table[]> {
   return [{ title, columns: ["nodes", ...Object.keys(upgrades)], rows }];
 }
 
-function describeShape({ controlPlanes = 3, workers }: OrdinaryShape): string {
-  return `${controlPlanes}+${workers}`;
+function describeShape({ controlPlanes = 3, workers, hasRecreatedApps }: OrdinaryShape): string {
+  return `${controlPlanes}+${workers}${hasRecreatedApps ? ", no surge" : ""}`;
 }
 
 function inSeconds(value: number): string {

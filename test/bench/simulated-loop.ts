@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { fieldsOf } from "../../provider/model/fields";
 import type { CommandResult } from "../../provider/ports";
 import { isServing, type PodFacts } from "../../provider/workloads/pod";
 import { isKind, workloadName, workloadOf } from "../../provider/workloads/workload";
@@ -39,7 +40,10 @@ async function runLoop(
   await talosctl.etcdSnapshot(address, "/snapshot", options);
   if (kubernetesVersion !== undefined) {
     const upgrade = { node: address, to: kubernetesVersion, prune: false };
-    await succeed(talosctl.upgradeKubernetes(upgrade, options));
+    const { exitCode, stderr } = await talosctl.upgradeKubernetes(upgrade, options);
+    // talosctl gives up on kube-proxy's rollout after five minutes, and the user then waits for it.
+    assert.ok(exitCode === 0 || stderr.includes("waiting for kube-proxy"), stderr);
+    if (exitCode !== 0) await until(ports, () => isProxyRolledOut(ports));
     await succeed(talosctl.health(address, options));
   }
   if (talosVersion === undefined) return;
@@ -51,6 +55,13 @@ async function runLoop(
     await succeed(talosctl.health(address, options));
     await until(ports, async () => (await kubernetes.podsIn("default")).every(isServing));
   }
+}
+
+async function isProxyRolledOut({ kubernetes }: InProcess): Promise<boolean> {
+  const selection = { apiVersion: "apps/v1", kind: "DaemonSet", namespace: "kube-system" };
+  const [proxy] = (await kubernetes.objects({ ...selection, name: "kube-proxy" })) ?? [];
+  const { desiredNumberScheduled, updatedNumberScheduled, numberReady } = fieldsOf(proxy?.["status"]);
+  return updatedNumberScheduled === desiredNumberScheduled && numberReady === desiredNumberScheduled;
 }
 
 /** talosctl 1.13 pulls, installs, drains and reboots, in this order. */

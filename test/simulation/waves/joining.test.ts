@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { installObjects } from "../../../simulator/cluster/add-ons/install-objects";
-import { application, recordWaves, talosPatch, waveCluster, widest } from "./wave-cluster";
+import { application, labelNode, recordWaves, talosPatch, waveCluster, widest, workersOf } from "./wave-cluster";
 
 const parallel = { ...talosPatch, workers: { parallel: 3 } };
 
@@ -21,5 +21,22 @@ describe("a worker joins others", () => {
     assert.equal((await stack.up(parallel)).code, "done");
     assert.ok(widest(record) > 1);
     assert.deepEqual(record.startedDuringPause, []);
+  });
+
+  it("only if they share no StatefulSet", async () => {
+    const stack = await waveCluster({ workers: 3, hasApps: false });
+    installObjects(stack.sim, [application("StatefulSet", "queue", { replicas: 3 })]);
+    const record = recordWaves(stack);
+    assert.equal((await stack.up(parallel)).code, "done");
+    assert.equal(widest(record), 1);
+  });
+
+  it("only if their zone keeps a worker", async () => {
+    const stack = await waveCluster({ workers: 3 });
+    for (const name of workersOf(stack).slice(1))
+      labelNode(stack, name, { "topology.kubernetes.io/zone": "east" });
+    const record = recordWaves(stack);
+    assert.equal((await stack.up(parallel)).code, "done");
+    assert.equal(widest(record), 1);
   });
 });

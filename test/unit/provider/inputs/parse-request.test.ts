@@ -242,6 +242,24 @@ describe("parse request", () => {
       );
     });
 
+  const command = [{ command: ["true"] }];
+  const quarter = { kind: "percent", percent: 25, isDefault: true };
+  const one = { kind: "count", count: 1 };
+  // prettier-ignore
+  for (const [title, given, expected] of [
+    ["no setting", {}, quarter],
+    ["a node hook that is a webhook", { hooks: { afterNode: [{ webhook: "https://chat.example/hook" }] } }, quarter],
+    ["a command before the run", { hooks: { beforeRun: command } }, quarter],
+    ["a command before each node", { hooks: { beforeNode: command } }, one],
+    ["a command after each node", { hooks: { afterNode: command } }, one],
+    ["a pause", { drain: { pauseSeconds: 60 } }, one],
+    ["no storage checks", { storage: "off" }, one],
+    ["a value and a command", { workers: { parallel: 3 }, hooks: { afterNode: command } }, { kind: "count", count: 3 }],
+  ] as const)
+    it(`limits the waves of workers with ${title}`, () => {
+      assert.deepEqual(requestOf({ ...minimalInputs, ...given }).workersParallel, expected);
+    });
+
   /** Arguments whose fields depend on each other. */
   const demanding: Readonly<Record<string, unknown>> = {
     nodes: ["cp-1", "cp-2"],
