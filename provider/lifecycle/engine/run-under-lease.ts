@@ -2,7 +2,7 @@ import { type Plan } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { StepDurations, UpgradeReport } from "../../model/state";
 import type { ProgressEvent } from "../../model/progress-event";
-import { hopDuration, paceOf } from "../../plan/lines/estimate";
+import { hopDuration, paceDuring } from "../../plan/lines/estimate";
 import { type Overview, progressLine } from "../../plan/lines/progress-line";
 import { rowNames } from "../../plan/lines/row-names";
 import { type Ports, type Talosctl, type Reporter } from "../../ports";
@@ -116,7 +116,7 @@ async function openDisplay(upgrade: LeasedUpgrade, dependencies: Dependencies): 
     if (event.kind === "node-upgraded") show(line.onUpgraded(event));
   };
   const recorder = await openReport(upgrade, onEvent, dependencies);
-  const pace = paceOf({ snapshot, request, durations });
+  const pace = paceDuring(plan, { snapshot, request, durations });
   const line = progressLine({
     plan,
     snapshot,

@@ -26,10 +26,12 @@ export const defaultDurations: Required<StepDurations> = {
 const assumedMs = {
   /** The backup, the pulls, the manifests and the first kubelet's observation. */
   hop: 140_000,
-  controlPlaneNode: 100_000,
+  /** Without its kubelet. */
+  controlPlaneNode: 62_000,
   /** kube-proxy rolls out one node at a time, whatever `workers.parallel` is. */
   proxyOfWorker: 18_000,
-  kubeletOfWorker: 38_000,
+  /** For each control-plane node, and for each wave of workers. */
+  kubelet: 38_000,
   /** Across a minor, a control-plane node restarts its API server several times. */
   minorPerControlPlaneNode: 80_000,
 };
@@ -47,6 +49,10 @@ export interface Pace {
   readonly nodePauseMs?: number | undefined;
   /** The kubelets that a Kubernetes hop changes. Default: none. */
   readonly kubeletsOf?: (hop: Hop) => readonly NodePatch[];
+  /** The part of `kubernetesMs` that remains if a hop changes only these kubelets. Default: all of it. */
+  readonly shareWith?: (kubelets: readonly NodePatch[]) => number;
+  /** How many workers have had the hop's change, so that its next wave is wider. Default: none. */
+  readonly passedIn?: (hop: Hop) => number;
   /** Soaks between nodes of one kind: the maximum number and the duration of each. */
   readonly soaks?: {
     readonly kind: UpgradeNode["kind"];
@@ -61,6 +67,9 @@ const measuredDrainShare = 0.5;
 /** The part of a node's upgrade that remains without the installation. */
 const rebootShare = 0.75;
 
+/** What the patch of a kubelet adds to the turn of a node that is drained for its boot anyway. */
+const deferredKubeletMs = 15_000;
+
 /** Milliseconds that a hop is expected to take. */
 export function hopDuration(hop: Hop, pace: Pace): number {
   const nodes = hop.changes.filter((change) => change.kind !== "upgrade-kubernetes");
@@ -68,16 +77,20 @@ export function hopDuration(hop: Hop, pace: Pace): number {
   const turns = [...nodes, ...kubelets];
   const drained = kubelets.filter(({ isDrained }) => isDrained);
   const { kind, most, ms } = pace.soaks ?? { kind: undefined, most: 0, ms: 0 };
-  const watched = turns.filter((change) => change.kind === kind).length;
+  const defers = hop.changes.some((change) => "deferred" in change);
+  // A soak follows a node only if another one does, which may be in a later hop.
+  const soaked = turns.filter((change) => change.kind === kind).length - (defers ? 0 : 1);
+  const share = defers ? (pace.shareWith?.(kubelets) ?? 1) : 1;
+  const passed = pace.passedIn?.(hop) ?? 0;
   const { durations, minorMs = 0, drainShare = measuredDrainShare } = pace;
   const isMinor = hop.kind === "kubernetes" && minorDistance(hop.from, hop.to) !== 0;
   return (
-    (hop.changes.length - nodes.length) * durations.kubernetesMs +
+    (hop.changes.length - nodes.length) * durations.kubernetesMs * share +
     (isMinor ? minorMs : 0) +
-    nodesDuration(nodes, pace) +
+    nodesDuration(nodes, pace, passed) +
     nodesDuration(drained, pace) * drainShare +
     Math.max(0, turns.length - 1) * (pace.nodePauseMs ?? 0) +
-    Math.min(Math.max(0, watched - 1), most) * ms
+    Math.min(Math.max(0, soaked), most) * ms
   );
 }
 
@@ -87,16 +100,28 @@ export function workerTurns(hop: Hop, { kubeletsOf }: Pace): readonly string[] {
   return [...hop.changes, ...kubelets].flatMap((change) => (change.kind === "upgrade-worker" ? change.node : []));
 }
 
-/** Milliseconds that these nodes are expected to take: control-plane nodes one at a time, then the workers. */
+/**
+ * Milliseconds that these nodes are expected to take: control-plane nodes one at a time, then the workers in waves, after
+ * `passed` others.
+ */
 export function nodesDuration(
-  nodes: readonly Pick<UpgradeNode, "kind">[],
+  nodes: readonly Pick<UpgradeNode, "kind" | "kubelet">[],
   { durations, workerConcurrency }: Pace,
+  passed = 0,
 ): number {
-  const workers = nodes.filter(({ kind }) => kind === "upgrade-worker").length;
-  const upgradeMs =
-    (nodes.length - workers) * durations.controlPlaneNodeMs +
-    waveSizes(workers, workerConcurrency).length * durations.workerMs;
-  return nodes.every(isRebootOnly) ? upgradeMs * rebootShare : upgradeMs;
+  const { controlPlaneNodes, workers } = countByRole(nodes);
+  const waves = waveSizes(workers, workerConcurrency, passed).length;
+  const upgradeMs = controlPlaneNodes * durations.controlPlaneNodeMs + waves * durations.workerMs;
+  const hasKubelets = nodes.some(({ kubelet }) => kubelet !== undefined);
+  const kubeletsMs = hasKubelets ? (controlPlaneNodes + waves) * deferredKubeletMs : 0;
+  return (nodes.every(isRebootOnly) ? upgradeMs * rebootShare : upgradeMs) + kubeletsMs;
+}
+
+type Size = Readonly<Record<"controlPlaneNodes" | "workers", number>>;
+
+function countByRole(changes: readonly Pick<UpgradeNode, "kind">[]): Size {
+  const workers = changes.filter(({ kind }) => kind === "upgrade-worker").length;
+  return { controlPlaneNodes: changes.length - workers, workers };
 }
 
 /** `~2 min`, `~1 h 20 min`: rounded to the minute, and at least one. */
@@ -120,19 +145,20 @@ interface PaceContext {
 }
 
 /** The pace of a cluster of this size that no run has measured. */
-export function assumedPace(
-  { controlPlaneNodes, workers }: Readonly<Record<"controlPlaneNodes" | "workers", number>>,
-  workerConcurrency = 1,
-): Pace {
-  const kubernetesMs =
+export function assumedPace(size: Size, workerConcurrency = 1): Pace {
+  const withoutKubeletsMs =
     assumedMs.hop +
-    controlPlaneNodes * assumedMs.controlPlaneNode +
-    workers * assumedMs.proxyOfWorker +
-    waveSizes(workers, workerConcurrency).length * assumedMs.kubeletOfWorker;
+    size.controlPlaneNodes * assumedMs.controlPlaneNode +
+    size.workers * assumedMs.proxyOfWorker;
+  const withKubeletsMs = ({ controlPlaneNodes, workers }: Size): number =>
+    withoutKubeletsMs +
+    (controlPlaneNodes + waveSizes(workers, workerConcurrency).length) * assumedMs.kubelet;
+  const kubernetesMs = withKubeletsMs(size);
   return {
     durations: { ...defaultDurations, kubernetesMs },
     workerConcurrency,
-    minorMs: controlPlaneNodes * assumedMs.minorPerControlPlaneNode,
+    shareWith: (kubelets) => withKubeletsMs(countByRole(kubelets)) / kubernetesMs,
+    minorMs: size.controlPlaneNodes * assumedMs.minorPerControlPlaneNode,
     drainShare: 0.15,
   };
 }
@@ -158,6 +184,16 @@ export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
       ms: request.soakMs,
     },
   };
+}
+
+/** The pace for what is left of a plan that is being run. The workers that are no longer in a hop have passed. */
+export function paceDuring({ hops }: Pick<Plan, "hops">, context: PaceContext): Pace {
+  const pace = paceOf(context);
+  const passedIn = (left: Hop): number => {
+    const atStart = hops.find(({ kind, to }) => kind === left.kind && to === left.to) ?? left;
+    return Math.max(0, workerTurns(atStart, pace).length - workerTurns(left, pace).length);
+  };
+  return { ...pace, passedIn };
 }
 
 /** Milliseconds that a whole plan is expected to take. */
