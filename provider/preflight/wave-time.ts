@@ -30,15 +30,16 @@ export function waveTime(facts: Facts): number {
   const { workers, planned, expected } = getOrCreate(roundsOf, facts, countRounds);
   if (expected <= planned) return 0;
   const request = { ...facts.request, workersParallel: { kind: "count", count: 1 } } as const;
-  const savedMs =
-    planDuration(facts.plan, { ...facts, request }) - planDuration(facts.plan, facts);
+  const savedMs = planDuration(facts.plan, { ...facts, request }) - planDuration(facts.plan, facts);
   return (savedMs * (expected - planned)) / (workers - planned);
 }
 
 /** The part of a wait in the node's turn that does not overlap the turns of others. */
 export function serialShare(facts: Facts, node: string): number {
   const { workers, expected } = getOrCreate(roundsOf, facts, countRounds);
-  const isWorker = facts.snapshot.nodes.some(({ name, role }) => name === node && role === "worker");
+  const isWorker = facts.snapshot.nodes.some(
+    ({ name, role }) => name === node && role === "worker",
+  );
   return isWorker && workers > 0 ? expected / workers : 1;
 }
 

@@ -60,8 +60,12 @@ async function runLoop(
 async function isProxyRolledOut({ kubernetes }: InProcess): Promise<boolean> {
   const selection = { apiVersion: "apps/v1", kind: "DaemonSet", namespace: "kube-system" };
   const [proxy] = (await kubernetes.objects({ ...selection, name: "kube-proxy" })) ?? [];
-  const { desiredNumberScheduled, updatedNumberScheduled, numberReady } = fieldsOf(proxy?.["status"]);
-  return updatedNumberScheduled === desiredNumberScheduled && numberReady === desiredNumberScheduled;
+  const { desiredNumberScheduled, updatedNumberScheduled, numberReady } = fieldsOf(
+    proxy?.["status"],
+  );
+  return (
+    updatedNumberScheduled === desiredNumberScheduled && numberReady === desiredNumberScheduled
+  );
 }
 
 /** talosctl 1.13 pulls, installs, drains and reboots, in this order. */

@@ -76,7 +76,9 @@ function addApplications(sim: SimulatedCluster, shape: OrdinaryShape): void {
     for (let index = 0; index < 2 * hosts.length; index += 1)
       deploy(`single-${index}`, 1, hasLongProbes === true && index < hosts.length);
     for (const [index, host] of (hasRecreatedApps ? hosts : []).entries()) {
-      const app = withSpec(workload("Deployment", `store-${index}`), { strategy: { type: "Recreate" } });
+      const app = withSpec(workload("Deployment", `store-${index}`), {
+        strategy: { type: "Recreate" },
+      });
       placeReplicas(sim, internalsOf(sim).store.create(app), [host]);
     }
   });

@@ -77,7 +77,9 @@ export function hopDuration(hop: Hop, pace: Pace): number {
   const turns = [...nodes, ...kubelets];
   const drained = kubelets.filter(({ isDrained }) => isDrained);
   const { kind, most, ms } = pace.soaks ?? { kind: undefined, most: 0, ms: 0 };
-  const defers = hop.changes.some((change) => "deferred" in change);
+  const defers = hop.changes.some(
+    (change) => change.kind === "upgrade-kubernetes" && change.deferred !== undefined,
+  );
   // A soak follows a node only if another one does, which may be in a later hop.
   const soaked = turns.filter((change) => change.kind === kind).length - (defers ? 0 : 1);
   const share = defers ? (pace.shareWith?.(kubelets) ?? 1) : 1;
@@ -97,7 +99,9 @@ export function hopDuration(hop: Hop, pace: Pace): number {
 /** The names of the workers that the hop changes, by a boot or by their kubelets. */
 export function workerTurns(hop: Hop, { kubeletsOf }: Pace): readonly string[] {
   const kubelets = hop.kind === "kubernetes" ? (kubeletsOf?.(hop) ?? []) : [];
-  return [...hop.changes, ...kubelets].flatMap((change) => (change.kind === "upgrade-worker" ? change.node : []));
+  return [...hop.changes, ...kubelets].flatMap((change) =>
+    change.kind === "upgrade-worker" ? change.node : [],
+  );
 }
 
 /**
@@ -170,7 +174,12 @@ export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
   const assumed = assumedPace(size, workerLimit(request.workersParallel, snapshot.nodes));
   return {
     ...assumed,
-    ...(durations?.kubernetesMs !== undefined && { minorMs: 0, drainShare: measuredDrainShare }),
+    // A measurement may be of a minor, and may lack the kubelets, so nothing is added or taken away for those.
+    ...(durations?.kubernetesMs !== undefined && {
+      minorMs: 0,
+      shareWith: () => 1,
+      drainShare: measuredDrainShare,
+    }),
     durations: { ...assumed.durations, ...durations },
     ...(request.nodePauseMs !== undefined && { nodePauseMs: request.nodePauseMs }),
     kubeletsOf: ({ changes }) =>

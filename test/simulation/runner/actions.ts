@@ -85,7 +85,11 @@ function lock(sim: SimulatedCluster, node: string, reason: string): Undo {
   };
 }
 
-function label(sim: SimulatedCluster, node: string, labels: Readonly<Record<string, string>>): Undo {
+function label(
+  sim: SimulatedCluster,
+  node: string,
+  labels: Readonly<Record<string, string>>,
+): Undo {
   changeNode(sim, node, (found) => ({
     ...found,
     metadata: { ...found.metadata, labels: { ...found.metadata.labels, ...labels } },

@@ -30,7 +30,10 @@ export function generateScenario(seed: number): Scenario {
   const drawn = drawMove(random);
   const onDocuments = drawDocumentsCluster(seed);
   const move = onDocuments?.move ?? drawn;
-  const options = withWaveCluster({ ...drawCluster(random, seed, move), ...onDocuments?.options }, seed);
+  const options = withWaveCluster(
+    { ...drawCluster(random, seed, move), ...onDocuments?.options },
+    seed,
+  );
   const request = drawRequest(random, options, move);
   // Used only for the names of nodes and objects. Running the scenario creates its own cluster.
   const sim = createCluster(options, virtualClock());
@@ -57,9 +60,13 @@ export function generateScenario(seed: number): Scenario {
     refreshes: happens(random, 15) ? [1 + random.integer(3)] : [],
     destroys: happens(random, 5),
   };
-  const workers = [...sim.nodes.values()].filter(({ role }) => role === "worker").map(({ name }) => name);
+  const workers = [...sim.nodes.values()]
+    .filter(({ role }) => role === "worker")
+    .map(({ name }) => name);
   const complete = withInterruptedWork(
-    withDescribedOperator(withSoakAndLeftPods(withRareCases(withDefaultWaves(scenario, workers), move))),
+    withDescribedOperator(
+      withSoakAndLeftPods(withRareCases(withDefaultWaves(scenario, workers), move)),
+    ),
   );
   const nodes = [...sim.nodes.keys()];
   const configured = withReboots(

@@ -27,12 +27,10 @@ export function withWaveCluster(options: CreateClusterOptions, seed: number): Cr
 export function withDefaultWaves(scenario: Scenario, workers: readonly string[]): Scenario {
   if (!hasWaves(scenario.seed)) return scenario;
   const { parallel: _, ...settings } = scenario.request["workers"] as Properties;
-  const zones = (scenario.seed % 2 === 0 ? [] : workers).map(
-    (node, index): PlannedAction => ({
-      action: { kind: "zone", node, zone: `zone-${Math.floor(index / 2)}` },
-      begins: { kind: "time", ms: 0 },
-    }),
-  );
+  const zones = (scenario.seed % 2 === 0 ? [] : workers).map((node, index): PlannedAction => ({
+    action: { kind: "zone", node, zone: `zone-${Math.floor(index / 2)}` },
+    begins: { kind: "time", ms: 0 },
+  }));
   return {
     ...scenario,
     request: { ...scenario.request, workers: settings },

@@ -25,7 +25,10 @@ async function firstWaveOfNextJob(stack: Stack): Promise<number> {
 }
 
 describe("the next job", () => {
-  for (const [title, end] of [["a stop", "endJob"], ["a kill", "kill"]] as const) {
+  for (const [title, end] of [
+    ["a stop", "endJob"],
+    ["a kill", "kill"],
+  ] as const) {
     it(`grows again after ${title} during the first worker`, async () => {
       const stack = await waveCluster({ workers: 10 });
       stack.at("down", 2, stack[end]);

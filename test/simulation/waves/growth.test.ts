@@ -1,7 +1,15 @@
 import assert from "node:assert/strict";
 import { installObjects } from "../../../simulator/cluster/add-ons/install-objects";
 import { watchInvariants } from "../../../simulator/invariants";
-import { application, labelNode, recordWaves, talosPatch, waveCluster, widest, workersOf } from "./wave-cluster";
+import {
+  application,
+  labelNode,
+  recordWaves,
+  talosPatch,
+  waveCluster,
+  widest,
+  workersOf,
+} from "./wave-cluster";
 
 describe("waves", () => {
   it("have up to two of eight workers by default", async () => {
@@ -21,6 +29,9 @@ describe("waves", () => {
     const record = recordWaves(stack);
     assert.equal((await stack.up({ ...talosPatch, workers: { parallel: 3 } })).code, "done");
     // The second worker is the first to get an application, from the drain of the third.
-    assert.deepEqual(record.waves.map(({ length }) => length), [1, 1, 1, 2]);
+    assert.deepEqual(
+      record.waves.map(({ length }) => length),
+      [1, 1, 1, 2],
+    );
   });
 });

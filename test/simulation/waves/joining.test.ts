@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { installObjects } from "../../../simulator/cluster/add-ons/install-objects";
-import { application, labelNode, recordWaves, talosPatch, waveCluster, widest, workersOf } from "./wave-cluster";
+import {
+  application,
+  labelNode,
+  recordWaves,
+  talosPatch,
+  waveCluster,
+  widest,
+  workersOf,
+} from "./wave-cluster";
 
 const parallel = { ...talosPatch, workers: { parallel: 3 } };
 

@@ -4,7 +4,15 @@ import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
 import { pdbObject } from "../../../simulator/cluster/add-ons/stateful-operators";
 import type { Stack } from "../cases/existing-stack";
 import { timeUpgrade } from "../ordinary-cluster";
-import { application, labelNode, recordWaves, talosPatch, waveCluster, widest, workersOf } from "./wave-cluster";
+import {
+  application,
+  labelNode,
+  recordWaves,
+  talosPatch,
+  waveCluster,
+  widest,
+  workersOf,
+} from "./wave-cluster";
 
 const workers = 16;
 
@@ -12,7 +20,12 @@ function installUnknownStorage({ sim }: Stack): void {
   const driver = "csi.example.org";
   installObjects(sim, [
     { apiVersion: "storage.k8s.io/v1", kind: "CSIDriver", metadata: { name: driver } },
-    { apiVersion: "v1", kind: "PersistentVolume", metadata: { name: "data" }, spec: { csi: { driver } } },
+    {
+      apiVersion: "v1",
+      kind: "PersistentVolume",
+      metadata: { name: "data" },
+      spec: { csi: { driver } },
+    },
   ]);
 }
 
@@ -22,7 +35,9 @@ function installQueue({ sim }: Stack): void {
 
 /** Two pods on most workers, which have room for two. */
 function fill({ sim }: Stack): void {
-  installObjects(sim, [application("Deployment", "large", { cpu: "1500m", replicas: 2 * workers - 4 })]);
+  installObjects(sim, [
+    application("Deployment", "large", { cpu: "1500m", replicas: 2 * workers - 4 }),
+  ]);
 }
 
 function installOnePdb({ sim }: Stack): void {
@@ -34,7 +49,8 @@ function installOnePdb({ sim }: Stack): void {
 }
 
 function makeZones(stack: Stack): void {
-  for (const name of workersOf(stack)) labelNode(stack, name, { "topology.kubernetes.io/zone": name });
+  for (const name of workersOf(stack))
+    labelNode(stack, name, { "topology.kubernetes.io/zone": name });
 }
 
 describe("the default waves of 16 workers, and their estimate", () => {

@@ -57,7 +57,11 @@ export function workersOf(stack: Stack): readonly string[] {
   return stack.names.filter((name) => stack.node(name).role === "worker");
 }
 
-export function labelNode({ sim }: Pick<Stack, "sim">, name: string, labels: Record<string, string>): void {
+export function labelNode(
+  { sim }: Pick<Stack, "sim">,
+  name: string,
+  labels: Record<string, string>,
+): void {
   const node = sim.kubernetes.get("Node", undefined, name) ?? assert.fail(name);
   node.metadata.labels = { ...node.metadata.labels, ...labels };
   sim.kubernetes.update(node);

@@ -66,9 +66,9 @@ describe("versions --from", () => {
     assert.equal(
       stdout,
       `Running      Talos 1.13.4   Kubernetes 1.35.2
-Patch        1.13.10        1.35.9     2 hops, 5 reboots, ~24 min
-Next minor   1.14.4         1.36.4     2 hops, 5 reboots, ~30 min, 1 advisory
-Newest       1.14.4         1.37.2     3 hops, 5 reboots, ~46 min, 2 advisories,
+Patch        1.13.10        1.35.9     2 hops, 5 reboots, ~23 min
+Next minor   1.14.4         1.36.4     2 hops, 5 reboots, ~27 min, 1 advisory
+Newest       1.14.4         1.37.2     3 hops, 5 reboots, ~43 min, 2 advisories,
                                        may be blocked
 Not yet: Kubernetes 1.38 needs Talos 1.15, which has no stable release.
 

@@ -6,11 +6,18 @@ import { buildRequest } from "../../../../support/request-builder";
 
 /** A node has room for one such pod. */
 function large(node: string, facts: Partial<PlacedPodFacts> = {}): PlacedPodFacts {
-  return buildPlacedPod(`on-${node}`, { node, requests: { cpuMillis: 3_000, memoryBytes: 0 }, ...facts });
+  return buildPlacedPod(`on-${node}`, {
+    node,
+    requests: { cpuMillis: 3_000, memoryBytes: 0 },
+    ...facts,
+  });
 }
 
 const member = { controller: { kind: "StatefulSet", name: "db" } };
-const pinned = buildPlacedPod("pinned", { node: "a", nodeSelector: { "kubernetes.io/hostname": "a" } });
+const pinned = buildPlacedPod("pinned", {
+  node: "a",
+  nodeSelector: { "kubernetes.io/hostname": "a" },
+});
 const pooled = buildPlacedPod("pooled", { node: "a", nodeSelector: { pool: "fast" } });
 const displaced = new Set(["ReplicaSet default/web"]);
 
@@ -33,7 +40,9 @@ describe("worker a has room to join worker b, with one further node", () => {
   for (const [title, pods, worker, hasRoom] of rows)
     it(`${title}: ${hasRoom}`, () => {
       const capacities = ["a", "b", "c"].map((node) =>
-        buildCapacity(node, { labels: { "kubernetes.io/hostname": node, pool: node === "c" ? "slow" : "fast" } }),
+        buildCapacity(node, {
+          labels: { "kubernetes.io/hostname": node, pool: node === "c" ? "slow" : "fast" },
+        }),
       );
       const schedulable = new Set(["a", "c"]);
       const found = podsWithoutRoom(

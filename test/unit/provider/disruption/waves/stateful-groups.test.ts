@@ -25,7 +25,12 @@ describe("two pods share a stateful group", () => {
     ["members of a StatefulSet", db, db, true],
     ["members of an operator's own kind of StatefulSet", advanced, advanced, true],
     ["a member that terminates", db, { ...db, terminating: true }, true],
-    ["two StatefulSets of an add-on's cluster", elasticsearch("a", "hot"), elasticsearch("a", "warm"), true],
+    [
+      "two StatefulSets of an add-on's cluster",
+      elasticsearch("a", "hot"),
+      elasticsearch("a", "warm"),
+      true,
+    ],
     ["two clusters of an add-on", elasticsearch("a", "a"), elasticsearch("b", "b"), false],
     ["two StatefulSets", db, ownedBy("StatefulSet", "queue"), false],
     ["namesakes in two namespaces", db, { ...db, namespace: "other" }, false],
@@ -38,6 +43,9 @@ describe("two pods share a stateful group", () => {
     it(`${title}: ${isShared}`, () => {
       const groupsOf = (facts: Facts): ReadonlySet<string> =>
         statefulGroups(knownAddOns({}), [buildPlacedPod("pod", facts)]);
-      assert.equal([...groupsOf(left)].some((group) => groupsOf(right).has(group)), isShared);
+      assert.equal(
+        [...groupsOf(left)].some((group) => groupsOf(right).has(group)),
+        isShared,
+      );
     });
 });

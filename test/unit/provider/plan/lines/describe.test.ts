@@ -33,10 +33,10 @@ describe("describePlan", () => {
   it("matches the golden output: all steps in order", () => {
     const request = { profile: "cluster.yaml", nodes: ["demo-control-plane-1", "demo-worker-2"] };
     assert.deepEqual(linesFor(buildSnapshot(), request, { profile }), [
-      "2 hops, 2 reboots, ~14 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
+      "2 hops, 2 reboots, ~13 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
       "back up etcd before the first change",
-      "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~10 min",
-      "hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~4 min",
+      "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 with 3 kubelets (the requested version), ~8 min",
+      "hop 2 of 2: Talos 1.12.0 → 1.13.0 with kubelet 1.35.1 (the requested version), ~5 min",
       "[demo-control-plane-1 10.5.0.2] Talos 1.12.0 → 1.13.0, reboot, ~2 min",
       "[demo-worker-2 10.5.1.3] Talos 1.12.0 → 1.13.0, reboot, ~2 min",
       "update the profile cluster.yaml (Kubernetes 1.34.1 → 1.35.1)",
@@ -56,19 +56,19 @@ describe("describePlan", () => {
     assertLike(
       lines.filter((line) => !line.startsWith("[")),
       [
-        "10 hops, 20 reboots of 5 nodes, ~1 h 40 min: Kubernetes 1.30.4 → 1.36.1, Talos 1.9.5 → 1.13.0",
+        "10 hops, 20 reboots of 5 nodes, ~1 h 24 min: Kubernetes 1.30.4 → 1.36.1, Talos 1.9.5 → 1.13.0",
         "back up etcd …",
         "… control-plane … leader last",
-        "hop 1 of 10: Kubernetes 1.30.4 → 1.31.14 (one minor …), ~10 min",
-        "hop 2 of 10: Kubernetes 1.31.14 → 1.32.13 (one minor …), ~10 min",
-        "hop 3 of 10: Talos 1.9.5 → 1.10.9 (Talos 1.9 … 1.32), ~10 min",
-        "hop 4 of 10: Kubernetes 1.32.13 → 1.33.13 (one minor …), ~10 min",
-        "hop 5 of 10: Talos 1.10.9 → 1.11.6 (Talos 1.10 … 1.33), ~10 min",
+        "hop 1 of 10: Kubernetes 1.30.4 → 1.31.14 without kubelets (one minor …), ~5 min",
+        "hop 2 of 10: Kubernetes 1.31.14 → 1.32.13 with 1 kubelet (one minor …), ~6 min",
+        "hop 3 of 10: Talos 1.9.5 → 1.10.9 with kubelet 1.32.… (Talos 1.9 … 1.32), ~11 min",
+        "hop 4 of 10: Kubernetes 1.32.13 → 1.33.13 with 1 kubelet (one minor …), ~6 min",
+        "hop 5 of 10: Talos 1.10.9 → 1.11.6 with kubelet 1.33.… (Talos 1.10 … 1.33), ~11 min",
         "note: etcd … 3.5 to 3.6 … no rollback …",
-        "hop 6 of 10: Kubernetes 1.33.13 → 1.34.11 (one minor …), ~10 min",
-        "hop 7 of 10: Talos 1.11.6 → 1.12.11 (Talos 1.11 … 1.34), ~10 min",
-        "hop 8 of 10: Kubernetes 1.34.11 → 1.35.9 (one minor …), ~10 min",
-        "hop 9 of 10: Talos 1.12.11 → 1.13.0 (Talos 1.12 … 1.35), ~10 min",
+        "hop 6 of 10: Kubernetes 1.33.13 → 1.34.11 with 1 kubelet (one minor …), ~6 min",
+        "hop 7 of 10: Talos 1.11.6 → 1.12.11 with kubelet 1.34.… (Talos 1.11 … 1.34), ~11 min",
+        "hop 8 of 10: Kubernetes 1.34.11 → 1.35.9 with 1 kubelet (one minor …), ~6 min",
+        "hop 9 of 10: Talos 1.12.11 → 1.13.0 with kubelet 1.35.… (Talos 1.12 … 1.35), ~11 min",
         "hop 10 of 10: Kubernetes 1.35.9 → 1.36.1 (the requested version), ~10 min",
       ],
     );
@@ -143,7 +143,7 @@ describe("describePlan", () => {
       linesFor(buildSnapshot({ workers: 1 }), {}, { durations: measured }).map(
         (line) => /~[^:]*$/.exec(line)?.[0] ?? "",
       ),
-      ["", "", "", "~24 min", "~7 min", "~2 min", "~2 min", "~2 min", "~1 min"],
+      ["", "", "", "~21 min", "~8 min", "~2 min", "~2 min", "~2 min", "~1 min"],
     );
   });
 });
@@ -156,9 +156,9 @@ describe("the lines of a large cluster", () => {
     const lines = linesFor(buildSnapshot(large), { ...farRequest, workersParallel: percent });
     assertLike(lines[3], "… waves of 1, 2, 4, 8, 16, 32 … 49");
     assertLike(lines.slice(6, 9), [
-      "hop 3 of 10: Talos 1.9.5 → 1.10.9 (…), ~40 min",
-      "5 control-plane nodes: Talos 1.9.5 → 1.10.9, reboot, one at a time, ~10 min",
-      "495 workers: Talos 1.9.5 → 1.10.9, reboot, in waves, ~30 min",
+      "hop 3 of 10: Talos 1.9.5 → 1.10.9 … (…), ~45 min",
+      "5 control-plane nodes: Talos 1.9.5 → 1.10.9, reboot, one at a time, ~11 min",
+      "495 workers: Talos 1.9.5 → 1.10.9, reboot, in waves, ~34 min",
     ]);
     assert.ok(lines.length <= 40);
   });
@@ -178,7 +178,7 @@ describe("the lines of a large cluster", () => {
     );
     assertLike(
       lines.find((line) => line.startsWith("hop 3 ")),
-      "hop 3 of 10: Talos 1.9.5 → 1.10.9 on 500 nodes (Talos 1.9 … 1.32), ~30 min",
+      "hop 3 of 10: Talos 1.9.5 → 1.10.9 on 500 nodes … (Talos 1.9 … 1.32), ~34 min",
     );
   });
 
@@ -232,11 +232,11 @@ describe("describeSummary", () => {
   const table = [
     [
       hopsFor(buildSnapshot(farStart), farRequest),
-      "10 hops, 20 reboots of 5 nodes, ~1 h 10 min: Kubernetes 1.30.4 → 1.36.1, Talos 1.9.5 → 1.13.0",
+      "10 hops, 20 reboots of 5 nodes, ~1 h 15 min: Kubernetes 1.30.4 → 1.36.1, Talos 1.9.5 → 1.13.0",
     ],
     [
       hopsFor(buildSnapshot()),
-      "2 hops, 5 reboots, ~15 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
+      "2 hops, 5 reboots, ~16 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
     ],
     [
       hopsFor(buildSnapshot(), { talosVersion: undefined, upgradeType: "k8s" }),

@@ -5,6 +5,7 @@ import {
   hopDuration,
   nodesDuration,
   type Pace,
+  paceDuring,
   paceOf,
   planDuration,
   assumedPace,
@@ -87,11 +88,12 @@ describe("planDuration", () => {
     const request = buildRequest({ kubeletDrains: "never" });
     const { plan } = makePlan(snapshot, request);
     const minute = 60_000;
-    assert.equal(approximately(planDuration(plan, { snapshot, request })), "~36 min");
+    assert.equal(approximately(planDuration(plan, { snapshot, request })), "~34 min");
     const durations = { kubernetesMs: minute, workerMs: 5 * minute };
+    const kubelets = (7 * minute) / 4;
     assert.equal(
       planDuration(plan, { snapshot, request, durations }),
-      (1 + 3 * 3 + 4 * 5) * minute,
+      (1 + 3 * 3 + 4 * 5) * minute + kubelets,
     );
   });
 
@@ -105,7 +107,16 @@ describe("planDuration", () => {
         planDuration(plan, { snapshot: cluster, request: soaking });
       return (durationOf({ ...request, soakMs }) - durationOf(request)) / soakMs;
     };
-    assert.deepEqual([added(0), added(1), added(4), added(4, ["zone=a"])], [2, 0, 2, 6]);
+    assert.deepEqual([added(0), added(1), added(4), added(4, ["zone=a"])], [2, 1, 2, 4]);
+  });
+
+  it("continues with the widest wave for the workers that a run has left", () => {
+    const context = { snapshot: buildSnapshot({ workers: 40 }), request: buildRequest() };
+    const { plan } = makePlan(context.snapshot, context.request);
+    const hop = plan.hops.at(-1) ?? assert.fail();
+    const last = (count: number): Hop => ({ ...hop, changes: hop.changes.slice(-count) });
+    const during = paceDuring(plan, context);
+    assert.equal(hopDuration(last(10), during), hopDuration(last(1), during));
   });
 
   it("is zero for an empty plan", () => {

@@ -89,8 +89,11 @@ describe("joinWave", () => {
 
   it("blocks a node that has the second of a volume's three replicas", async () => {
     const simulation = simulate({ sim: { workers: 3, workloads: [] } });
-    const replicas = [1, 2, 3].map((number) => ({ spec: { volumeName: "pvc-1", nodeID: `demo-worker-${number}` } }));
-    const objects: KubernetesApi["objects"] = ({ kind }) => Promise.resolve(kind === "Replica" ? replicas : []);
+    const replicas = [1, 2, 3].map((number) => ({
+      spec: { volumeName: "pvc-1", nodeID: `demo-worker-${number}` },
+    }));
+    const objects: KubernetesApi["objects"] = ({ kind }) =>
+      Promise.resolve(kind === "Replica" ? replicas : []);
     assert.equal((await join(simulation, { objects })).kind, "wait");
   });
 

@@ -4,7 +4,14 @@ import { isAnyPaused } from "../../../../../../provider/run/upgrade/workers/paus
 import type { PodFacts } from "../../../../../../provider/workloads/pod";
 import { buildPodFacts } from "../../pods";
 
-const change = { kind: "upgrade-worker", node: "a", address: "10.0.0.1", image: "installer:v2", from: "1", to: "2" } as UpgradeNode;
+const change = {
+  kind: "upgrade-worker",
+  node: "a",
+  address: "10.0.0.1",
+  image: "installer:v2",
+  from: "1",
+  to: "2",
+} as UpgradeNode;
 const last = [{ kind: "ReplicaSet", namespace: "default", name: "web" }];
 
 describe("a last replica holds back the other workers", () => {
@@ -19,7 +26,12 @@ describe("a last replica holds back the other workers", () => {
   ];
   for (const [title, plan, phase, pod, holds] of rows)
     it(`${title}: ${holds}`, () => {
-      const member = { change, last, pausesWorkloads: plan === "pauses", groups: new Set<string>() };
+      const member = {
+        change,
+        last,
+        pausesWorkloads: plan === "pauses",
+        groups: new Set<string>(),
+      };
       const drained = new Set(phase === "drained" ? ["a"] : []);
       const view = { drained, inFlight: new Set(["a"]), pods: [buildPodFacts(pod)] };
       assert.equal(isAnyPaused([member], view), holds);

@@ -9,7 +9,14 @@ import {
 } from "../../../../../../provider/run/upgrade/workers/wave-width";
 
 const image = "installer:v2";
-const next = { kind: "upgrade-worker", node: "b", address: "10.0.0.2", image, from: "1", to: "2" } as UpgradeNode;
+const next = {
+  kind: "upgrade-worker",
+  node: "b",
+  address: "10.0.0.2",
+  image,
+  from: "1",
+  to: "2",
+} as UpgradeNode;
 const verified = { bootId: "boot", systemUuid: "uuid", unhealthy: [] };
 const kubelet = { kind: "kubelet", previousTags: {} } as const;
 const rollback = { code: "X", bootId: "boot", version: "2", hasPassed: true, isRequested: false };
