@@ -1,6 +1,7 @@
 import { type Row, isFailureOfSystem } from "./row";
 import { brokenVersion } from "./requests";
 import { shapes } from "../applications";
+import { largeShape } from "../../scores/large-cluster";
 import { controlPlaneComponents } from "../../../../simulator/cluster/types";
 
 interface Cell {
@@ -59,8 +60,11 @@ export function whyOnlyStops(row: Row): string | undefined {
   return cells.find(({ includes }) => includes(row))?.reason;
 }
 
-/** The one cell in which the culprit may reach further nodes. */
+/** The cells in which the culprit may reach further nodes. */
 export function whyUncontained(row: Row): string | undefined {
+  const sparesMostNodes = row.shape === largeShape && row.workload !== "DaemonSet";
+  if (row.culprit === "kube-proxy" && isOfWorkload(row) && sparesMostNodes)
+    return "Once a node without the workload has tried kube-proxy, Kubernetes rolls it out at its own pace.";
   if (!isControlPlane(row) || row.symptom !== "crashes a workload" || row.seconds < 30)
     return undefined;
   return "Operators exit whenever an API server restarts, so a pod that runs in between is evaluated after the last one.";
