@@ -3,8 +3,8 @@ import { controlPlanesOf } from "../../../../simulator/cluster/nodes";
 import { controlPlaneComponents } from "../../../../simulator/cluster/types";
 import { versions } from "../../cases/existing-stack";
 import { type Image, readImages, tagOf } from "./images";
-import type { OpenRow } from "./open-row";
-import type { Verdict } from "./verdicts";
+import type { Job, OpenRow } from "./open-row";
+import { falseSuccess, type Verdict } from "./verdicts";
 import { brokenVersion, requestedVersions } from "./requests";
 import { isBooted, isCoincidence, type Row } from "./row";
 import { shapes } from "../applications";
@@ -18,6 +18,11 @@ interface Exception {
 
 /** Where a promise cannot be kept, or is deliberately limited. A fault of the provider does not belong here. */
 const exceptions: readonly Exception[] = [
+  {
+    promise: "true success",
+    reason: "A job with nothing to install only warns of a node that has failed since the upgrade.",
+    applies: ({ row, jobs }) => row.faultyFrom !== "first node" && failsAfterUpgrade(jobs),
+  },
   {
     promise: "way out",
     reason: "Kubernetes supports no downgrade once every API server has run the new minor.",
@@ -103,6 +108,13 @@ function firstShowsWithTalos({ row }: OpenRow): boolean {
   if (row.culprit === "staged configuration")
     return row.rollbackOnFailure && row.next === "fixed release";
   return row.symptom === "shows after a reboot";
+}
+
+/** Whether a job has finished the upgrade before the fault showed, and only later ones that install nothing succeed despite it. */
+function failsAfterUpgrade(jobs: readonly Job[]): boolean {
+  const finished = jobs.findIndex((job) => job.code === "done" && job.installed.length > 0);
+  const claims = jobs.filter((job, index) => index <= finished || job.installed.length > 0);
+  return finished >= 0 && falseSuccess(claims) === undefined;
 }
 
 function isNewMinor(version: string, before: string): boolean {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../../../provider/lifecycle/engine/properties";
+import { withPrintedEntry } from "../../runner/config-commands";
 import type { Outage } from "../../scores/outages";
 import { hourMs } from "../applications";
 import { watchSafety } from "../invariants";
@@ -119,10 +120,13 @@ async function takeWayOut(
     return followRemedy(open, firstRemedy(first.text), request, furtherRemedies(open.row));
   }
   const edited = { ...request, ...commit(open) };
-  const job = await open.runJob(edited);
+  let job = await open.runJob(edited);
   // After a success, one refusal guards against a stale branch.
   if (first.hasSucceeded && job.code?.endsWith("_DOWNGRADE") === true)
     return followRemedy(open, job.text.match(/pulumi config set .*?(?= &&|$)/gm) ?? [], edited);
+  // A node that has failed since a success is fixed by a declared repair.
+  if (first.hasSucceeded && job.code === "HEALTH_CHECK_FAILED" && job.text.includes("repair-from:"))
+    job = await open.runJob(withPrintedEntry(edited, job.text, "repair-from:"));
   return (await remainingDamage(open)) ?? (job.hasSucceeded ? undefined : "the job fails");
 }
 
