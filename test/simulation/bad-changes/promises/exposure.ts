@@ -1,4 +1,5 @@
 import type { Scene } from "./scene";
+import { isNodeCordoned } from "../../../../simulator/cluster/add-ons/stateful-operators";
 import { controlPlanesOf } from "../../../../simulator/cluster/nodes";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { hasCulprit } from "./culprits";
@@ -33,7 +34,7 @@ export function trackExposure(scene: Scene, wasShowing: boolean): ExposureTracke
     nodes.some((node) => canShowOn(scene, node) && scene.culprit.affects(node));
   const wasPresent = isPresent();
   const reached = new Set(nodes.filter((node) => isInstalledOn(scene, node)));
-  const showingMsAtShutdown = new Map<SimulatedNode, number>();
+  const turns = trackTurns(scene);
   const lateNodes: string[] = [];
   let isInstalled = false;
   let hasShown = false;
@@ -42,17 +43,34 @@ export function trackExposure(scene: Scene, wasShowing: boolean): ExposureTracke
     hasShown ||= !wasShowing && showingMs > 0;
     for (const node of nodes.filter((each) => !reached.has(each))) {
       if (!isInstalledOn(scene, node)) {
-        if (node.stage === "running" && node.isUp) showingMsAtShutdown.set(node, showingMs);
+        turns.sample(node, showingMs);
         continue;
       }
       reached.add(node);
-      const isLate = isBooted(scene.row)
-        ? (showingMsAtShutdown.get(node) ?? 0) > underWayMs.boot
+      const isOfTurn = isBooted(scene.row) || (scene.row.culprit === "kubelet" && turns.has(node));
+      const isLate = isOfTurn
+        ? turns.showingMsAtShutdown(node) > underWayMs.boot
         : showingMs > underWayMs.patch;
       if (isLate) lateNodes.push(node.name);
     }
   };
   return { sample, result: () => ({ isInstalled, hasShown, remains: isPresent(), lateNodes }) };
+}
+
+/** Follows each node from its shutdown until it is schedulable again. A kubelet that it gets meanwhile was under way. */
+function trackTurns({ stack: { sim } }: Scene) {
+  const inTurn = new Set<SimulatedNode>();
+  const showingMsByNode = new Map<SimulatedNode, number>();
+  return {
+    sample: (node: SimulatedNode, showingMs: number): void => {
+      const isCordoned = isNodeCordoned(sim, node.name);
+      if (node.stage !== "running" || !node.isUp) inTurn.add(node);
+      else if (!isCordoned) inTurn.delete(node);
+      if (!inTurn.has(node)) showingMsByNode.set(node, showingMs);
+    },
+    has: (node: SimulatedNode): boolean => inTurn.has(node),
+    showingMsAtShutdown: (node: SimulatedNode): number => showingMsByNode.get(node) ?? 0,
+  };
 }
 
 function canShowOn({ row, stack, culprit }: Scene, { role }: SimulatedNode): boolean {
