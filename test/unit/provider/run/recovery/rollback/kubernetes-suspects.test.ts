@@ -9,7 +9,7 @@ import type {
 import type { ObservedRegression } from "../../../../../../provider/run/job/owners/judge";
 import type { RunState } from "../../../../../../provider/run/job/run-state";
 import {
-  type Blame,
+  assignBlame, type Blame,
   planRounds,
   type Round,
   suspectRollouts,
@@ -37,7 +37,7 @@ const change = {
     {
       node: "cp-1",
       from: "1.34.1",
-      patched: { kind: "control-plane", previousTags: { "kube-scheduler": "v1.34.1" } },
+      patched: { kind: "control-plane", previousTags: { "kube-apiserver": "v1.34.1", "kube-scheduler": "v1.34.1" } },
     },
   ],
   rollouts: [rollout("kube-proxy", true), rollout("kube-flannel", true), rollout("agent", false)],
@@ -88,6 +88,20 @@ describe("suspectRollouts", () => {
     it(`returns [${expected.join()}] if ${title}`, () => {
       const names = suspectRollouts(change, failures.map(regression)).map(({ name }) => name);
       assert.deepEqual(names, expected);
+    });
+});
+
+describe("assignBlame", () => {
+  const failed = { ...change, controlPlane: change.controlPlane.map((each) => ({ ...each, hasFailed: true as const })) };
+  // prettier-ignore
+  for (const [title, recorded, failure, kubelets, components] of [
+    ["the kubelet of a node with failing pods", change, { nodes: ["w-1"] }, ["w-1"], []],
+    ["the node of a failing component", change, { subject: "Pod kube-system/kube-scheduler-cp-1" }, [], ["cp-1"]],
+    ["a node whose patch has failed earlier", failed, {}, [], ["cp-1"]],
+    ["nothing if only kubelets have changed", undefined, {}, [], []],
+  ] as const)
+    it(`blames ${title}`, () => {
+      assert.deepEqual(assignBlame(recorded, [regression(failure)]), { kubelets, components, rollouts: [] });
     });
 });
 
@@ -199,6 +213,7 @@ describe("planRounds", () => {
     ["nothing for a user's add-on", { rollouts: [ofUser] }, []],
     ["the patch for a user's add-on and a component", { rollouts: [ofUser], components: ["c2"] }, [`w2 w1 ${cluster}`]],
     ["the patch for a user's add-on and one of Talos", { rollouts: [ofUser, proxy] }, [`w2 w1 ${cluster}`]],
+    ["no control plane of which one node has crossed a minor", { entries: { c1: { from: "1.33.4" } }, changed: [] }, ["kube-proxy"]],
     ["nothing during a pause", { isStopped: true }, []],
     ["nothing of an accepted version", { allow: `retry-fallback:${patch}` }, []],
     ["nothing to a version that is declared broken", { allow: `repair-from:${from}` }, []],
@@ -214,6 +229,12 @@ describe("planRounds", () => {
       const rounds = planRounds(buildRun(facts), { kubelets, components, rollouts });
       assert.deepEqual(rounds.map(describeRound), expected);
     });
+
+  it("returns the kubelets of a finished hop to the version of the control plane", () => {
+    const [round] = planRounds(buildRun({ changed: ["w1"], listed: [] }), { kubelets: [], components: [], rollouts: [] });
+    const part = { kind: "kubelet", from, to: patch, previousTags: { kubelet: `v${from}` } };
+    assert.deepEqual(round?.kubelets.map((each) => each.part), [part]);
+  });
 
   it("reports each node that it leaves out", () => {
     const run = buildRun({ nodes: { w1: { lock: "" } } });
