@@ -80,9 +80,17 @@ function bootImage(node: Node, image: string): Node {
 }
 
 /** The plan's changes as if each Kubernetes hop changed all kubelets, as it does in `applyChanges`. */
-export function withoutDeferrals({ changes }: { readonly changes: readonly PendingChange[] }): readonly PendingChange[] {
+export function withoutDeferrals({
+  changes,
+}: {
+  readonly changes: readonly PendingChange[];
+}): readonly PendingChange[] {
   return changes.map((change) => {
-    const { deferred: _deferred, kubelet: _kubelet, ...rest } = { deferred: 0, kubelet: 0, ...change };
+    const {
+      deferred: _deferred,
+      kubelet: _kubelet,
+      ...rest
+    } = { deferred: 0, kubelet: 0, ...change };
     return rest;
   });
 }

@@ -106,7 +106,10 @@ describe("an upgrade of Kubernetes and Talos", () => {
         assert.deepEqual(stack.boots(), [1, 1, 1, 1, 1, 1]);
       });
 
-  for (const [stop, kubelets] of [["endJob", 3], ["interrupt", 2]] as const)
+  for (const [stop, kubelets] of [
+    ["endJob", 3],
+    ["interrupt", 2],
+  ] as const)
     it(`verifies a node that boots at ${stop}, and leaves ${kubelets} new kubelets`, async () => {
       const stack = await kubeletStack();
       stack.at("down", 2, stack[stop]);
@@ -119,8 +122,13 @@ describe("an upgrade of Kubernetes and Talos", () => {
   it("says at a stop and in the next preview that the profile is behind", async () => {
     const stack = await kubeletStack();
     const profile = "/srv/cluster.yaml";
-    stack.files.writeBytes(profile, Buffer.from(`talos:\n  version: ${oldTalos}\n  kubernetes_version: ${old}\n`));
-    const warnings = () => stack.lines.filter((line) => line.includes("runningVersions()") && line.includes(profile)).length;
+    stack.files.writeBytes(
+      profile,
+      Buffer.from(`talos:\n  version: ${oldTalos}\n  kubernetes_version: ${old}\n`),
+    );
+    const warnings = () =>
+      stack.lines.filter((line) => line.includes("runningVersions()") && line.includes(profile))
+        .length;
     let beforeStop = 0;
     stack.at("down", 1, () => {
       beforeStop = warnings();

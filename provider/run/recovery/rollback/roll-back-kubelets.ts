@@ -47,7 +47,8 @@ export async function rollBackKubelets(
   run.regressions.kubelets = "suspected";
   const patches = revertiblePatches(run, failed.kubelets);
   const isDue = run.request.rollbackOnFailure && failed.regressions.length > 0;
-  if (!isDue || run.progress.backup === undefined || patches.length < names.length) return undefined;
+  if (!isDue || run.progress.backup === undefined || patches.length < names.length)
+    return undefined;
   run.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: "Roll back" });
   const suspects = listSuspects(run);
   try {

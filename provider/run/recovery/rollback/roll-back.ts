@@ -25,7 +25,9 @@ import {
   isConfirmed,
   isRollbackDue,
   type ObservedRegression,
-  originOf, judge } from "../../job/owners/judge";
+  originOf,
+  judge,
+} from "../../job/owners/judge";
 import { backUpEtcd } from "../../upgrade/steps/back-up";
 import { recordBaseline } from "../../cluster/workloads/workload-baseline";
 import { endRollback, unfinishedError } from "./end-rollback";

@@ -40,7 +40,10 @@ export async function changeDeferredKubelet(turn: NodeTurn): Promise<void> {
   if (cause !== undefined && !scheduledStops.includes(cause)) return;
   // Another worker has met a regression, which this kubelet could spread.
   if (run.regressions.error !== undefined) return;
-  await applyKubelet({ ...turn, run: ignoringGracefulStops(run) }, { ...patch, address: turn.change.address });
+  await applyKubelet(
+    { ...turn, run: ignoringGracefulStops(run) },
+    { ...patch, address: turn.change.address },
+  );
   await openKubeletWatch(run, node.name);
   const event = { node: node.name, version: patch.to, component: "kubelet" } as const;
   run.ports.reporter.emit({ kind: "node-upgraded", ...event });

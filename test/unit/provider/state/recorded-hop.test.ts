@@ -46,7 +46,11 @@ describe("the hop in a run record", () => {
   });
 
   it("is read back with both parts of a turn, and the first kubelet", () => {
-    const patched = { kind: "kubelet", previousTags: { kubelet: "v1.34.1" }, isApplied: true } as const;
+    const patched = {
+      kind: "kubelet",
+      previousTags: { kubelet: "v1.34.1" },
+      isApplied: true,
+    } as const;
     const kubelet = { from: "1.34.1", patched, hasFailed: true } as const;
     const kubelets = [{ ...node, node: "worker-3", image: "", ...kubelet }];
     const change = { from: "1.34.1", to: "1.35.1", controlPlane: [], rollouts: [] };

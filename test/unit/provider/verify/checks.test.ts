@@ -97,8 +97,14 @@ const expectations: Readonly<Record<string, Partial<Expectation>>> = {
     inFlight: new Set([worker]),
   },
   "Kubernetes 1.34.1": { kubernetesVersion: "1.34.1" },
-  "that kubelet is due": { kubernetesVersion: "1.34.1", dueKubelets: new Map([[worker, "1.33.1"]]) },
-  "an older kubelet is due": { kubernetesVersion: "1.34.1", dueKubelets: new Map([[worker, "1.32.1"]]) },
+  "that kubelet is due": {
+    kubernetesVersion: "1.34.1",
+    dueKubelets: new Map([[worker, "1.33.1"]]),
+  },
+  "an older kubelet is due": {
+    kubernetesVersion: "1.34.1",
+    dueKubelets: new Map([[worker, "1.32.1"]]),
+  },
   "Talos 1.13.0": { talosVersions: new Map([[worker, "1.13.0"]]) },
   "cordoned before": { before: withNode(before, worker, { unschedulable: true }) },
   "i915-ucode before": { before: withNode(before, worker, withExtension("i915-ucode")) },

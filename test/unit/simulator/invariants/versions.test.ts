@@ -83,7 +83,10 @@ const toApiServers =
     const members = [...sim.nodes.values()].filter(({ role }) => role === "controlplane");
     for (const version of versions)
       for (const node of members) {
-        const yaml = node.machineConfig.replace(/kube-apiserver:v[\d.]+/, `kube-apiserver:v${version}`);
+        const yaml = node.machineConfig.replace(
+          /kube-apiserver:v[\d.]+/,
+          `kube-apiserver:v${version}`,
+        );
         applyConfiguration(sim, node, { yaml, mode: "no-reboot", dryRun: false });
         rest();
       }
@@ -115,7 +118,10 @@ describeInvariant(oneMinorAtATime, {
   "fails if the API servers get four minors ahead of a kubelet": {
     sim: { kubernetesVersion: "1.31.0" },
     act: toApiServers("1.32.0", "1.33.0", "1.34.0", "1.35.0"),
-    found: Array.from({ length: 3 }, () => /kube-apiserver went to 1\.35\.0 while a kubelet runs 1\.31\.0/),
+    found: Array.from(
+      { length: 3 },
+      () => /kube-apiserver went to 1\.35\.0 while a kubelet runs 1\.31\.0/,
+    ),
   },
   "fails if Kubernetes goes back a minor": {
     sim: kubernetes,

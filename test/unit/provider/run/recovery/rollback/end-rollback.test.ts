@@ -98,15 +98,26 @@ describe("endRollback", () => {
     ["nothing else after a complete rollback", undefined, [], [], []],
     ["the workloads that it has not tested", undefined, ["web"], [], ["untested"]],
     ["nothing else if it has not helped", persists, [], [], []],
-    ["what keeps the change if it has not helped", persists, [], ["the control plane"], ["remaining"]],
+    [
+      "what keeps the change if it has not helped",
+      persists,
+      [],
+      ["the control plane"],
+      ["remaining"],
+    ],
   ] as const)
     it(`reports ${title}`, async () => {
       const run = jobStateAfter() as RunState;
       const withdrawHold = (): Promise<void> => assert.fail();
-      const changes = [{ regressions: [], remaining, wasRetried: false, undone: ["w-1"], withdrawHold }];
+      const changes = [
+        { regressions: [], remaining, wasRetried: false, undone: ["w-1"], withdrawHold },
+      ];
       const { values } = await endRollback(run, { failure: "", changes, problem, untested });
       assert.equal(values["undone"], "w-1");
-      assert.deepEqual(["untested", "remaining"].filter((name) => name in values), reported);
+      assert.deepEqual(
+        ["untested", "remaining"].filter((name) => name in values),
+        reported,
+      );
       assert.equal(run.regressions.rollback?.isPartial, remaining.length > 0);
     });
 });

@@ -9,7 +9,8 @@ import type {
 import type { ObservedRegression } from "../../../../../../provider/run/job/owners/judge";
 import type { RunState } from "../../../../../../provider/run/job/run-state";
 import {
-  assignBlame, type Blame,
+  assignBlame,
+  type Blame,
   planRounds,
   type Round,
   suspectRollouts,
@@ -37,7 +38,10 @@ const change = {
     {
       node: "cp-1",
       from: "1.34.1",
-      patched: { kind: "control-plane", previousTags: { "kube-apiserver": "v1.34.1", "kube-scheduler": "v1.34.1" } },
+      patched: {
+        kind: "control-plane",
+        previousTags: { "kube-apiserver": "v1.34.1", "kube-scheduler": "v1.34.1" },
+      },
     },
   ],
   rollouts: [rollout("kube-proxy", true), rollout("kube-flannel", true), rollout("agent", false)],
@@ -92,7 +96,10 @@ describe("suspectRollouts", () => {
 });
 
 describe("assignBlame", () => {
-  const failed = { ...change, controlPlane: change.controlPlane.map((each) => ({ ...each, hasFailed: true as const })) };
+  const failed = {
+    ...change,
+    controlPlane: change.controlPlane.map((each) => ({ ...each, hasFailed: true as const })),
+  };
   // prettier-ignore
   for (const [title, recorded, failure, kubelets, components] of [
     ["the kubelet of a node with failing pods", change, { nodes: ["w-1"] }, ["w-1"], []],
@@ -231,9 +238,16 @@ describe("planRounds", () => {
     });
 
   it("returns the kubelets of a finished hop to the version of the control plane", () => {
-    const [round] = planRounds(buildRun({ changed: ["w1"], listed: [] }), { kubelets: [], components: [], rollouts: [] });
+    const [round] = planRounds(buildRun({ changed: ["w1"], listed: [] }), {
+      kubelets: [],
+      components: [],
+      rollouts: [],
+    });
     const part = { kind: "kubelet", from, to: patch, previousTags: { kubelet: `v${from}` } };
-    assert.deepEqual(round?.kubelets.map((each) => each.part), [part]);
+    assert.deepEqual(
+      round?.kubelets.map((each) => each.part),
+      [part],
+    );
   });
 
   it("reports each node that it leaves out", () => {

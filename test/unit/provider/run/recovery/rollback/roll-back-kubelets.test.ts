@@ -19,7 +19,12 @@ describe("isBeyondRestart", () => {
     ["a node that recovers with new pods", {}, true, false],
     ["a workload that no other node has tried", ofWorkload, false, false],
     ["a workload that works on an unchanged node", { ...ofWorkload, ...confirmed }, true, true],
-    ["a single pod that a restart may have cured there", { ...ofWorkload, ...confirmed, mayBeTransient: true }, false, false],
+    [
+      "a single pod that a restart may have cured there",
+      { ...ofWorkload, ...confirmed, mayBeTransient: true },
+      false,
+      false,
+    ],
   ];
   for (const [title, regression, hasRestartedPods, expected] of rows)
     it(`is ${expected} for ${title}`, () => {

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
-import { type FaultFacts, mayBeOfKubelet } from "../../../../../../provider/run/recovery/rollback/suspect-kubelets";
+import {
+  type FaultFacts,
+  mayBeOfKubelet,
+} from "../../../../../../provider/run/recovery/rollback/suspect-kubelets";
 
 const both = { hasNewKubelet: true, hasFailedService: false };
 
@@ -21,6 +24,9 @@ describe("mayBeOfKubelet", () => {
   ];
   for (const [title, facts, expected] of rows)
     it(`is ${expected} for ${title}`, () => {
-      assert.equal(mayBeOfKubelet({ isOfBoot: false, signals: ["pods"], nodes: [both], ...facts }), expected);
+      assert.equal(
+        mayBeOfKubelet({ isOfBoot: false, signals: ["pods"], nodes: [both], ...facts }),
+        expected,
+      );
     });
 });
