@@ -52,7 +52,7 @@ export interface Rejection extends Omit<Fallback, "kind"> {
   readonly part?: (typeof patchKinds)[number] | undefined;
   /** Present if add-ons of that upgrade may be the cause. The manifests are not applied while they have these templates. */
   readonly templates?: readonly HeldTemplate[] | undefined;
-  /** With `templates`, the version itself is held back only while the request has this version of Talos. */
+  /** Present if Talos may be the cause instead. The version is held back only while the request has this version of Talos. */
   readonly request?: { readonly talosVersion?: string | undefined } | undefined;
   /** That request gets another try with the templates. A request for another Talos, which may be their fix, does not. */
   readonly isRetried?: true | undefined;
@@ -60,6 +60,14 @@ export interface Rejection extends Omit<Fallback, "kind"> {
 
 export function isSameRequest({ request }: Rejection, talosVersion: string | undefined): boolean {
   return request !== undefined && request.talosVersion === talosVersion;
+}
+
+/** A kubelet that an operator has reverted as a test is no longer held once the request blames Talos. */
+export function hasLapsed(rejection: Rejection, talosVersion: string | undefined): boolean {
+  const { request, templates } = rejection;
+  return (
+    request !== undefined && templates === undefined && !isSameRequest(rejection, talosVersion)
+  );
 }
 
 export function isTriedAgain(

@@ -74,7 +74,8 @@ export function holdsInForce(
 ): readonly Rejection[] {
   // CoreDNS and Flannel come with Talos, so another Talos may be the fix. The run keeps their old templates meanwhile.
   const holdsVersion = (each: Rejection): boolean =>
-    each.templates === undefined || (isSameRequest(each, request.talosVersion) && !each.isRetried);
+    (each.templates ?? each.request) === undefined ||
+    (isSameRequest(each, request.talosVersion) && !each.isRetried);
   return held.filter((each) => holdsVersion(each) && !isReleased(each, request));
 }
 

@@ -1,6 +1,6 @@
 import { describeCrash } from "../errors/crash";
 import { joinMessages, type Message, msg } from "../errors/message";
-import { UpgradeError } from "../errors/upgrade-error";
+import { hasCode, UpgradeError } from "../errors/upgrade-error";
 import { allowEntries } from "../model/allow";
 import { begunRollouts } from "../model/changes/kubernetes-change";
 import { isContained } from "../model/containment";
@@ -314,11 +314,11 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
     describeCrash(cause, run.toolVersion),
   ].filter((each) => each !== undefined);
   const isOwnCause = diagnosis.code === cause.code;
-  const described = cause
+  const wayBack = isOwnCause ? next : next && earlierFailureAdvice(diagnosis, next);
+  const described = withWayBackFirst(cause, wayBack)
     .withHeadline(isOwnCause ? diagnosis.headline : undefined)
     .withAllowed(allowEntries(run.request), run.request.allowScope)
     .withCondition(isObserved ? describeCondition(run.snapshot) : "unknown, it cannot be read")
-    .withWayBack(isOwnCause ? next : next && earlierFailureAdvice(diagnosis, next))
     .withAdvice(joinMessages(notes, "\n"))
     .withChanged(facts.changed.length > 0 ? facts.changed : changedEarlier(run), nodes);
   const complete = withEvidence(run, described);
@@ -346,6 +346,13 @@ async function cleanUp(run: RunState, problem: string, work: Promise<void>): Pro
   } catch (error) {
     warnOfError(run, `${problem}:`, toUpgradeError(error));
   }
+}
+
+/** The list of a refusal has advice of its own, which ends with accepting the failure. */
+function withWayBackFirst(error: UpgradeError, wayBack: Message | undefined): UpgradeError {
+  if (wayBack === undefined || !hasCode(error, "PLAN_REFUSED")) return error.withWayBack(wayBack);
+  const list = msg`${wayBack}\n${error.values["list"] ?? ""}`;
+  return new UpgradeError("PLAN_REFUSED", { values: { list } });
 }
 
 /** An error that is about something else, such as a refusal, must say what its way back is for. */

@@ -48,6 +48,9 @@ export function findOperatorRejection(
     if (changed.hasFailed && !isPresent(changed.node)) return { ...rejection, kind: "removed" };
     const node = findMachine(changed, nodes);
     if (node === undefined || !hasRevertedComponent(part, node)) continue;
+    // The advice offers this revert as a test of the two changes, and another Talos if it does not help.
+    if (changed.hasFailed && hop.kind === "talos" && part.kind === "kubelet")
+      return { ...rejection, request: { talosVersion: hop.goal.talos } };
     if (changed.hasFailed ?? isControlPlaneAhead(part, nodes)) return rejection;
   }
   return undefined;

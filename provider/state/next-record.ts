@@ -1,5 +1,6 @@
 import type { Diagnosis } from "../model/diagnosis";
 import type { Rejection } from "../model/fallback";
+import { hasLapsed } from "../model/fallback";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState } from "../model/state";
 import { mergeTargets } from "../model/target-versions";
@@ -44,6 +45,8 @@ interface Succeeded {
   readonly snapshot: ClusterSnapshot;
   /** The names in the `retry-fallback` entries of `allow`. Default: none. */
   readonly accepted?: readonly string[];
+  /** The requested version. */
+  readonly talosVersion?: string | undefined;
 }
 
 /** A stop or a lost Lease is no failure. */
@@ -220,7 +223,8 @@ function withFailure(record: LeaseRecord, event: Failed): LeaseRecord {
 }
 
 /** Keeps only what must still hold back a node: fallbacks that nothing else shows, installations, rejections and rollouts. */
-function withSuccess(record: LeaseRecord, { snapshot, accepted = [] }: Succeeded): LeaseRecord {
+function withSuccess(record: LeaseRecord, event: Succeeded): LeaseRecord {
+  const { snapshot, accepted = [], talosVersion } = event;
   const {
     target: _target,
     hop: _hop,
@@ -233,7 +237,7 @@ function withSuccess(record: LeaseRecord, { snapshot, accepted = [] }: Succeeded
   const nothing = { step: undefined, backup: undefined, neededBackups: [], unread: [] };
   const rollouts = keepAbandoned(record.rollouts ?? [], snapshot);
   const rejected = stillRejected(record.rejected ?? [], snapshot).filter(
-    (each) => !isAccepted(each, accepted),
+    (each) => !isAccepted(each, accepted) && !hasLapsed(each, talosVersion),
   );
   return { ...rest, ...nothing, hasSucceeded: true, nodes, rejected, rollouts };
 }

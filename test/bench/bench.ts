@@ -16,7 +16,7 @@ import { measureTraffic } from "./measure-traffic";
 import { describeTable, type Table } from "./table";
 import { measurePlainLoop, measureRequests } from "./measure-requests";
 import { measureKubernetesHop } from "./measure-kubernetes-hop";
-import { measureKubernetes } from "./measure-kubernetes";
+import { measureBothVersions, measureKubernetes } from "./measure-kubernetes";
 import { measureDurations, measureEstimates, measureRatios } from "./measure-durations";
 
 interface BenchOptions {
@@ -50,11 +50,12 @@ const measurements = {
   "plain-loop": measurePlainLoop,
   "bad-release": measureBadRelease,
   kubernetes: measureKubernetes,
+  both: measureBothVersions,
   hop: measureKubernetesHop,
 } satisfies Record<string, (options: BenchOptions) => Promise<readonly Table[]>>;
 
 /** These need root. */
-const onRealNodes = ["real", "requests", "plain-loop", "bad-release", "kubernetes", "hop"];
+const onRealNodes = ["real", "requests", "plain-loop", "bad-release", "kubernetes", "both", "hop"];
 
 /** Skipped by default: all are slow, and `backups` needs 10 GiB of disk. */
 const onlyByName: readonly string[] = ["large", "rolls", "estimates", "backups", ...onRealNodes];

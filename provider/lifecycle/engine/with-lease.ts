@@ -142,6 +142,7 @@ async function withRecord<Result extends RunResult>(
       kind: "succeeded",
       snapshot: result.snapshot,
       accepted: allowedSubjects(run.request, "retry-fallback"),
+      talosVersion: run.request.talosVersion,
     });
     // Only after the Lease is written: they may be the only record of a fallback.
     if (state.removals.length > 0 && (await succeeds(heldLease.verify(0))))

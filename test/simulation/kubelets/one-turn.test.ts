@@ -7,6 +7,7 @@ import { hourMs, type KubeletStack, kubeletStack, minor, old, patch } from "./ku
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { parseRecord } from "../../../provider/state/run-record";
 import { recordAnnotation } from "../../../provider/ports/leases";
+import { applyRemedy, firstRemedy } from "../bad-changes/promises/remedy";
 import { namedIn } from "../bad-changes/promises/blame";
 
 const [oldTalos, newTalos] = ["1.13.4", "1.13.14"];
@@ -243,7 +244,7 @@ describe("a fault that shows after a node has both changes", () => {
   });
 
   it("goes on to Talos after a kill during a test that does not help", async () => {
-    const stack = await kubeletStack({ kind: "DaemonSet" });
+    const stack = await kubeletStack({ kind: "Deployment", replicas: 3 });
     stack.onApplied("kubelet", minor, 5, () =>
       injectDefect(stack.sim, { kind: "pods-crash", app: "shop", talosVersion: newTalos }),
     );
@@ -262,5 +263,21 @@ describe("a fault that shows after a node has both changes", () => {
     const { text } = await stack.up({ ...both(), rollbackOnFailure: false });
     assert.match(text, new RegExp(`kubelet:v${old}[^]*talosVersion ${oldTalos}`));
     assert.deepEqual(stack.applied("kubelet", old), []);
+  });
+
+  it("holds a kubelet that the operator has reverted only until Talos goes back", async () => {
+    const stack = await kubeletStack({ kind: "DaemonSet" });
+    stack.onApplied("kubelet", minor, 5, () =>
+      injectDefect(stack.sim, { kind: "pods-crash", app: "shop", talosVersion: newTalos }),
+    );
+    const request = { ...both(), rollbackOnFailure: false };
+    const { text } = await stack.up(request);
+    await applyRemedy(stack, request, firstRemedy(text));
+    const refused = await stack.up(request);
+    assert.equal(refused.code, "NODE_FELL_BACK_BEFORE");
+    assert.match(refused.text, new RegExp(`talosVersion ${oldTalos}`));
+
+    await assertFinishes(stack, { ...request, talosVersion: oldTalos });
+    assert.deepEqual(held(stack), []);
   });
 });

@@ -120,13 +120,12 @@ function reasonsOf(error: unknown): readonly Reason[] {
   const { code, values, message: text } = error;
   if (code !== "PLAN_REFUSED") return [{ code, values, text }];
   // The failure of the previous run precedes the refusals, and is not one of them.
-  const refusals = String(values["list"])
-    .split(/\n(?=\[[\w-]+\])/)
-    .filter((line, index) => index > 0 || line.startsWith("["));
-  return refusals.map((line) => ({
+  const parts = String(values["list"]).split(/\n(?=\[[\w-]+\])/);
+  const earlier = parts[0]?.startsWith("[") ? [] : parts.splice(0, 1);
+  return parts.map((line, index) => ({
     code: /^\[([\w-]+)\]/.exec(line)?.[1] ?? ("PLAN_REFUSED" satisfies ErrorCode),
     values: {},
-    text: line,
+    text: [...(index === 0 ? earlier : []), line].join("\n"),
   }));
 }
 

@@ -67,8 +67,9 @@ async function hasFailedVerification(turn: NodeTurn, error: unknown): Promise<bo
 export async function blameChangedNodes(run: RunState, error: UpgradeError): Promise<void> {
   const hop = run.hopRecord.current;
   if (hop === undefined || hop.kind === "kubernetes") return;
+  if (!isOfHealth(error)) return;
   // A node that is already known to be broken also fails the pods and checks of others.
-  if (!isOfHealth(error) || run.regressions.judgedNodes("reverted").length > 0) return;
+  if (run.regressions.judgedNodes("reverted").length > 0) return blameBrokenMembers(run);
   const nodes = await unlessPortError(run.ports.kubernetes.nodes());
   const unready = new Set(nodes?.filter(({ ready }) => !ready).map(({ name }) => name));
   for (const changed of hop.nodes.toReversed()) {
@@ -79,6 +80,17 @@ export async function blameChangedNodes(run: RunState, error: UpgradeError): Pro
     if (regression !== undefined) concludeRegression(run, regression);
     else if (unready.has(node) && runsChange(run, changed))
       concludeRegression(run, ofNode(node, failing, { isBroken: false }));
+  }
+}
+
+/** No worker can break a control-plane node, and none can be rolled back while that node is unhealthy. */
+async function blameBrokenMembers(run: RunState): Promise<void> {
+  const reverted = run.regressions.judgedNodes("reverted");
+  const members = run.hopRecord.current?.nodes.filter(({ isControlPlane }) => isControlPlane) ?? [];
+  if (members.some(({ node }) => reverted.includes(node))) return;
+  for (const changed of members.toReversed()) {
+    const regression = await blameEarlierNode(run, changed, outcomeOf(run, changed.node));
+    if (regression?.signal === "node") concludeRegression(run, regression);
   }
 }
 

@@ -12,7 +12,7 @@ import {
   workloadKey,
   workloadOf,
 } from "../../../workloads/workload";
-import { hostsOfChange } from "../../job/hop/changed-nodes";
+import { hostsOfChange, witnessesFor } from "../../job/hop/changed-nodes";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
 import type { TurnState } from "../../job/owners/turns";
@@ -236,12 +236,16 @@ function awaitedPods(
   const steady = ready.filter(
     (pod) => unchangedMs(run, pod) >= pacedMs(run.ports.clock, minSteadyMs),
   );
-  const verified = new Set(steady.map(templateKey));
+  const steadyByTemplate = groupBy(steady, templateKey);
+  const isVerified = ({ pod }: PodFault): boolean => {
+    const witnesses = steadyByTemplate.get(templateKey(pod)) ?? [];
+    return witnesses.map(({ node }) => node).some(witnessesFor(run, [pod.node]));
+  };
   const fresh = ready.map((pod): PodFault => ({ pod, symptom: "unsteady" }));
   const starting = [...faults.filter(isOnItsWay), ...fresh];
   return [
     ...faults.filter((fault) => !isOnItsWay(fault)),
-    ...starting.filter(({ pod }) => !verified.has(templateKey(pod))),
+    ...starting.filter((fault) => !isVerified(fault)),
   ];
 }
 

@@ -13,7 +13,12 @@ import {
   workloadOf,
 } from "../../../workloads/workload";
 import { reportRegression, reportWorking } from "../../job/regressions";
-import { awaitingRepair, describeChange, observedNodes } from "../../job/hop/changed-nodes";
+import {
+  awaitingRepair,
+  witnessesFor,
+  describeChange,
+  observedNodes,
+} from "../../job/hop/changed-nodes";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { isConfirmed, type ObservedRegression } from "../../job/owners/judge";
 import { expectedStartMs, usualStartMs } from "../../cluster/workloads/start-times";
@@ -75,8 +80,10 @@ function reportRecoveries(run: RunState, { pods, faults, hosts, observed }: PodO
     if (regression.nodes.some((node) => run.progress.nodes.inFlight.has(node))) continue;
     // A pod under an old kubelet does not show that it works under a new one.
     const needsHost = regression.nodes.some((node) => hosts.has(node));
+    const isWitness = witnessesFor(run, regression.nodes);
     const counts = ({ node }: PodFacts): boolean =>
-      regression.nodes.length === 0 || (needsHost ? hosts : observed).has(node);
+      regression.nodes.length === 0 ||
+      (needsHost ? hosts.has(node) && isWitness(node) : observed.has(node));
     if (working.get(regression.subject)?.some(counts)) reportWorking(run, regression);
     else if (!isConfirmed(regression)) reportRegression(run, withoutEvidence(regression));
   }

@@ -26,6 +26,7 @@ import {
   isClusterObserved,
   nodesWithChange,
   spreadingHop,
+  witnessesFor,
 } from "../../job/hop/changed-nodes";
 import { isRolledBack, type KnownFacts, type RunState } from "../../job/run-state";
 import { exemptionOf } from "../../job/owners/excuse";
@@ -309,8 +310,9 @@ function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding)
 }
 
 function worksOnOtherHosts(run: KnownFacts, { test, regression: { nodes } }: Suspect): boolean {
+  const others = test.exposed.filter(witnessesFor(run, nodes));
   const working = test.siblings
-    .filter(({ node }) => test.exposed.includes(node) && !nodes.includes(node))
+    .filter(({ node }) => others.includes(node) && !nodes.includes(node))
     .filter((pod) => isActive(pod) && workingMs(run, pod) >= test.steadyMs);
   return new Set(working.map(({ node }) => node)).size >= nodes.length;
 }

@@ -1,5 +1,6 @@
 import { describePressure, type Pressure } from "../../../model/pressure";
-import type { Evidence, Regression } from "../../../model/regression";
+import { type Evidence, type Regression, updateEvidence } from "../../../model/regression";
+import type { ChangedNode } from "../../../model/unresolved";
 import { type KubernetesNodeFacts, unlessPortError } from "../../../ports";
 import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
 import { pressureLimitMs } from "../../cluster/conditions/node-pressure";
@@ -13,10 +14,13 @@ import { isLossAllowed } from "../../job/allow/overruling";
 import { type Selection } from "../../job/analysis";
 
 /** A changed node must be able to keep its pods. */
-export const pressureSignal: Signal = { observe };
+export const pressureSignal: Signal = { observe, retest };
 
 const signal = "node-pressure";
 const intervalMs = 5_000;
+
+/** A kubelet starts without any pressure, and evaluates its thresholds every 10 s. */
+const reliefMs = 30_000;
 
 /** A changed node with conditions that it did not have before. */
 interface PressedNode {
@@ -38,6 +42,34 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   );
 }
 
+async function retest(run: RunState, regression: Regression): Promise<SignalReport | undefined> {
+  const changed = run.hopRecord.current?.nodes.find(({ node }) => node === regression.subject);
+  if (regression.signal !== signal || changed === undefined) return undefined;
+  const { clock, kubernetes } = run.ports;
+  let since = clock.now();
+  const result = await waitFor(run.ports, {
+    node: changed.node,
+    what: "its pressure to end",
+    deadlineMs: run.request.timeouts.recoveryMs + reliefMs,
+    intervalMs,
+    interruption: () => abortError(run, "while a node was under pressure"),
+    poll: async () => {
+      const live = (await kubernetes.nodes()).find(({ name }) => name === changed.node);
+      const conditions = newConditions(changed, live?.pressure);
+      if (conditions.length > 0) since = clock.now();
+      if (clock.now() - since >= reliefMs) return { kind: "passed", value: undefined };
+      const reason = conditions.length > 0 ? describePressure(conditions) : "must stay without it";
+      return { kind: "waiting", reason: `it ${reason}` };
+    },
+  });
+  const withoutChange = result.kind === "passed" ? "works" : "keeps-failing";
+  const loss = { changed, signal, symptom: regression.symptom, detail: "it has ended" } as const;
+  return {
+    ...updateEvidence(regression, { withoutChange }),
+    toError: (state) => lossError(run, loss, state),
+  };
+}
+
 /** Also reports the other nodes as working. Throws PortError. */
 async function readPressed(
   run: RunState,
@@ -57,7 +89,7 @@ async function readPressed(
 }
 
 function newConditions(
-  { before, patched }: ObservedNode,
+  { before, patched }: ChangedNode,
   current: KubernetesNodeFacts["pressure"] = [],
 ): readonly Pressure[] {
   return current.filter((condition) => (patched ?? before)?.pressure?.includes(condition) !== true);

@@ -4,8 +4,16 @@ import { controlPlaneNames, type Node } from "../../../model/node";
 import { describeDuration } from "../../../model/text";
 import { type ServiceFacts, unlessPortError } from "../../../ports";
 import { openRollbacks } from "../../../state/rollbacks";
-import { asWaiting, type Failed, type Wait, type Waiting } from "../../../verify/wait-for";
+import {
+  asWaiting,
+  type Failed,
+  type PollResult,
+  type Wait,
+  waitFor,
+  type Waiting,
+} from "../../../verify/wait-for";
 import { nodesAwaitingRepair } from "../../job/hop/damage";
+import { CrashLoops, failedComponentMs } from "../../job/owners/crash-loops";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { isContainerOf, isCrashed } from "./component-containers";
 import { checkApiServer } from "./serving-api-servers";
@@ -31,14 +39,7 @@ export async function findFailedComponent(run: RunState): Promise<string | undef
   if (openRollbacks(run.hopRecord.current).length > 0 || run.regressions.concluded().length > 0)
     return undefined;
   crashLoops.startProbe(now, run.progress.begun.length);
-  for (const node of suspectNodes(run))
-    for (const { component, isExcused } of (await unlessPortError(readExits(run, node))) ?? []) {
-      const name = `${component} on ${node.name}`;
-      const loop = crashLoops.noteExit(name, now, isExcused);
-      if (now >= loop.deadline)
-        return `${name} has kept exiting for ${describeDuration(now - loop.since)}`;
-    }
-  return undefined;
+  return noteExits(run, crashLoops, suspectNodes(run));
 }
 
 /** Returns the result of a poll, or CHECKS_FAILED in place of "not yet" once a component has definitely failed. */
@@ -65,15 +66,66 @@ export function hasFailedOn(
   return components.some((component) => run.crashLoops.hasFailed(`${component} on ${node}`));
 }
 
+/**
+ * After a rollback, requires that the components which have ended a wait of this run keep running on these nodes. One
+ * that exits a minute after each start passes every other check.
+ *
+ * @throws UpgradeError CHECKS_FAILED.
+ */
+export async function requireSteadyComponents(
+  run: RunState,
+  names: readonly string[],
+): Promise<void> {
+  const nodes = run.snapshot.nodes.filter(
+    ({ name }) => names.includes(name) && hasFailedOn(run, name, ["kubelet", ...controlPlaneNames]),
+  );
+  if (nodes.length === 0) return;
+  const { clock } = run.ports;
+  const loops = new CrashLoops();
+  const what = "the components that had failed to keep running";
+  let exitedAt = clock.now();
+  const poll = async (): Promise<PollResult<string | undefined>> => {
+    const failed = await noteExits(run, loops, nodes);
+    if (failed !== undefined) return { kind: "passed", value: failed };
+    exitedAt = Math.max(exitedAt, loops.lastExit);
+    if (clock.now() - exitedAt >= failedComponentMs) return { kind: "passed", value: undefined };
+    return { kind: "waiting", reason: `none may exit for ${describeDuration(failedComponentMs)}` };
+  };
+  const wait = { what, deadlineMs: 4 * failedComponentMs, intervalMs: 3_000, poll };
+  const result = await waitFor(run.ports, wait);
+  const reasons = result.kind === "passed" ? result.value : result.lastReason;
+  if (reasons !== undefined)
+    throw new UpgradeError("CHECKS_FAILED", { values: { what, node: "", reasons, remedy: "" } });
+}
+
+/** A clause, if one of the exits completes a crash loop. */
+async function noteExits(
+  run: RunState,
+  loops: CrashLoops,
+  nodes: readonly Node[],
+): Promise<string | undefined> {
+  const now = run.ports.clock.now();
+  for (const node of nodes) {
+    const exits = await unlessPortError(
+      readExits(run, { ...node, address: run.addresses.of(node) }),
+    );
+    for (const { component, isExcused } of exits ?? []) {
+      const name = `${component} on ${node.name}`;
+      const loop = loops.noteExit(name, now, isExcused);
+      if (now >= loop.deadline)
+        return `${name} has kept exiting for ${describeDuration(now - loop.since)}`;
+    }
+  }
+  return undefined;
+}
+
 /** The nodes that were changed last. Their number is fixed, so that the load does not grow with the cluster. */
 function suspectNodes(run: KnownFacts): readonly Node[] {
   const unrepaired = nodesAwaitingRepair(run);
   const names = run.progress.begun
     .flatMap((change) => ("node" in change ? change.node : []))
     .slice(-maxNodes);
-  return run.snapshot.nodes
-    .filter(({ name }) => names.includes(name) && !unrepaired.has(name))
-    .map((node) => ({ ...node, address: run.addresses.of(node) }));
+  return run.snapshot.nodes.filter(({ name }) => names.includes(name) && !unrepaired.has(name));
 }
 
 /** Talos restarts a kubelet forever, and reports it as waiting in between (v1.13.0 system/runner/restart). */

@@ -80,6 +80,16 @@ export function nodesWithOnlyKubelet(
     .filter((node) => !nodes.inFlight.has(node) && patched.get(node) !== "revert");
 }
 
+/** Whether a pod that works on a node says anything about these `nodes`. The new kubelet alone does not vouch for Talos. */
+export function witnessesFor(
+  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+  nodes: readonly string[],
+): (witness: string) => boolean {
+  const withoutTalos = nodesWithOnlyKubelet(run);
+  const needsTalos = nodes.some((node) => !withoutTalos.includes(node));
+  return (witness) => !needsTalos || !withoutTalos.includes(witness);
+}
+
 /**
  * The subjects of earlier regressions, while a repair has yet to reach a node on which one of them fails. They may depend
  * on each other, like the members of a quorum.
@@ -187,7 +197,7 @@ export function unobservedNodes(
 export function unchangedNodes(run: KnownFacts): readonly string[] {
   const hop = run.hopRecord.current;
   const begun = new Set([
-    ...(hop?.nodes ?? []).map(({ node }) => node),
+    ...(hop?.nodes ?? []).filter((each) => !isBackForRetry(run, each)).map(({ node }) => node),
     ...nodesWithOnlyKubelet(run),
   ]);
   // Without a record, the plan still says which nodes lack the change.
@@ -200,6 +210,15 @@ export function unchangedNodes(run: KnownFacts): readonly string[] {
     return pending.has(name) || (hop?.kind === "talos" && talosVersion !== hop.to);
   };
   return run.snapshot.nodes.filter(isUnchanged).map(({ name }) => name);
+}
+
+/** An earlier job has rolled the node's Talos back, and this one has not installed it again. */
+function isBackForRetry(run: KnownFacts, { node, from, rollback }: ChangedNode): boolean {
+  const { hopRecord, progress, snapshot } = run;
+  const hop = hopRecord.current;
+  if (hop?.kind !== "talos" || !hop.wasCleared || from === hop.to || rollback) return false;
+  if (progress.begun.some((change) => "node" in change && change.node === node)) return false;
+  return snapshot.nodes.some(({ name, talosVersion }) => name === node && talosVersion === from);
 }
 
 function pendingNames(run: KnownFacts): ReadonlySet<string> {

@@ -46,7 +46,7 @@ export function restoreSystems(
   const first = isBack ? "" : manualAdvice(names, facts);
   if (edit !== undefined) return msg`${first}${edit}`;
   const nodes = names.join(", ");
-  const aim = isBack ? `To keep ${nodes} on its previous system` : `To roll ${nodes} back`;
+  const aim = isBack ? `To keep ${nodes} on the previous system` : `To roll ${nodes} back`;
   return msg`${first}${aim}, add an override. ${overrideAdvice(rollbacks, facts)}`;
 }
 

@@ -55,12 +55,14 @@ import {
 } from "./roll-back-node";
 import {
   concludeTests,
+  requireEnded,
   retestHealthChecks,
   retestSignals,
   testedRegressions,
 } from "./rollback-test";
 import { listSuspects, type Suspect } from "./suspects";
 import { tryRestoredNodes } from "./try-restored-nodes";
+import { requireSteadyComponents } from "../../cluster/control-plane/failed-components";
 
 /** Saves the logs of the suspected nodes, and contains each or records its rollback. */
 export async function applyRemedies(
@@ -382,6 +384,11 @@ async function rollBackNode(rollback: NodeRollback): Promise<UpgradeError | unde
 export async function verifyNodes(run: RunState, nodes: readonly string[]): Promise<void> {
   await requireRecovery(run, nodes);
   for (const node of nodes) await requireNoLoss(run, node);
+  await requireSteadyComponents(run, nodes);
+  const pressures = run.regressions
+    .concluded()
+    .filter(({ signal, subject }) => signal === "node-pressure" && nodes.includes(subject));
+  await requireEnded(run, pressures);
 }
 
 /** The fallback annotation stays, because it holds the version back. */

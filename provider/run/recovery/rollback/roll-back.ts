@@ -8,6 +8,8 @@ import type { ChangedNode, OpenRollback } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { openRollbacks } from "../../../state/rollbacks";
 import { callFailedError } from "../../../verify/wait-for";
+import { controlPlaneNames } from "../../../model/node";
+import { hasFailedOn } from "../../cluster/control-plane/failed-components";
 import { removeTaints } from "../../cluster/cordon/taints";
 import { isOfBoot } from "../../job/error-kinds";
 import { concludeRegression } from "../../job/regressions";
@@ -326,6 +328,9 @@ async function undoEarlierHop(
       : unhealthy.size > 0,
   );
   if (!persists && !isClusterRollbackOpen(run)) return undefined;
+  updateControlPlane(run, (each) =>
+    hasFailedOn(run, each.node, controlPlaneNames) ? { ...each, hasFailed: true } : each,
+  );
   const remaining = asKubernetesRegressions(ofSystem, "CHECKS_FAILED", []);
   const rollback = planKubernetesRollback(run, cause, remaining);
   const verify = async (): Promise<void> => {

@@ -70,6 +70,22 @@ export async function retestSignals(
   return result;
 }
 
+/**
+ * Requires that what a node's verification does not cover works again, such as the endpoint. Pods have trials of their own.
+ *
+ * @throws UpgradeError CHECKS_FAILED, RUN_STOPPED, CLUSTER_CALL_FAILED.
+ */
+export async function requireEnded(
+  run: RunState,
+  regressions: readonly ObservedRegression[],
+): Promise<void> {
+  for (const regression of regressions.filter(({ signal }) => signal !== "pods")) {
+    const report = await retestRegression(run, regression);
+    if (report !== undefined && report.evidence.withoutChange !== "works")
+      throw checksFailedError({ what: "the failure to end" }, report.symptom, "");
+  }
+}
+
 /** Waits for the user's health checks, and concludes their regressions. Returns the error if one keeps failing. */
 export async function retestHealthChecks(run: RunState): Promise<UpgradeError | undefined> {
   const problem = await problemOf(requireHealthChecks(run, "after the rollback"));

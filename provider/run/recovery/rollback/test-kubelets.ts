@@ -14,6 +14,7 @@ import {
 import { requireNoLoss } from "../../analysis/signals/detect-regressions";
 import { listTemplate } from "../../analysis/signals/pod-signal";
 import { checksFailedError, requireHealthChecks } from "../../cluster/checks/checks";
+import { requireSteadyComponents } from "../../cluster/control-plane/failed-components";
 import { moveFailingPods, readPlacement, setTaints } from "../../cluster/drain/move-pods";
 import { findSurgingWorkloads } from "../../cluster/drain/plan-live-surge";
 import { excuseOf } from "../../cluster/workloads/excuses";
@@ -24,6 +25,7 @@ import type { RunState } from "../../job/run-state";
 import type { NodeTurn } from "../../upgrade/node/node-turn";
 import { returnToService, verify } from "../../upgrade/node/return-to-service";
 import { problemOf } from "./outcomes";
+import { requireEnded } from "./rollback-test";
 import { outcomeOf } from "../../upgrade/node/changed-turns";
 import { verifyClusterAfterNode } from "../../upgrade/node/verify-node";
 import { clusterNow } from "../../job/cluster-time";
@@ -77,6 +79,8 @@ async function requireWorking(run: RunState, test: KubeletTest, trials: Trials):
   for (const turn of turns) await verifyAndReturn(run, turn);
   for (const pod of suspects.filter(needsEviction)) await requirePod(run, pod, test, trials);
   await requireRecovery(run, nodes);
+  await requireEnded(run, regressions);
+  await requireSteadyComponents(run, nodes);
   if (regressions.some(({ signal }) => signal === "health-check"))
     await requireHealthChecks(run, "after the rollback of the kubelet");
 }
@@ -115,7 +119,7 @@ export async function findSuspectPods(
   const subjects = regressions.flatMap(({ signal, subject }) => (signal === "pods" ? subject : []));
   const pods = (await listPodsWithRetry(run)).filter(isActive);
   const isFailing = (pod: PodFacts): boolean =>
-    nodes.includes(pod.node) && needsRestart(run, pod) && excuseOf(run, pod) === undefined;
+    nodes.includes(pod.node) && keepsCrashing(run, pod) && excuseOf(run, pod) === undefined;
   const suspects = pods.filter((pod) => subjects.includes(templateKey(pod)) || isFailing(pod));
   return [...groupBy(suspects, templateKey).values()].flatMap((siblings) => {
     const own = siblings.filter(({ node }) => nodes.includes(node));
@@ -124,8 +128,8 @@ export async function findSuspectPods(
 }
 
 /** The kubelet would keep such a pod in its backoff for up to five minutes. */
-function needsRestart(run: RunState, pod: PodFacts): boolean {
-  return !pod.isMirror && (isStalled(pod) || isCrashLooping(pod, clusterNow(run)));
+function keepsCrashing(run: RunState, pod: PodFacts): boolean {
+  return isStalled(pod) || isCrashLooping(pod, clusterNow(run));
 }
 
 async function requirePod(
@@ -152,7 +156,7 @@ async function tryPod(
   const placement = await readPlacement(run, pod, nodesWithChange(run));
   const isThere = nodes.includes(pod.node);
   const isReplaceable = placement.protection === undefined && pod.controller && !pod.isMirror;
-  if (isThere && !(isReplaceable && needsRestart(run, pod))) {
+  if (isThere && !(isReplaceable && keepsCrashing(run, pod))) {
     const outcome = (await worksAgain(run, pod, steadyMs)) ? "works" : "keeps-failing";
     return { outcome, detail: `pod ${pod.name} still fails on ${pod.node}` };
   }

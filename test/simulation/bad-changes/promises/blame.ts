@@ -1,4 +1,4 @@
-import { fallbackAnnotation } from "../../../../provider/model/fallback";
+import { fallbackAnnotation, type Rejection } from "../../../../provider/model/fallback";
 import { installerContents } from "../../../../provider/model/images";
 import { recordAnnotation } from "../../../../provider/ports/leases";
 import { parseRecord } from "../../../../provider/state/run-record";
@@ -51,7 +51,10 @@ function heldIn({ store }: ApplicationStack, row: Row): readonly Suspect[] {
   const { talosVersion } = initialVersions(row);
   if (installers.some(({ image }) => installerContents(image).version !== talosVersion))
     held.push("Talos");
-  if (rejected.some(({ part }) => part !== undefined)) held.push("Kubernetes");
+  // After an operator's own test of the kubelet, the pair of versions is held, which includes the guilty one.
+  const isOfPair = ({ request, templates }: Rejection): boolean =>
+    request !== undefined && templates === undefined;
+  if (rejected.some((each) => each.part !== undefined && !isOfPair(each))) held.push("Kubernetes");
   return held;
 }
 

@@ -75,6 +75,12 @@ const exceptions: readonly Exception[] = [
     applies: ({ row }) => row.symptom === "shows after a reboot" && !isBooted(row),
   },
   {
+    promise: "held",
+    reason:
+      "A kubelet that fails only after a reboot does not show in its second try, which reboots no node.",
+    applies: ({ row }) => row.symptom === "shows after a reboot" && row.culprit === "kubelet",
+  },
+  {
     promise: "no false hold",
     reason:
       "An outage that ends within two minutes of a revert cannot be distinguished from a cure.",

@@ -7,9 +7,11 @@ import { findNode } from "../../../../simulator/cluster/nodes";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
 import { operations } from "../../../../simulator/cluster/operations";
 import { patchImages } from "../../../../simulator/in-process/talosctl/patch";
+import { internalsOf } from "../../../../simulator/cluster/internals";
+import type { Stack } from "../../cases/existing-stack";
 import { patchAs } from "../../cases/shipped-objects";
 import { withConfigCommands } from "../../runner/config-commands";
-import { type ApplicationStack, minuteMs } from "../applications";
+import { minuteMs } from "../applications";
 import { byHand } from "../operator";
 import { decryptInMemory } from "../../../support/decrypt-in-memory";
 
@@ -42,7 +44,7 @@ function continuesRemedy(line: string): boolean {
 
 /** Runs the commands as an operator would, and returns the request that they leave in the stack. */
 export async function applyRemedy(
-  stack: ApplicationStack,
+  stack: Stack,
   request: Properties,
   commands: readonly string[],
 ): Promise<Properties> {
@@ -59,7 +61,7 @@ export async function applyRemedy(
   return withConfigCommands(request, commands.join("\n"));
 }
 
-async function runTalosctl(stack: ApplicationStack, command: string): Promise<void> {
+async function runTalosctl(stack: Stack, command: string): Promise<void> {
   const { sim } = stack;
   const address = /(?:-n|--nodes) ([\w.-]*\w)/.exec(command)?.[1] ?? "";
   const node = findNode(sim, address) ?? assert.fail(`No node in: ${command}`);
@@ -80,7 +82,8 @@ function revisionOf({ revision, metadata }: KubernetesObject): number {
   return Number(revision ?? metadata.annotations?.["deployment.kubernetes.io/revision"]);
 }
 
-function undoRollout({ sim, store }: ApplicationStack, command: string): void {
+function undoRollout({ sim }: Stack, command: string): void {
+  const { store } = internalsOf(sim);
   const [, type = "", name = ""] = /(daemonset|deployment)[/ ]([\w-]+)/i.exec(command) ?? [];
   const isDeployment = type.toLowerCase() === "deployment";
   const namespace = /(?:-n|--namespace)[ =]([\w-]+)/.exec(command)?.[1];
