@@ -273,9 +273,9 @@ describe("a fault that shows after a node has both changes", () => {
     const request = { ...both(), rollbackOnFailure: false };
     const { text } = await stack.up(request);
     await applyRemedy(stack, request, firstRemedy(text));
-    const refused = await stack.up(request);
-    assert.equal(refused.code, "NODE_FELL_BACK_BEFORE");
-    assert.match(refused.text, new RegExp(`talosVersion ${oldTalos}`));
+    const patched = stack.applied("kubelet", minor).length;
+    assert.match((await stack.up(request)).text, new RegExp(`talosVersion ${oldTalos}`));
+    assert.deepEqual([held(stack), stack.applied("kubelet", minor).length], [["kubelet"], patched]);
 
     await assertFinishes(stack, { ...request, talosVersion: oldTalos });
     assert.deepEqual(held(stack), []);
