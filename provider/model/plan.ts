@@ -246,6 +246,8 @@ export interface Plan {
   readonly waiting?: readonly Hop[];
   /** The due reboots as one hop, for when a closed gate holds back the hops that include them. */
   readonly ungated?: Hop;
+  /** The same with each kubelet in its Kubernetes hop, for when a closed gate holds back the hop that has taken it over. */
+  readonly undeferred?: Pick<Plan, "changes" | "hops"> | undefined;
   /** These nodes must reboot before any installer runs on them. Absent if there are none. */
   readonly installations?: readonly PendingInstallation[];
   /** The Kubernetes version that stays, because the requested one is of an earlier minor. */

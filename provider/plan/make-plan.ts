@@ -176,6 +176,10 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
   };
   if (hops.length > 0)
     plan = { ...plan, estimatedMs: planDuration(plan, { ...planInput, ...context }) };
+  if (hops.some((hop) => !marked.includes(hop))) {
+    const separate = changesOf(marked, { snapshot: observed, request, context });
+    plan = { ...plan, undeferred: { hops: marked, changes: separate } };
+  }
   if (installations.length > 0) plan = { ...plan, installations };
   return refusals.length === 0 ? { kind: "plan", plan } : { kind: "refused", refusals, plan };
 }

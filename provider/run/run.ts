@@ -5,11 +5,11 @@ import { allowEntries } from "../model/allow";
 import { begunRollouts } from "../model/changes/kubernetes-change";
 import { isContained } from "../model/containment";
 import { describeDiagnosis, type Diagnosis } from "../model/diagnosis";
-import { describeMove, hasClusterChanges, type Hop } from "../model/plan";
+import { describeMove, hasClusterChanges, type Hop, rebootedNames } from "../model/plan";
 import { withCorrectedManifests } from "../observe/corrected-manifests";
 import { withAllowScope } from "../plan/allow-scope";
 import { describeCondition } from "../report/cluster-condition";
-import { isRollback } from "../state/repair";
+import { isRollback, suspectNodes } from "../state/repair";
 import {
   recordingAcceptingEntries,
   rememberAcceptingEntries,
@@ -232,12 +232,24 @@ async function continueWayBack(run: RunState, error: unknown): Promise<void> {
   const isOfTalos = hop?.kind === "talos" && isRollback(hop) && hasKind(error, "workloads");
   if (!isOfTalos || progress.nodes.inFlight.size > 0) throw error;
   await replan(run);
-  const next = pendingHop(run.planned.plan);
-  if (next?.kind !== "kubernetes" || !isRollback(next)) throw error;
+  const [next, following] = run.planned.plan.hops;
+  const isOfKubernetes = (each: Hop | undefined): boolean =>
+    each?.kind === "kubernetes" && isRollback(each);
+  // The other nodes go back first, unless it was the rollback that has broken this one.
+  if (isOfKubernetes(following) && hasFailedBeforeRollback(run, hop, next)) return;
+  if (!isOfKubernetes(next)) throw error;
   recordSuspectRollouts(run, begunRollouts(hopRecord.current?.kubernetes));
   run.ports.reporter.warn(
     "Workloads still fail on the previous Talos. Continuing with the rollback of Kubernetes.",
   );
+}
+
+/** Whether nodes of the hop have gone back, and the failed upgrade had broken all of them. */
+function hasFailedBeforeRollback(run: RunState, hop: Hop, left: Hop | undefined): boolean {
+  const pending = rebootedNames(left?.changes ?? []);
+  const reverted = rebootedNames(hop.changes).filter((node) => !pending.includes(node));
+  const failed = suspectNodes(run.unresolved.hopAtStart);
+  return reverted.length > 0 && reverted.every((node) => failed.includes(node));
 }
 
 /** A plan with a single hop needs no heading. */

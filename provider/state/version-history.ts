@@ -12,7 +12,7 @@ import {
 import { installerContents } from "../model/images";
 import { type ClusterSnapshot, unreadNodes } from "../model/snapshot";
 import { runningVersions } from "../model/target-versions";
-import type { BegunHop, Unresolved } from "../model/unresolved";
+import { changedKubelets, type BegunHop, Unresolved } from "../model/unresolved";
 import {
   compareVersions,
   isOlder,
@@ -158,7 +158,11 @@ function withFailure(history: VersionHistory, seen: Observation, started: string
 function hasFinishedEarlier({ component, version }: ComponentVersion, seen: Observation): boolean {
   const { hopAtStart: hop } = seen.unresolved;
   if (hop === undefined || hop.kind === component) return false;
-  return runningVersions(seen.snapshot, component).every((each) => !isOlder(each, version));
+  const running = runningVersions(seen.snapshot, component);
+  // Its other kubelets are parts of the Talos hop, and none of them is a suspect.
+  if (component === "kubernetes" && hop.kubernetes?.isVerified && hop.kubernetes.to === version)
+    return running.includes(version) && !changedKubelets(hop).some(({ hasFailed }) => hasFailed);
+  return running.every((each) => !isOlder(each, version));
 }
 
 function mayRunNewer({ component, version }: ComponentVersion, seen: Observation): boolean {

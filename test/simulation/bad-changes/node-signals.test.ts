@@ -142,12 +142,18 @@ describe("pressure on a node", () => {
     );
   });
 
-  it("is rolled back if it lasts on the first node", async () => {
-    const stack = await threeWorkers();
-    stack.at("ready", 1, () => press(stack, first));
-    await assertEnds(stack, withRollback, "ROLLED_BACK");
-    assert.deepEqual(changedNodes(stack), []);
-  });
+  for (const [title, isRelieved, code] of [
+    ["is rolled back if it lasts on the first node", true, "ROLLED_BACK"],
+    ["is reported if it outlasts that rollback", false, "ROLLBACK_DID_NOT_HELP"],
+  ] as const)
+    it(title, async () => {
+      const stack = await threeWorkers();
+      stack.at("ready", 1, () => press(stack, first));
+      const relieve = () => setPressure(stack.sim, first, "Disk", "False");
+      if (isRelieved) stack.at("down", 2, () => stack.clock.after(1, relieve));
+      await assertEnds(stack, withRollback, code);
+      assert.deepEqual(changedNodes(stack), []);
+    });
 
   it("fails the run without blame if the nodes that were changed earlier have none", async () => {
     const stack = await threeWorkers();

@@ -73,13 +73,14 @@ describe("the estimate", () => {
     assert.deepEqual(added, [0, 120_000]);
   });
 
-  it("counts the pulls of every hop that drains", async () => {
+  it("counts the pulls of every drain", async () => {
     const { plan } = await open("3+0", apps(45));
     const added = async (target: Properties): Promise<number> =>
       addedDuration((await plan({ ...settings, ...target })).view.findings);
     const once = await added(patch);
     assert.ok(once > 0);
-    assert.equal(await added(minors), 2 * once);
+    const withFirstKubelet = await added(minors);
+    assert.ok(withFirstKubelet > once && withFirstKubelet < 1.5 * once);
     assert.equal(await added({ ...minors, drain: { surge: true, kubelets: "never" } }), once);
   });
 
@@ -102,7 +103,7 @@ describe("the number of pauses", () => {
   for (const [title, target, movable, ofPinned] of [
     ["a Talos patch", patch, "1-2 times", "once"],
     ["a Kubernetes minor", minor, "1-2 times", undefined],
-    ["both minors", minors, "2-4 times", "once"],
+    ["both minors", minors, "1-3 times", "once"],
   ] as const)
     it(`in ${title} is in the table, and holds for every workload`, async () => {
       const { sim, plan, up } = await open("3+3", [...apps(9), pinned]);

@@ -75,8 +75,13 @@ describe("after a commit that has raised both versions", () => {
         const error = await stack.fails(bad);
         const hasFailedOnTalos = title.includes("Talos");
         const remedy = hasFailedOnTalos ? { ...bad, talosVersion: before.talosVersion } : before;
-        assert.deepEqual(withConfigCommands(bad, firstRemedy(error).join("\n")), remedy, error);
-        assert.doesNotMatch(error, /overrides|talosctl (?:rollback|patch|reboot)/);
+        // On a node that has both changes, the revert of its kubelet is offered as a test.
+        const advice = error.replace(
+          /^ *talosctl patch .*kubelet:.*\n(?=If that does not help)/m,
+          "",
+        );
+        assert.deepEqual(withConfigCommands(bad, firstRemedy(advice).join("\n")), remedy, error);
+        assert.doesNotMatch(advice, /overrides|talosctl (?:rollback|patch|reboot)/);
         await stack.ends(before, "done");
         stack.assertHealthyOn(before);
       });
@@ -90,16 +95,17 @@ describe("after a commit that has raised both versions", () => {
       });
     });
 
-  for (const title of [
-    "an application crashes on Talos",
-    "the kubelet breaks an application",
+  for (const [title, maxLines] of [
+    // One more for the test of the kubelet.
+    ["an application crashes on Talos", 16],
+    ["the kubelet breaks an application", 15],
   ] as const)
-    it(`the error has at most 15 lines, and accepts the damage last, if ${title}`, async () => {
+    it(`the error has at most ${maxLines} lines, and accepts the damage last, if ${title}`, async () => {
       const stack = await repairStack();
       faults[title](stack);
       const error = await stack.ends(bad, "CHANGE_BREAKS_PODS");
       const lines = error.split("\n");
-      assert.ok(lines.length <= 15, error);
+      assert.ok(lines.length <= maxLines, error);
       assert.match(lines.at(-2) ?? "", /lose-workload:/);
     });
 
@@ -172,12 +178,14 @@ describe("reverting a commit with a Kubernetes minor", () => {
     await stack.fails({ talosVersion, kubernetesVersion: minor });
     await stack.ends(before, "done");
     const kept = { ...before, kubernetesVersion: minor };
-    stack.assertHealthyOn(kept);
+    assert.ok(!stack.nodes.some(runsBadTalos));
     assert.deepEqual(withConfigCommands(before, stack.lines.at(-1) ?? ""), kept);
     assert.deepEqual(
       withConfigCommands(before, await stack.ends(before, "KUBERNETES_DOWNGRADE")),
       kept,
     );
+    await stack.ends(kept, "done");
+    stack.assertHealthyOn(kept);
   });
 
   it("takes the first API server back", async () => {

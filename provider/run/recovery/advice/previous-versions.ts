@@ -4,7 +4,7 @@ import { allowEntries, downgradeEntry } from "../../../model/allow";
 import { desiredSystem } from "../../../model/desired-system";
 import type { Component } from "../../../model/gate";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../../model/snapshot";
-import { type BegunHop, changedKubelets } from "../../../model/unresolved";
+import type { BegunHop } from "../../../model/unresolved";
 import { isOlder, lowestVersion, minorOf, type Version } from "../../../model/version";
 import { isRequestedNode } from "../../../plan/requested";
 import { findWayBack, upgradesOf } from "../../../state/way-back";
@@ -121,11 +121,10 @@ export function isHeldByEtcd(
   return !isEtcdReversible({ from: `${from}.0`, to: `${to}.0` }, others);
 }
 
-/** Whether only kubelets are left of the requested Kubernetes, and none is a suspect. They follow the way back of Talos. */
+/** Whether only kubelets are left of the requested Kubernetes. They follow the way back of Talos. */
 export function mayFinishKubelets({ hop, request }: FailureFacts): boolean {
   const { isVerified, to } = hop?.kubernetes ?? {};
-  const isSuspect = changedKubelets(hop).some(({ hasFailed }) => hasFailed);
-  return isVerified === true && to === request.kubernetesVersion && !isSuspect;
+  return isVerified === true && to === request.kubernetesVersion;
 }
 
 /** Otherwise the run that rolls back would also upgrade the other component. */

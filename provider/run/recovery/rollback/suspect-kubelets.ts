@@ -16,6 +16,8 @@ export interface FailingNode {
   readonly hasNewKubelet: boolean;
   /** Its etcd is not healthy, or its Talos API does not respond. */
   readonly hasFailedService: boolean;
+  /** Its boot has activated a staged configuration, whose rollback would bring its own kubelet. */
+  readonly hasNewConfiguration: boolean;
 }
 
 export interface FaultFacts {
@@ -28,7 +30,9 @@ export interface FaultFacts {
 /** A fault that any node shows with its old kubelet is not the kubelet's. */
 export function mayBeOfKubelet({ isOfBoot, signals, nodes }: FaultFacts): boolean {
   if (isOfBoot || signals.some((signal) => signalsOfTalos.includes(signal))) return false;
-  return nodes.length > 0 && nodes.every((node) => node.hasNewKubelet && !node.hasFailedService);
+  const isSuspect = (node: FailingNode): boolean =>
+    node.hasNewKubelet && !node.hasFailedService && !node.hasNewConfiguration;
+  return nodes.length > 0 && nodes.every(isSuspect);
 }
 
 /** The kubelets of the nodes on which these regressions show, if they may be the cause. */
@@ -42,11 +46,13 @@ export async function findSuspectKubelets(
     ({ node, patched }) => failing.has(node) && patched?.isApplied,
   );
   if (kubelets.length === 0) return [];
+  const boots = run.hopRecord.current?.nodes ?? [];
   const nodes: FailingNode[] = [];
   for (const name of failing) {
     const kubelet = kubelets.find(({ node }) => node === name);
     nodes.push({
       hasNewKubelet: kubelet !== undefined,
+      hasNewConfiguration: boots.some(({ node, staged }) => node === name && Boolean(staged)),
       hasFailedService: kubelet !== undefined && (await hasFailedService(run, kubelet)),
     });
   }

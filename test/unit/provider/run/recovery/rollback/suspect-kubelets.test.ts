@@ -4,7 +4,7 @@ import {
   mayBeOfKubelet,
 } from "../../../../../../provider/run/recovery/rollback/suspect-kubelets";
 
-const both = { hasNewKubelet: true, hasFailedService: false };
+const both = { hasNewKubelet: true, hasFailedService: false, hasNewConfiguration: false };
 
 describe("mayBeOfKubelet", () => {
   const rows: [string, Partial<FaultFacts>, boolean][] = [
@@ -18,6 +18,7 @@ describe("mayBeOfKubelet", () => {
     ["a lost default route", { signals: ["default-route"] }, false],
     ["an extension service", { signals: ["extension-service"] }, false],
     ["etcd", { nodes: [{ ...both, hasFailedService: true }] }, false],
+    ["a new machine configuration", { nodes: [{ ...both, hasNewConfiguration: true }] }, false],
     ["a fault before the kubelet's patch", { nodes: [{ ...both, hasNewKubelet: false }] }, false],
     ["a fault under both kubelets", { nodes: [both, { ...both, hasNewKubelet: false }] }, false],
     ["a fault of no node", { nodes: [] }, false],

@@ -67,8 +67,11 @@ describe("step upgrade-kubernetes", () => {
   });
 
   it("times a full upgrade for later estimates, but not a resumed one", async () => {
-    assert.equal((await performWith(simulate())).timings.length, 1);
-    const simulation = simulate();
+    const onlyKubernetes = { request: { talosVersion: undefined } };
+    assert.equal((await performWith(simulate(onlyKubernetes))).timings.length, 1);
+    // The hop lacks its kubelets.
+    assert.equal((await performWith(simulate())).timings.length, 0);
+    const simulation = simulate(onlyKubernetes);
     const breakOff =
       (upgrade: Upgrade): Upgrade =>
       (command, options) => {
