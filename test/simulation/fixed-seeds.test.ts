@@ -74,7 +74,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
       },
       faults: [plan({ kind: "operator-cordons", node: "demo-control-plane-1" })],
       kills: [{ run: 1, after: { action: "cordon", times: 2 }, event: 5, pauseMs: 1000 }],
-      shows: /demo-worker-1 cordon (?:(?!uncordon)[^])*killed/,
+      shows: /demo-worker-\d cordon (?:(?!uncordon)[^])*killed/,
     },
   ],
   [
@@ -177,8 +177,8 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
       actions: [
         {
           action: { kind: "lock", node: "demo-control-plane-2", reason: "a long job" },
-          begins: { kind: "log", action: "apply-configuration", times: 16 },
-          lastsMs: 240_000,
+          begins: { kind: "log", action: "apply-configuration", times: 11 },
+          lastsMs: 420_000,
         },
       ],
       shows: /demo-control-plane-1 cordon [^]*demo-control-plane-2 pull-image system/,

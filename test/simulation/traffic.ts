@@ -37,6 +37,9 @@ export async function trafficPerNode(
   );
   for (const resource of mayWatch ? [] : ["nodes", "pods", "poddisruptionbudgets"])
     injectDefect(sim, { kind: "missing-permission", verb: "watch", resource });
-  assert.deepEqual(await job({ ...versions, ...to }), { code: "done", text: "" });
+  assert.deepEqual(await job({ ...versions, ...to, workers: { parallel: 1 } }), {
+    code: "done",
+    text: "",
+  });
   return { objects: objects / sim.nodes.size, talosCalls: talosCalls / sim.nodes.size };
 }

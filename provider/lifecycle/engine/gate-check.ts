@@ -29,7 +29,7 @@ export async function openGateCheck(
   const { pause } = initial.unresolved;
   let pending: PendingUpgrade = initial;
   let gate = (pause ? undefined : initial.closedGate) ?? (await readGate(pending, dependencies));
-  const begun = finishable(initial.unresolved.begun, gate);
+  let begun = finishable(initial.unresolved.begun, gate);
   return {
     closedGate: () => (isClosed(gate) ? gate : undefined),
     allowed: (planned, snapshot) =>
@@ -41,6 +41,8 @@ export async function openGateCheck(
       if (isClosed(gate) || hop === undefined || !needsGate(hop, { snapshot, begun })) return true;
       pending = { ...pending, plan, snapshot };
       gate = await readGate(pending, dependencies);
+      // The kubelets that it leaves to a Talos hop need no gate of their own.
+      if (!isClosed(gate) && hop.kind === "kubernetes") begun = { ...begun, kubernetes: hop.to };
       return !isClosed(gate);
     },
     checkBeforeNode: async (change) => {

@@ -1,6 +1,7 @@
 import { knownAddOns } from "../../../add-ons/catalogue";
 import { findAddOn } from "../../../add-ons/match";
 import { UpgradeError } from "../../../errors/upgrade-error";
+import { fieldsOf, listOf } from "../../../model/fields";
 import { groupBy, listed } from "../../../model/text";
 import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
 import { isApplicationPod } from "../../../workloads/kubelet-watch";
@@ -160,7 +161,7 @@ async function planRestarts(
       replicas: siblings.length,
       readyReplicas: siblings.filter(isServing).length,
       canSurge,
-      isProtected: await isProtected(run, pod),
+      isProtected: await isProtected(run, reads, pod),
       hasLocalTraffic:
         local.some(({ namespace }) => namespace === pod.namespace) && !(isExcluded && canSurge),
     });
@@ -176,13 +177,20 @@ async function canStartAgain(run: RunState, reads: CachedReads, pod: PodFacts): 
   return (await findStartObstacles(view, [pod])).length === 0;
 }
 
-/** The pod of an add-on may be a primary, and a member's emptyDir may be its data. */
-async function isProtected(run: RunState, pod: PodFacts): Promise<boolean> {
+/**
+ * The pod of an add-on may be a primary, and a member's emptyDir may be its data. An operator may still be recovering
+ * from the last move of a member, although all of them are ready.
+ */
+async function isProtected(run: RunState, reads: CachedReads, pod: PodFacts): Promise<boolean> {
+  const workload = workloadOf(pod);
+  const hasOperator = async (): Promise<boolean> =>
+    listOf(fieldsOf((await reads.workloads.objectOf(workload))?.["metadata"])["ownerReferences"])
+      .length > 0;
   return (
     (await whyProtected(run, pod)) !== undefined ||
     excuseOf(run, pod) !== undefined ||
     findAddOn(knownAddOns(run.request), pod) !== undefined ||
-    (isKind(workloadOf(pod), "StatefulSet") && pod.hasLocalData)
+    (isKind(workload, "StatefulSet") && (pod.hasLocalData || (await hasOperator())))
   );
 }
 

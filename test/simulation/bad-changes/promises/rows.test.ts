@@ -283,7 +283,8 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
   "a single node's kubelet that fails after a boot gets two minutes": [
     { shape: "1+0" },
     rollsBack,
-    endsWithin(8),
+    // After the rollback, the kubelet is watched for as long again.
+    endsWithin(10),
   ],
   "a single node's kubelet that exits later gets two minutes": [
     { culprit: "kubelet", symptom: "crashes later", seconds: 30, shape: "1+0" },

@@ -125,7 +125,7 @@ describe("healthy releases in an untidy cluster", () => {
 
   /** Runs a job in which a pod is unready once, under its new kubelet. */
   async function failUnderKubelet() {
-    const stack = await stackWithApplications("1+2", both);
+    const stack = await stackWithApplications("1+2", { ...both, upgradeType: "k8s" });
     const { sim, clock } = stack;
     let endsAt: number | undefined;
     stack.addOn(stack.host(0));
@@ -211,8 +211,8 @@ describe("healthy releases in an untidy cluster", () => {
     assert.deepEqual(stack.boots(), [1, 1, 1]);
   });
 
-  it("reboots one node to test a health check that fails after every reboot", async () => {
-    const settings = { ...both, healthChecks: [{ command: ["check"] }] };
+  async function failAfterEveryReboot(versions: object) {
+    const settings = { ...versions, healthChecks: [{ command: ["check"] }] };
     let failsUntil = 0;
     let commandFails = () => false;
     const stack = await stackWithApplications("3+0", settings, 1, {
@@ -221,6 +221,20 @@ describe("healthy releases in an untidy cluster", () => {
     commandFails = () => stack.clock.now() < failsUntil;
     for (const boots of [1, 2, 3, 4, 5])
       stack.at("up", boots, () => (failsUntil = stack.clock.now() + 15 * minuteMs));
+    return stack;
+  }
+
+  it("holds neither version for a health check that fails after every reboot", async () => {
+    const stack = await failAfterEveryReboot(both);
+    const reverts = countReverts(stack.sim);
+    const codes: unknown[] = [];
+    while (codes.length < 7 && !codes.includes("done")) codes.push((await stack.nextJob()).code);
+    assert.equal(codes.at(-1), "done", codes.join());
+    assert.ok(reverts.talos <= 1 && reverts.apiServer === 0, JSON.stringify(reverts));
+  });
+
+  it("reboots one node to test a health check that fails after every reboot", async () => {
+    const stack = await failAfterEveryReboot(templateSettings);
     const reverts = countReverts(stack.sim);
     assert.equal((await stack.nextJob()).code, "ROLLBACK_DID_NOT_HELP");
     for (const name of stack.names)
