@@ -12,7 +12,8 @@ import {
 import { installerContents } from "../model/images";
 import { type ClusterSnapshot, unreadNodes } from "../model/snapshot";
 import { runningVersions } from "../model/target-versions";
-import { changedKubelets, type BegunHop, Unresolved } from "../model/unresolved";
+import type { Unresolved } from "../model/unresolved";
+import { changedKubelets, type BegunHop } from "../model/unresolved";
 import {
   compareVersions,
   isOlder,

@@ -171,14 +171,14 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
   ],
   [
     "a node that was locked while images were pulled was later drained without its image",
-    "3771 5+1 1.13.0/1.34.1 1.13.9/1.34.3",
+    "3771 5+1 1.13.0/1.34.1 1.13.9/1.34.1",
     {
       sim: { durations: { boot: 101_814, install: 58_861, pullImage: 30_688 } },
       actions: [
         {
           action: { kind: "lock", node: "demo-control-plane-2", reason: "a long job" },
-          begins: { kind: "log", action: "apply-configuration", times: 11 },
-          lastsMs: 420_000,
+          begins: { kind: "log", action: "etcd-snapshot", times: 1 },
+          lastsMs: 240_000,
         },
       ],
       shows: /demo-control-plane-1 cordon [^]*demo-control-plane-2 pull-image system/,
