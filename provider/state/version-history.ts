@@ -12,8 +12,7 @@ import {
 import { installerContents } from "../model/images";
 import { type ClusterSnapshot, unreadNodes } from "../model/snapshot";
 import { runningVersions } from "../model/target-versions";
-import type { Unresolved } from "../model/unresolved";
-import { changedKubelets, type BegunHop } from "../model/unresolved";
+import { type BegunHop, changedKubelets, type Unresolved } from "../model/unresolved";
 import {
   compareVersions,
   isOlder,

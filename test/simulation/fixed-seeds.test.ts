@@ -177,7 +177,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
       actions: [
         {
           action: { kind: "lock", node: "demo-control-plane-2", reason: "a long job" },
-          begins: { kind: "log", action: "etcd-snapshot", times: 1 },
+          begins: { kind: "log", action: "kubernetes-create", times: 1 },
           lastsMs: 240_000,
         },
       ],
