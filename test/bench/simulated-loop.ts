@@ -72,7 +72,8 @@ async function isProxyRolledOut({ kubernetes }: InProcess): Promise<boolean> {
 async function upgradeNode(ports: InProcess, node: SimulatedNode, version: string): Promise<void> {
   const { talosctl, talos, kubernetes } = ports;
   const { name, address, bootId } = node;
-  const image = `ghcr.io/siderolabs/installer:v${version}`;
+  // From Talos 1.14 on, only the image factory has installers.
+  const image = `factory.talos.dev/metal-installer/${node.running.schematicId ?? ""}:v${version}`;
   await moveSingleReplicas(ports, name);
   await succeed(talosctl.pullImage(address, image, { ...options, namespace: "system" }));
   const installed = await talos.install(address, image, options);

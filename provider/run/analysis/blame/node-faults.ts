@@ -37,6 +37,7 @@ export async function findFault(turn: NodeTurn): Promise<"node" | "workloads" | 
     lacksSystemParts,
     failsOwnChecks,
     lacksApiServer,
+    hasNewPressure,
     hasFailingPods,
   ]) {
     const hasFault = await probe(turn).catch((error: unknown) => void asWaiting(error));
@@ -61,6 +62,17 @@ async function isUnready({ run, change, bootId }: NodeTurn): Promise<boolean> {
 
 async function lacksApiServer({ run, node, change }: NodeTurn): Promise<boolean> {
   return (await checkApiServer(run, { ...node, address: change.address })).kind !== "passed";
+}
+
+/** Its taint keeps pods away, which fails a wait before the node is under observation. */
+async function hasNewPressure({ run, change: { node } }: NodeTurn): Promise<boolean> {
+  const before = run.hopRecord.current?.nodes.find((each) => each.node === node)?.before;
+  const nodes = await run.ports.kubernetes.nodes();
+  const unchanged = unchangedNodes(run).filter((name) => name !== node);
+  const pressureOf = (names: readonly string[]) =>
+    nodes.filter(({ name }) => names.includes(name)).flatMap(({ pressure = [] }) => pressure);
+  const known = [...(before?.pressure ?? []), ...pressureOf(unchanged)];
+  return before !== undefined && pressureOf([node]).some((each) => !known.includes(each));
 }
 
 /** Pods that have moved here from other nodes are no evidence until they are tested: see `podSignal`. */

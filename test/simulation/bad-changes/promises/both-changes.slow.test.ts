@@ -16,6 +16,7 @@ const titles: Readonly<Record<number, string>> = {
   74: "blames neither the kubelet nor Talos for a scheduler that exits a minute after each start",
   99: "confirms a failure although the pod works on the node with only the new kubelet",
   100: "does not blame the kubelet while the disk is still full",
+  2026: "rolls back the only node if its full disk keeps CoreDNS from starting",
 };
 
 describe("the table of promises, with both versions", () => {
