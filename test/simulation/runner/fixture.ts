@@ -8,7 +8,7 @@ import { installLonghorn } from "../../../simulator/cluster/kubernetes/longhorn"
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { virtualClock, type VirtualClock } from "../../../simulator/cluster/clocks";
 import type { ExternalStubs } from "../../../simulator/in-process/external-port";
-import { ourMutationOf, type Invariant } from "../../../simulator/invariants/invariant";
+import { entryOf, ourMutationOf, type Invariant } from "../../../simulator/invariants/invariant";
 import { createCertificateAuthority } from "../../../simulator/pki/certificate-authority";
 import { renderTalosconfig } from "../../../simulator/pki/access";
 import { type ClusterHistory, recordHistory } from "../oracle/history";
@@ -209,13 +209,23 @@ function ownPrograms(isClosed: () => boolean): OwnPrograms {
     isSet: () => isSet,
     checksHeeded: {
       name: "checks-heeded",
-      watch: (_sim, report) => ({
-        onChange(change) {
-          const act = ourMutationOf(change);
-          if (act?.action === "cordon" && !hasPassed)
-            report(`${act.node ?? ""} was cordoned although is-well had failed`);
-        },
-      }),
+      watch: (_sim, report) => {
+        // Only what follows shows whether the cordon is that of the rollback which tests the check.
+        const cordoned = new Set<string>();
+        const reportAll = (): void => {
+          for (const node of cordoned) report(`${node} was cordoned although is-well had failed`);
+          cordoned.clear();
+        };
+        return {
+          onChange(change) {
+            const { action, node = "" } = ourMutationOf(change) ?? {};
+            if (action === "cordon" && !hasPassed) cordoned.add(node);
+            if (action === "rollback") cordoned.delete(node);
+            if (entryOf(change)?.action === "down") reportAll();
+          },
+          onFinish: reportAll,
+        };
+      },
     },
   };
 }
