@@ -174,7 +174,8 @@ async function testAndDecide(
   const mayBeTransient =
     (siblingFaults.length === 1 && !failsAtEveryStart(fault)) ||
     run.regressions.inSharedOutage.has(template);
-  const regression = { ...suspect.regression, evidence, mayBeTransient };
+  const isOfOnePod = siblingFaults.length === 1 && !run.regressions.wasRescued(template);
+  const regression = { ...suspect.regression, evidence, mayBeTransient, isOfOnePod };
   const finding = { regression, pod, exposed: test.exposed, detail };
   if (next === "clear") return clearNodes(run, suspect, finding);
   if (next === "wait") {

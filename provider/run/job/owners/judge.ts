@@ -19,6 +19,8 @@ export interface ObservedRegression extends Regression {
   readonly workload?: string | undefined;
   /** Its counter-test would also have ended it if its cause were temporary, like the outage of a registry. */
   readonly mayBeTransient?: boolean | undefined;
+  /** Only one pod has shown it, so its replacement might have worked anywhere. */
+  readonly isOfOnePod?: boolean | undefined;
 }
 
 /** What follows from a regression. Each list has names of nodes. */

@@ -189,13 +189,13 @@ async function revertOthers(
 
 /**
  * Whether the restart of a kubelet or of its pods cannot explain that the regression has ended. A confirmed one has
- * failed where another start works.
+ * failed where another start works, which shows nothing if it was a single pod: the test has started another.
  */
 export function isBeyondRestart(
   regression: ObservedRegression,
   { hasRestartedPods }: { readonly hasRestartedPods: boolean },
 ): boolean {
-  if (regression.mayBeTransient === true) return false;
+  if (regression.mayBeTransient === true || regression.isOfOnePod === true) return false;
   return isConfirmed(regression) || (originOf(regression) === "system" && !hasRestartedPods);
 }
 

@@ -25,6 +25,12 @@ describe("isBeyondRestart", () => {
       false,
       false,
     ],
+    [
+      "the only pod that has failed, whose replacement works",
+      { ...ofWorkload, ...confirmed, isOfOnePod: true },
+      false,
+      false,
+    ],
   ];
   for (const [title, regression, hasRestartedPods, expected] of rows)
     it(`is ${expected} for ${title}`, () => {
