@@ -23,6 +23,13 @@ const replicaSetOwners = [
 
 /** The workload that manages the pod. Both halves of a rollout belong to the same one. */
 export function workloadOf(pod: PodFacts): WorkloadRef {
+  return getOrCreate(workloads, pod, findWorkload);
+}
+
+/** Each poll needs the workload of every pod several times. */
+const workloads = new WeakMap<PodFacts, WorkloadRef>();
+
+function findWorkload(pod: PodFacts): WorkloadRef {
   const controller = controllerOf(pod);
   if (!isKind(controller, "ReplicaSet")) return controller;
   for (const { hashLabel, owner } of replicaSetOwners) {
