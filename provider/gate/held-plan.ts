@@ -30,7 +30,10 @@ export function withoutGatedHops(plan: Plan, progress: Progress): Plan {
   const gated = plan.hops[index];
   if (gated === undefined) return plan;
   // The gate may stay closed for days, and the kubelets of a begun hop must not wait for it.
-  if (plan.undeferred !== undefined)
+  const holdsKubelets = plan.hops
+    .slice(index)
+    .some(({ changes }) => changes.some((change) => "node" in change && change.kubelet));
+  if (holdsKubelets && plan.undeferred !== undefined)
     return withoutGatedHops({ ...plan, ...plan.undeferred, undeferred: undefined }, progress);
   // One hop can take some nodes down to its version and others up.
   const rollbacks = gated.changes.filter(({ from, to }) => isOlder(to, from));

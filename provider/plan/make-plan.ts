@@ -23,7 +23,7 @@ import type { Hazard, NodeIdentity, Request } from "../model/request";
 import { type ClusterSnapshot } from "../model/snapshot";
 import type { StepDurations } from "../model/state";
 import { byName, mergeByNode } from "../model/text";
-import type { BegunHop, ChangedNode, WayBack } from "../model/unresolved";
+import { type BegunHop, type ChangedNode, ifSameHop, type WayBack } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
 import { builtInMatrix } from "../releases/matrix";
 import {
@@ -176,7 +176,9 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
   };
   if (hops.length > 0)
     plan = { ...plan, estimatedMs: planDuration(plan, { ...planInput, ...context }) };
-  if (hops.some((hop) => !marked.includes(hop))) {
+  // No other hop may start before a begun Talos hop has finished.
+  const isTalosBegun = hops.some((hop) => hop.kind === "talos" && ifSameHop(context.lastHop, hop));
+  if (!isTalosBegun && hops.some((hop) => !marked.includes(hop))) {
     const separate = changesOf(marked, { snapshot: observed, request, context });
     plan = { ...plan, undeferred: { hops: marked, changes: separate } };
   }

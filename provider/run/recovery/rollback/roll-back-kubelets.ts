@@ -1,4 +1,4 @@
-// The first remedy in a Talos hop that also changes kubelets. Their revert takes seconds, and tells the two changes apart.
+// The first remedy in a Talos hop that also changes kubelets. Their revert takes seconds, and distinguishes the two changes.
 import type { Message } from "../../../errors/message";
 import type { UpgradeError } from "../../../errors/upgrade-error";
 import { type Evidence, updateEvidence, withoutEvidence } from "../../../model/regression";

@@ -13,9 +13,17 @@ function find(path) {
   const names = JSON.parse(readFileSync(join(store, "names.json"), "utf8"));
   const digest = /^sha256:[0-9a-f]{64}$/.test(reference)
     ? reference
-    : (names[`${prefix}/${name}:${reference}`] ?? names[`${name}:${reference}`]);
+    : (names[`${prefix}/${name}:${reference}`] ??
+      names[`${name}:${reference}`] ??
+      findEtcdOfMinor(names, `${name}:${reference}`));
   const file = join(store, "blobs", digest ?? "none");
   return existsSync(file) ? { kind, digest, file, size: statSync(file).size } : undefined;
+}
+
+// A run pulls the etcd of the released Talos patch in advance, while every patch here is built with that of its .0.
+function findEtcdOfMinor(names, image) {
+  const [minor] = /^etcd:v\d+\.\d+\.(?=\d{1,2}$)/.exec(image) ?? [];
+  return minor && Object.entries(names).find(([name]) => name.startsWith(minor))?.[1];
 }
 
 function answer(request, response) {

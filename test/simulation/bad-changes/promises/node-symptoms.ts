@@ -41,7 +41,7 @@ export function leaveEndpoint({ stack: { sim }, row, culprit }: Scene): IsShowin
   return () => controlPlanesOf(sim).every((node) => node.isUp && culprit.affects(node));
 }
 
-/** A firewall drops packets to the node's port 6443. A run can tell that from its own routes only by another member. */
+/** A firewall drops packets to the node's port 6443. A run can distinguish that from its own routes only by another member. */
 export function closeApiServerPort(scene: Scene): IsShowing {
   const { sim } = scene.stack;
   const connection = connectionOf(sim);
