@@ -80,7 +80,7 @@ export function nodesWithOnlyKubelet(
     .filter((node) => !nodes.inFlight.has(node) && patched.get(node) !== "revert");
 }
 
-/** Whether a pod that works on a node says anything about these `nodes`. The new kubelet alone does not vouch for Talos. */
+/** Whether a pod that works on a node says anything about these `nodes`. A node with only the new kubelet is no evidence for Talos. */
 export function witnessesFor(
   run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
   nodes: readonly string[],
