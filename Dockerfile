@@ -1,6 +1,6 @@
 # The image that EtcdBackupSchedule runs (docs/backups.md, "On a schedule"): this package, and the talosctl of one release.
 #
-#     docker build --build-arg TALOSCTL_VERSION=1.13.0 --tag registry.example.org/pulumi-talos-upgrade:0.10.0 .
+#     docker build --build-arg TALOSCTL_VERSION=1.13.0 --tag registry.example.org/pulumi-talos-upgrade:0.11.0 .
 
 ARG NODE_IMAGE=node:22-bookworm-slim
 ARG TALOSCTL_VERSION=1.13.0
