@@ -124,7 +124,7 @@ async function execute(given: ParsedArguments, wanted: ScriptRequest): Promise<C
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { openTalos } = await import("./open-cluster.js");
   const { requireFile } = await import("./restore/open-location.js");
-  const { bucketOfStack, findRecoveryNodes, inspectSnapshot, originOf } =
+  const { bucketOfStack, findRecoveryNodes, findRecoveryWorkers, inspectSnapshot, originOf } =
     await import("./restore/recovery.js");
   const { describeOrigin, recoveryScript } = await import("./restore/recovery-script.js");
   const { chooseRecoveryKey } = await import("./restore/recovery-key.js");
@@ -137,7 +137,10 @@ async function execute(given: ParsedArguments, wanted: ScriptRequest): Promise<C
   const { talos, talosAuthority, endpoints, name } = await openTalos(request, dependencies);
   try {
     const { manifest } = snapshot;
-    const nodes = await findRecoveryNodes({ talos, endpoints, manifest });
+    const [nodes, workers] = await Promise.all([
+      findRecoveryNodes({ talos, endpoints, manifest }),
+      findRecoveryWorkers({ talos, endpoints }),
+    ]);
     const origin = originOf(manifest, { talosAuthority, nodes });
     if (origin.kind === "foreign" && !given.switches.has("other-cluster")) {
       const values = { place: textOf(location), reason: origin.reason };
@@ -167,6 +170,7 @@ async function execute(given: ParsedArguments, wanted: ScriptRequest): Promise<C
       bucket,
       talosAuthority,
       nodes,
+      workers,
       cli: cliInvocation(wanted, name),
     });
     // On stderr, so that it is visible when stdout is redirected to a file.

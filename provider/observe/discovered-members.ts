@@ -26,16 +26,24 @@ export async function allMembers(
   return [...new Map([...lists.flat(), ...first].map((member) => [member.name, member])).values()];
 }
 
-/** The control-plane nodes that any endpoint discovers, since one may know only itself. Needs no Kubernetes API. */
-export async function discoverControlPlane(
+/** The nodes of a role that any endpoint discovers, since one may know only itself. Needs no Kubernetes API. */
+export async function discoverMembers(
   talos: Pick<TalosApi, "members">,
   endpoints: readonly string[],
+  role: DiscoveredMember["role"],
 ): Promise<readonly DiscoveredMember[]> {
   const lists = await Promise.all(
     [undefined, ...endpoints].map((endpoint) => talos.members(endpoint).catch(() => [])),
   );
-  const members = lists.flat().filter(({ role }) => role === "controlplane");
+  const members = lists.flat().filter((member) => member.role === role);
   return [...new Map(members.map((member) => [member.name, member])).values()];
+}
+
+export function discoverControlPlane(
+  talos: Pick<TalosApi, "members">,
+  endpoints: readonly string[],
+): Promise<readonly DiscoveredMember[]> {
+  return discoverMembers(talos, endpoints, "controlplane");
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   resetArguments,
   waitMinutes,
 } from "./recovery-shell";
+import { type RecoveryWorker, restartClientsStep } from "./recovery-workers";
 import { shellQuote } from "../../../provider/errors/shell-quote";
 
 /** Input of the recovery script. */
@@ -27,6 +28,7 @@ export interface Recovery extends BackupSource {
   /** What the operator must know before running the script. One paragraph per entry. */
   readonly notes: readonly string[];
   readonly nodes: readonly RecoveryNode[];
+  readonly workers: readonly RecoveryWorker[];
   readonly cli: CliInvocation;
 }
 
@@ -76,6 +78,7 @@ export function recoveryScript(recovery: Recovery): string {
     wipeStep(wiped),
     bootstrapStep(recovery, address),
     pauseStep(recovery, address),
+    restartClientsStep(recovery.workers),
     healthStep(address),
   ];
   const numbered = steps.flatMap(({ title, lines }, index) => [
@@ -133,6 +136,7 @@ function heading({ cluster, location, manifest, origin, notes }: Recovery): stri
     "# Use this only if etcd does not recover by itself, even with all machines running and able to reach each other.",
     "# Everything written to etcd after the snapshot is permanently lost. None of these commands has been run yet.",
     "# This wipes the EPHEMERAL partition of the control-plane nodes, and ETCD if present. Back up volume data under /var first.",
+    "# On the workers, it restarts the kubelet and the containers of kube-system.",
     "# The script is safe to run again if it is interrupted. To run it line by line, start sh first: a failing line exits the shell.",
     "# To run one talosctl command with this cluster's credentials instead: sh <this file> talosctl <arguments>",
     "set -eu",

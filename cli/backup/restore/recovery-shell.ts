@@ -15,7 +15,7 @@ export const transferSeconds = 3_600;
 export const waitMinutes = 20;
 
 /** Deadline of a call that transfers no file. */
-const callSeconds = 15;
+export const callSeconds = 15;
 
 /** Wipes a node's etcd data but not its configuration. Partition labels are appended. */
 export const resetArguments = ["reset", "--graceful=false", "--reboot", "--wait=false"];

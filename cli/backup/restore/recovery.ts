@@ -5,10 +5,14 @@ import type { BackupStores } from "../../../provider/backup/ports";
 import { clusterKeyIn } from "../../../provider/backup/encryption/cluster-key";
 import { isEncrypted, manifestNameFor } from "../../../provider/backup/file-names";
 import { manifestIfAny } from "../../../provider/backup/archive/read-backups";
-import { discoverControlPlane } from "../../../provider/observe/discovered-members";
+import {
+  discoverControlPlane,
+  discoverMembers,
+} from "../../../provider/observe/discovered-members";
 import type { S3Setting, StoreSetting } from "../../../provider/model/backup-settings";
 import type { Encryption } from "./recovery-files";
 import type { Origin, Recovery, RecoveryNode } from "./recovery-script";
+import type { RecoveryWorker } from "./recovery-workers";
 import { type BackupLocation, type BucketAccess, nameAt } from "./location";
 import { type ReadableStore, openSnapshotStore } from "./open-location";
 
@@ -72,6 +76,18 @@ export async function findRecoveryNodes(sources: Sources): Promise<readonly Reco
   const absent = missing.map(({ name }) => ({ name, address: undefined, isReachable: false }));
   return [...seen, ...absent]
     .map((node) => ({ ...node, configuration: configurationOf(sources, node.name) }))
+    .sort((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+/** Returns the workers that any endpoint discovers, sorted by name. Never rejects. */
+export async function findRecoveryWorkers({
+  talos,
+  endpoints,
+}: Pick<Sources, "talos" | "endpoints">): Promise<readonly RecoveryWorker[]> {
+  const workers = await discoverMembers(talos, endpoints, "worker");
+  const seen = await Promise.all(workers.map((node) => probeAddresses(talos, node)));
+  return seen
+    .flatMap(({ name, address }) => (address === undefined ? [] : { name, address }))
     .sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 

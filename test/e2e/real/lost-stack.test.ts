@@ -39,5 +39,13 @@ describe("real nodes that lose etcd, their stack and the generated backup key", 
     // It starts only once every service responds.
     const stopClient = await startClient(nodes);
     await stopClient();
+    // The drain has moved pods to the worker that the snapshot does not know.
+    const containers = await upgrades.talosctl(nodes.workers, "containers", "--kubernetes");
+    const pods = await kubectl("get pods --all-namespaces --output=name");
+    const sandboxes = containers.match(/(?<=k8s\.io +[\w-]+\/)\S+(?= .*SANDBOX_READY)/g);
+    assert.deepEqual(
+      (sandboxes ?? assert.fail(containers)).filter((name) => !pods.includes(name)),
+      [],
+    );
   });
 });

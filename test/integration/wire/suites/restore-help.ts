@@ -84,6 +84,10 @@ export function restoreHelpSuite(pair: WirePair): void {
       assert.equal(members.length, 3);
       assert.ok(members.every(({ isStarted }) => isStarted));
       for (const { name, ready } of sim.nodes.values()) assert.ok(ready, name);
+      assert.deepEqual(
+        sim.log.filter(({ action }) => action === "service-restart").map(({ node }) => node),
+        cluster().workers.map(({ name }) => name),
+      );
       const lease = sim.kubernetes.get("Lease", namespace, leaseName);
       assert.ok(lease?.metadata.annotations?.[pauseAnnotation]);
       assert.match((await query("status")).stdout, /restored from a backup/);

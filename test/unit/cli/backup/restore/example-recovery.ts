@@ -47,6 +47,7 @@ export const exampleRecovery: Recovery = {
       configuration: exampleManifest.machineConfigurations[0],
     },
   ],
+  workers: [{ name: "demo-worker-1", address: "10.5.0.5" }],
 };
 
 /** A snapshot without a manifest, and one endpoint. */
@@ -56,5 +57,6 @@ export const bareRecovery: Recovery = {
   manifest: undefined,
   encryption: { kind: "none" },
   hasChecksum: true,
+  workers: [],
   nodes: [{ name: "10.5.0.2", address: "10.5.0.2", isReachable: false, configuration: undefined }],
 };

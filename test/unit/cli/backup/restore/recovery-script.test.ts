@@ -57,7 +57,7 @@ async function run({ args = [], branches = "", env = {}, recovery = {} }: Scenar
   const location = { kind: "file", path: __filename } as const;
   const script = recoveryScript({ ...bareRecovery, location, ...recovery });
   const cwd = tempDirectory();
-  const { exitCode, stderr } = await execa("sh", ["-s", "--", ...args], {
+  const { exitCode, stdout, stderr } = await execa("sh", ["-s", "--", ...args], {
     cwd,
     reject: false,
     env: {
@@ -71,7 +71,7 @@ async function run({ args = [], branches = "", env = {}, recovery = {} }: Scenar
   assert.deepEqual(readdirSync(cwd), [], "the script left files behind");
   const calls = readFileSync(join(directory, "calls"), "utf8");
   const changes = calls.match(/(?<=^|\d )(reset|bootstrap|pause|health)(?= )/gm) ?? [];
-  return { exitCode, stderr, calls, changes: changes.join(" ") };
+  return { exitCode, stdout, stderr, calls, changes: changes.join(" ") };
 }
 
 const everything = "reset bootstrap pause health";
@@ -292,6 +292,48 @@ describe("recoveryScript", () => {
     assert.equal(await wipedWith("type: directory"), "EPHEMERAL");
   });
 
+  describe("with workers", () => {
+    const workers = [5, 6].map((host) => ({ name: `w-${host}`, address: `10.5.0.${host}` }));
+    const containers = `*containers*) cat <<TABLE
+NODE       NAMESPACE   ID                                    IMAGE   PID   STATUS
+10.5.0.5   k8s.io      shop/db-0                             pause   10    SANDBOX_READY
+10.5.0.5   k8s.io      └─ shop/db-0:db:a1                    db      11    CONTAINER_RUNNING
+10.5.0.5   k8s.io      kube-system/proxy-x                   pause   12    SANDBOX_READY
+10.5.0.5   k8s.io      └─ kube-system/proxy-x:init:b2        proxy   0     CONTAINER_EXITED
+10.5.0.5   k8s.io      └─ kube-system/proxy-x:proxy:c3       proxy   13    CONTAINER_RUNNING
+TABLE
+    exit;;`;
+    const restartsOn = (host: number) => [
+      `--nodes 10.5.0.${host} restart --kubernetes kube-system/proxy-x:proxy:c3`,
+      `--nodes 10.5.0.${host} service kubelet restart`,
+    ];
+    const [container = ""] = restartsOn(5);
+    const cases: readonly [string, string, readonly string[], readonly string[]][] = [
+      ["every call succeeds", "", [...restartsOn(5), ...restartsOn(6)], []],
+      [
+        "a container has ended meanwhile",
+        `*'restart --kubernetes'*) error 'Unknown desc = container "c3" not found';;`,
+        [...restartsOn(5), ...restartsOn(6)],
+        [],
+      ],
+      [
+        "a call fails once",
+        "*'restart --kubernetes'*) if once a; then error Unavailable; fi;;",
+        [container, ...restartsOn(5), ...restartsOn(6)],
+        [],
+      ],
+      ["one of them does not respond", "*10.5.0.5*) hang;;", restartsOn(6), ["10.5.0.5"]],
+    ];
+    for (const [title, branch, restarts, toReboot] of cases)
+      it(`restarts their kubelets and system containers if ${title}`, async () => {
+        const result = await run({ recovery: { workers }, branches: `${branch} ${containers}` });
+        assert.deepEqual([result.exitCode, result.changes], [0, everything], result.stderr);
+        const beforeHealth = /^pause [^]* health /m.exec(result.calls)?.[0] ?? "";
+        assert.deepEqual(beforeHealth.match(/.* restart\b.*/g), restarts);
+        assert.deepEqual(result.stdout.match(/(?<=--nodes )\S+(?= reboot$)/gm) ?? [], toReboot);
+      });
+  });
+
   it("quotes arbitrary names safely", async () => {
     const hostile = "a'b\n$(touch x) `id` \"";
     const nodes = exampleRecovery.nodes.map((node) => ({
@@ -305,6 +347,7 @@ describe("recoveryScript", () => {
       cli: { directory: hostile, executable: [hostile], flags: [hostile] },
       location: { kind: "file", path },
       nodes,
+      workers: [{ name: hostile, address: hostile }],
     });
     await execa("sh", ["-n"], { input: script });
     const { calls } = await run({

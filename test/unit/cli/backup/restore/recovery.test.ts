@@ -4,6 +4,7 @@ import { join } from "node:path";
 import {
   bucketOfStack,
   findRecoveryNodes,
+  findRecoveryWorkers,
   inspectSnapshot,
   originOf,
 } from "../../../../../cli/backup/restore/recovery";
@@ -70,6 +71,18 @@ interface Cluster {
   readonly endpoints: readonly string[];
   readonly manifest?: BackupManifest;
 }
+
+describe("findRecoveryWorkers", () => {
+  it("finds the workers that any endpoint discovers, also if they are unreachable", async () => {
+    const talos = {
+      members: (endpoint?: string) => Promise.resolve(endpoint ? [second, worker] : [first]),
+      version: () => Promise.reject(new Error("unreachable")),
+    };
+    assert.deepEqual(await findRecoveryWorkers({ talos, endpoints: ["10.5.0.3"] }), [
+      { name: worker.name, address: worker.addresses[0] },
+    ]);
+  });
+});
 
 describe("findRecoveryNodes", () => {
   const manifest = exampleManifest;
