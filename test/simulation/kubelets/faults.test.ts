@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { controlPlaneNames } from "../../../provider/model/node";
 import { installKarpenter } from "../../../simulator/cluster/add-ons/autoscalers";
+import { imageVersion } from "../../../simulator/cluster/compatibility";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
+import { programComponents } from "../../../simulator/cluster/node/component-programs";
 import { leaveCluster } from "../../../simulator/cluster/node/join-and-leave";
 import { persistentConfiguration } from "../../../simulator/cluster/sequences/configuration-work";
+import { connectionOf } from "../../../simulator/in-process/connection";
 import { patchImages } from "../../../simulator/in-process/talosctl/patch";
 import { assertRuns } from "../assertions";
 import { secret } from "../cases/existing-stack";
@@ -377,9 +380,50 @@ describe("a kubelet that puts its node under pressure", () => {
     await assertUndoneAndHeld(stack, guarded);
   });
 
+  it("is not reported as repaired while the pressure lasts", async () => {
+    const stack = await kubeletStack();
+    stack.onApplied("kubelet", patch, 1, (node) => setPressure(stack.sim, node, "Disk", "True"));
+    await assertEnds(stack, guarded, "ROLLBACK_DID_NOT_HELP");
+    assert.deepEqual(stack.kubelets(), [old]);
+  });
+
   it("is not assumed if the node was under pressure before", async () => {
     const stack = await kubeletStack();
     setPressure(stack.sim, "demo-worker-1", "Memory", "True");
     await assertEnds(stack, guarded, "done");
   });
+});
+
+describe("a component that does not start with the new version", () => {
+  /** From then on, it runs for `seconds` after each start with the old version. */
+  function breakComponent({ sim }: KubeletStack, component: string, seconds: number): void {
+    const broken = new Set<string>();
+    programComponents(sim, (start) => {
+      if (start.component !== component) return Infinity;
+      if (imageVersion(start.image) === old)
+        return broken.has(start.node.name) ? seconds : Infinity;
+      broken.add(start.node.name);
+      return 0;
+    });
+  }
+
+  for (const component of ["kubelet", "kube-scheduler"]) {
+    it(`is not reported as repaired if the old ${component} exits a minute after each start`, async () => {
+      const stack = await kubeletStack();
+      breakComponent(stack, component, 60);
+      await assertEnds(stack, guarded, "ROLLBACK_DID_NOT_HELP");
+    });
+
+    it(`is not reported as repaired if the old ${component} cannot be watched`, async () => {
+      const stack = await kubeletStack();
+      breakComponent(stack, component, Infinity);
+      stack.onApplied(component, old, 1, (name) =>
+        stack.clock.after(90_000, () => {
+          connectionOf(stack.sim).disturb = ({ api, node }) =>
+            api === "talos" && node === stack.node(name).address ? { delayMs: hourMs } : undefined;
+        }),
+      );
+      await assertEnds(stack, guarded, "ROLLBACK_UNFINISHED");
+    });
+  }
 });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
 import { programComponents } from "../../../simulator/cluster/node/component-programs";
+import { patchImages } from "../../../simulator/in-process/talosctl/patch";
 import { watchInvariants } from "../../../simulator/invariants";
 import { hourMs, type KubeletStack, kubeletStack, minor, old, patch } from "./kubelet-stack";
 import { internalsOf } from "../../../simulator/cluster/internals";
@@ -263,6 +264,22 @@ describe("a fault that shows after a node has both changes", () => {
     const { text } = await stack.up({ ...both(), rollbackOnFailure: false });
     assert.match(text, new RegExp(`kubelet:v${old}[^]*talosVersion ${oldTalos}`));
     assert.deepEqual(stack.applied("kubelet", old), []);
+  });
+
+  it("does not speak of the previous kubelet if the operator has installed a third one", async () => {
+    const stack = await kubeletStack({ kind: "DaemonSet" });
+    stack.onApplied("kubelet", minor, 5, () =>
+      injectDefect(stack.sim, { kind: "pods-crash", app: "shop", talosVersion: newTalos }),
+    );
+    const request = { ...both(), rollbackOnFailure: false };
+    await stack.up(request);
+    const kubelet = { image: "ghcr.io/siderolabs/kubelet:v1.35.3" };
+    for (const { node = "" } of stack.applied("kubelet", minor))
+      patchImages(stack.sim, stack.node(node), JSON.stringify({ machine: { kubelet } }));
+    await stack.wait(hourMs);
+    const { text } = await stack.up(request);
+    assert.match(text, new RegExp(`talosVersion ${oldTalos}`));
+    assert.doesNotMatch(text, /previous kubelet/);
   });
 
   it("holds a kubelet that the operator has reverted only until Talos goes back", async () => {

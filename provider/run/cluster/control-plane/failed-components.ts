@@ -15,6 +15,7 @@ import {
 import { nodesAwaitingRepair } from "../../job/hop/damage";
 import { CrashLoops, failedComponentMs } from "../../job/owners/crash-loops";
 import type { KnownFacts, RunState } from "../../job/run-state";
+import { abortError } from "../../job/stopping";
 import { isContainerOf, isCrashed } from "./component-containers";
 import { checkApiServer } from "./serving-api-servers";
 
@@ -22,7 +23,8 @@ const maxNodes = 3;
 
 /** A component that was seen to have exited. */
 interface Exit {
-  readonly component: string;
+  /** Such as `kubelet on worker-1`. */
+  readonly name: string;
   /** Something that it needs is down. */
   readonly isExcused: boolean;
 }
@@ -39,7 +41,11 @@ export async function findFailedComponent(run: RunState): Promise<string | undef
   if (openRollbacks(run.hopRecord.current).length > 0 || run.regressions.concluded().length > 0)
     return undefined;
   crashLoops.startProbe(now, run.progress.begun.length);
-  return noteExits(run, crashLoops, suspectNodes(run));
+  for (const node of suspectNodes(run)) {
+    const failed = noteExits(crashLoops, (await unlessPortError(readExits(run, node))) ?? [], now);
+    if (failed !== undefined) return failed;
+  }
+  return undefined;
 }
 
 /** Returns the result of a poll, or CHECKS_FAILED in place of "not yet" once a component has definitely failed. */
@@ -70,51 +76,54 @@ export function hasFailedOn(
  * After a rollback, requires that the components which have ended a wait of this run keep running on these nodes. One
  * that exits a minute after each start passes every other check.
  *
- * @throws UpgradeError CHECKS_FAILED.
+ * @throws UpgradeError CHECKS_FAILED, CLUSTER_CALL_FAILED, RUN_STOPPED.
  */
 export async function requireSteadyComponents(
   run: RunState,
   names: readonly string[],
 ): Promise<void> {
-  const nodes = run.snapshot.nodes.filter(
-    ({ name }) => names.includes(name) && hasFailedOn(run, name, ["kubelet", ...controlPlaneNames]),
-  );
+  // The wait for a new kubelet may time out before its exits count as a crash loop.
+  const kubelets = run.regressions
+    .concluded()
+    .flatMap(({ signal, nodes }) => (signal === "kubelet" ? nodes : []));
+  const hasFailed = (name: string): boolean =>
+    kubelets.includes(name) || hasFailedOn(run, name, ["kubelet", ...controlPlaneNames]);
+  const nodes = run.snapshot.nodes.filter(({ name }) => names.includes(name) && hasFailed(name));
   if (nodes.length === 0) return;
   const { clock } = run.ports;
   const loops = new CrashLoops();
   const what = "the components that had failed to keep running";
-  let exitedAt = clock.now();
+  let polledAt = clock.now();
+  let steadyMs = 0;
   const poll = async (): Promise<PollResult<string | undefined>> => {
-    const failed = await noteExits(run, loops, nodes);
-    if (failed !== undefined) return { kind: "passed", value: failed };
-    exitedAt = Math.max(exitedAt, loops.lastExit);
-    if (clock.now() - exitedAt >= failedComponentMs) return { kind: "passed", value: undefined };
+    const elapsedMs = clock.now() - polledAt;
+    polledAt = clock.now();
+    // The time before a read that throws does not count.
+    const exits = (await Promise.all(nodes.map((node) => readExits(run, node)))).flat();
+    const failed = noteExits(loops, exits, polledAt);
+    steadyMs = exits.length > 0 ? 0 : steadyMs + elapsedMs;
+    if (failed !== undefined || steadyMs >= failedComponentMs)
+      return { kind: "passed", value: failed };
     return { kind: "waiting", reason: `none may exit for ${describeDuration(failedComponentMs)}` };
   };
-  const wait = { what, deadlineMs: 4 * failedComponentMs, intervalMs: 3_000, poll };
-  const result = await waitFor(run.ports, wait);
+  const result = await waitFor(run.ports, {
+    what,
+    deadlineMs: 4 * failedComponentMs,
+    intervalMs: 3_000,
+    interruption: () => abortError(run, "while the components were watched after a rollback"),
+    poll,
+  });
   const reasons = result.kind === "passed" ? result.value : result.lastReason;
   if (reasons !== undefined)
     throw new UpgradeError("CHECKS_FAILED", { values: { what, node: "", reasons, remedy: "" } });
 }
 
 /** A clause, if one of the exits completes a crash loop. */
-async function noteExits(
-  run: RunState,
-  loops: CrashLoops,
-  nodes: readonly Node[],
-): Promise<string | undefined> {
-  const now = run.ports.clock.now();
-  for (const node of nodes) {
-    const exits = await unlessPortError(
-      readExits(run, { ...node, address: run.addresses.of(node) }),
-    );
-    for (const { component, isExcused } of exits ?? []) {
-      const name = `${component} on ${node.name}`;
-      const loop = loops.noteExit(name, now, isExcused);
-      if (now >= loop.deadline)
-        return `${name} has kept exiting for ${describeDuration(now - loop.since)}`;
-    }
+function noteExits(loops: CrashLoops, exits: readonly Exit[], now: number): string | undefined {
+  for (const { name, isExcused } of exits) {
+    const loop = loops.noteExit(name, now, isExcused);
+    if (now >= loop.deadline)
+      return `${name} has kept exiting for ${describeDuration(now - loop.since)}`;
   }
   return undefined;
 }
@@ -138,11 +147,12 @@ export function hasExited({
   return state === "Waiting" && lastEvent.includes("going to restart");
 }
 
-async function readExits(run: RunState, node: Node): Promise<readonly Exit[]> {
+async function readExits(run: RunState, known: Node): Promise<readonly Exit[]> {
   const { talos } = run.ports;
+  const node = { ...known, address: run.addresses.of(known) };
   const services = await talos.services(node.address);
   if (services.some((each) => each.id === "kubelet" && hasExited(each)))
-    return [{ component: "kubelet", isExcused: false }];
+    return [{ name: `kubelet on ${node.name}`, isExcused: false }];
   if (node.role !== "controlplane") return [];
   const containers = await talos.containers(node.address);
   const crashed = controlPlaneNames.filter((name) =>
@@ -155,7 +165,7 @@ async function readExits(run: RunState, node: Node): Promise<readonly Exit[]> {
   // The other components exit whenever they lose their API server.
   const hasApi = isBooted && !crashed.includes("kube-apiserver") && (await isServing(run, node));
   return crashed.map((component) => ({
-    component,
+    name: `${component} on ${node.name}`,
     isExcused: component === "kube-apiserver" ? !isBooted : !hasApi,
   }));
 }

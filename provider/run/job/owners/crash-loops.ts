@@ -53,11 +53,6 @@ export class CrashLoops {
     return loop;
   }
 
-  /** When any component was last seen to have exited. */
-  get lastExit(): number {
-    return Math.max(...[...this.#loops.values()].map(({ lastSeen }) => lastSeen));
-  }
-
   /** It may be between two exits by now. */
   hasFailed(name: string): boolean {
     const loop = this.#loops.get(name);

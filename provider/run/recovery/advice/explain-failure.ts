@@ -3,12 +3,7 @@ import { type Message, joinMessages, msg } from "../../../errors/message";
 import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { hasNode } from "../../../model/snapshot";
 import { listed } from "../../../model/text";
-import {
-  type BegunHop,
-  type ChangedNode,
-  changedKubelets,
-  changedNodes,
-} from "../../../model/unresolved";
+import { type BegunHop, type ChangedNode, changedNodes } from "../../../model/unresolved";
 import { canReturnTo } from "../../../plan/way-back";
 import type { KubernetesApi } from "../../../ports";
 import { isRollback } from "../../../state/repair";
@@ -22,6 +17,7 @@ import {
 } from "./failure-facts";
 import {
   explainMinorLimit,
+  hasRevertedSuspect,
   readRestoredRollouts,
   revertKubernetes,
   revertSuspectKubelets,
@@ -78,9 +74,7 @@ async function nextSteps(facts: FailureFacts, kubernetes: ObjectReader): Promise
   const boots = await undoBoots(facts, hop, kubernetes);
   const [first, ...others] = boots.filter((step) => step !== undefined);
   if (kubelets.length === 0) {
-    // The operator has reverted it. A run forgets the kubelets that it reverts itself.
-    const wasTested = changedKubelets(hop).some(({ hasFailed }) => hasFailed);
-    if (first === undefined || !wasTested || facts.isUnreachable) return boots;
+    if (first === undefined || !hasRevertedSuspect(facts) || facts.isUnreachable) return boots;
     return [msg`If the previous kubelet has not helped, Talos is the cause. ${first}`, ...others];
   }
   return [

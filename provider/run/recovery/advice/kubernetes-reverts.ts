@@ -5,7 +5,9 @@ import {
   previousImages,
   imageAt,
   configuredVersion,
+  patchStateOn,
 } from "../../../model/changes/kubernetes-images";
+import { recordedPatch } from "../../../model/changes/parts";
 import type { KubernetesImages, Node } from "../../../model/node";
 import { imagePatch } from "../../../model/configuration-patch";
 import {
@@ -13,6 +15,7 @@ import {
   type WorkloadRollout,
   type ChangedNode,
   changedKubelets,
+  findMachine,
   type KubernetesChange,
 } from "../../../model/unresolved";
 import type { Version } from "../../../model/version";
@@ -78,6 +81,15 @@ export function revertSuspectKubelets({ hop, snapshot }: FailureFacts): readonly
   const mayRevert = ({ from }: Pick<ChangedNode, "from">): boolean =>
     from !== hop?.kubernetes?.replaces;
   return reversible({ hop, snapshot, mayRevert }, suspects).flatMap(revertCommand);
+}
+
+/** Whether the operator has reverted a suspect kubelet. A run forgets the kubelets that it reverts itself. */
+export function hasRevertedSuspect({ hop, snapshot }: FailureFacts): boolean {
+  return changedKubelets(hop).some((changed) => {
+    const node = findMachine(changed, snapshot.nodes);
+    const part = hop?.kubernetes && recordedPatch(changed, hop.kubernetes.to);
+    return changed.hasFailed && node && part && patchStateOn(part, node) === "reverted";
+  });
 }
 
 export function explainMinorLimit(version: Version): string {

@@ -55,7 +55,7 @@ import {
 } from "./roll-back-node";
 import {
   concludeTests,
-  requireEnded,
+  requireRelief,
   retestHealthChecks,
   retestSignals,
   testedRegressions,
@@ -385,10 +385,7 @@ export async function verifyNodes(run: RunState, nodes: readonly string[]): Prom
   await requireRecovery(run, nodes);
   for (const node of nodes) await requireNoLoss(run, node);
   await requireSteadyComponents(run, nodes);
-  const pressures = run.regressions
-    .concluded()
-    .filter(({ signal, subject }) => signal === "node-pressure" && nodes.includes(subject));
-  await requireEnded(run, pressures);
+  await requireRelief(run, nodes);
 }
 
 /** The fallback annotation stays, because it holds the version back. */

@@ -12,6 +12,7 @@ import type { ChangedNode, KubernetesChange } from "../../../model/unresolved";
 import { patchRejection, templateRejection } from "../../../state/held-kubernetes";
 import { isSystemTemplate, templateKey } from "../../../workloads/workload";
 import { checksFailedError } from "../../cluster/checks/checks";
+import { requireSteadyComponents } from "../../cluster/control-plane/failed-components";
 import { restoreCordon } from "../../cluster/cordon/cordon";
 import { reattachPods } from "../../cluster/drain/surge";
 import { concludeRegression, reportRegression } from "../../job/regressions";
@@ -38,6 +39,7 @@ import {
   awaitSteadyReplacements,
   concludeTests,
   findCrashedPods,
+  requireRelief,
   restartPods,
   retestHealthChecks,
   retestSignals,
@@ -93,7 +95,7 @@ export async function rollBackKubernetes(
       concludeTests(run, testedRegressions(run), "keeps-failing");
       break;
     }
-    result = await testRound(run, rollback);
+    result = await testRound(run, rollback, reverted.done);
     if (latest().every(({ evidence }) => evidence.withoutChange !== "keeps-failing")) break;
   }
   closeRecord(run, done);
@@ -170,9 +172,11 @@ function rejectionFor(
 async function testRound(
   run: RunState,
   { change, verify }: KubernetesRollback,
+  round: Round,
 ): Promise<RoundResult> {
   // Their reverts have waited for them.
-  for (const signal of patchKinds) concludeTests(run, testedRegressions(run, signal), "works");
+  const ofComponents = patchKinds.flatMap((signal) => testedRegressions(run, signal));
+  concludeTests(run, ofComponents, "works");
   if (run.hopRecord.current?.kind === "kubernetes") await releaseNodes(run);
   const crashed = await findCrashedPods(run);
   // The rollouts may need these. Any other pod would start again on an add-on that has yet to be replaced.
@@ -190,11 +194,10 @@ async function testRound(
 
   await restartPods(run, await findCrashedPods(run, crashed));
   const { confirmed, unconfirmed } = await retestSignals(run, testedRegressions(run));
+  const unsteady = await findUnsteadyComponent(run, round);
+  if (unsteady !== undefined) concludeTests(run, ofComponents, "keeps-failing");
   const unrecovered =
-    unconfirmed ??
-    (await problemOf(
-      requireRecovery(run, [...run.progress.workloadBaselines.keys()]).then(verify),
-    ));
+    unsteady ?? unconfirmed ?? (await problemOf(requireWorkloads(run, round).then(verify)));
   const problem = unrecovered ?? (await awaitSteadyReplacements(run, crashed));
   if (problem !== undefined) {
     concludeTests(run, testedRegressions(run), "keeps-failing");
@@ -203,6 +206,22 @@ async function testRound(
   for (const signal of ["workloads", "system"] as const)
     concludeTests(run, testedRegressions(run, signal), "works");
   return { confirmed, problem: await retestHealthChecks(run) };
+}
+
+/** @throws UpgradeError CLUSTER_CALL_FAILED: a node that cannot be watched neither clears nor confirms the version. */
+async function findUnsteadyComponent(
+  run: RunState,
+  { kubelets, controlPlane }: Round,
+): Promise<UpgradeError | undefined> {
+  const nodes = namesOf([...kubelets, ...controlPlane]);
+  const problem = await problemOf(requireSteadyComponents(run, nodes));
+  if (problem?.code === "CLUSTER_CALL_FAILED") throw problem;
+  return problem;
+}
+
+async function requireWorkloads(run: RunState, { kubelets }: Round): Promise<void> {
+  await requireRecovery(run, [...run.progress.workloadBaselines.keys()]);
+  await requireRelief(run, namesOf(kubelets));
 }
 
 async function testDataPath(

@@ -86,6 +86,18 @@ export async function requireEnded(
   }
 }
 
+/**
+ * Requires that the pressure for which these nodes were rolled back has ended.
+ *
+ * @throws UpgradeError CHECKS_FAILED, RUN_STOPPED, CLUSTER_CALL_FAILED.
+ */
+export function requireRelief(run: RunState, nodes: readonly string[]): Promise<void> {
+  const pressures = run.regressions
+    .concluded()
+    .filter(({ signal, subject }) => signal === "node-pressure" && nodes.includes(subject));
+  return requireEnded(run, pressures);
+}
+
 /** Waits for the user's health checks, and concludes their regressions. Returns the error if one keeps failing. */
 export async function retestHealthChecks(run: RunState): Promise<UpgradeError | undefined> {
   const problem = await problemOf(requireHealthChecks(run, "after the rollback"));
