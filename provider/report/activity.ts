@@ -104,9 +104,8 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
   };
   const recordStatus = (status: Omit<Detail, "since">): void => {
     const { node = "" } = status;
-    const { phase, waits = [] } = subjects.get(node) ?? {};
     // Outside a phase or a wait, nothing would ever clear it from the node's row.
-    const hasRow = phase !== undefined || waits.length > 0;
+    const hasRow = !isIdle(subjects.get(node) ?? { waits: [] });
     const subject = touch(hasRow ? node : "");
     const detail = { ...status, node: hasRow ? undefined : status.node };
     const same = [...subject.waits, subject.status].find((each) => isSameDetail(each, detail));
@@ -128,7 +127,9 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
       const ended = subject?.waits.find((each) => each.wait === wait);
       if (subject === undefined || ended === undefined) continue;
       subject.waits = subject.waits.filter((each) => each !== ended);
-      if (isSameDetail(subject.status, ended)) subject.status = undefined;
+      // Nothing else would clear the status of a node that is outside its turn.
+      const isIdleNode = ended.node === undefined && wait.node !== undefined && isIdle(subject);
+      if (isIdleNode || isSameDetail(subject.status, ended)) subject.status = undefined;
     }
   };
   const record = (event: ProgressEvent): void => {
@@ -234,6 +235,10 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
       warn: reporter.warn,
     },
   };
+}
+
+function isIdle({ phase, waits }: Subject): boolean {
+  return phase === undefined && waits.length === 0;
 }
 
 function isSameDetail(left: Detail | undefined, right: Pick<Detail, "name" | "node">): boolean {

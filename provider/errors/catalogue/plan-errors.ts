@@ -175,7 +175,7 @@ const supportErrors = {
 
 export const planErrors = {
   PLAN_REFUSED: {
-    title: "The upgrade is refused. Nothing was changed.",
+    title: "The upgrade is refused.",
     why: ({ list = msg`` }) => msg`\n${list}\n`,
     next: () => msg`Resolve each problem as described, then run ${pulumiPreview}.`,
   },

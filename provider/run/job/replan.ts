@@ -97,7 +97,8 @@ function forgetReplaced({ progress, snapshot: before }: RunState, now: ClusterSn
  * @throws UpgradeError CLUSTER_KEEPS_CHANGING.
  */
 export function limitPlanGrowth(run: RunState, before: Plan, after: Plan): void {
-  const known = new Set(before.changes.map(changeKey));
+  const waiting = (before.waiting ?? []).flatMap(({ changes }) => changes);
+  const known = new Set([...before.changes, ...waiting].map(changeKey));
   recordAdded(
     run,
     after.changes.filter((change) => "to" in change && !known.has(changeKey(change))),

@@ -207,6 +207,21 @@ describe("a fault that shows after a node has both changes", () => {
       await assertFinishes(stack, { ...both(), talosVersion: oldTalos });
     });
 
+  it("leaves no taint on the node with only the new kubelet after a rollback of Talos", async () => {
+    const stack = await kubeletStack({ kind: "Deployment", replicas: 6 });
+    stack.onApplied("kubelet", minor, 4, () =>
+      injectDefect(stack.sim, { kind: "pods-crash", app: "shop", talosVersion: newTalos }),
+    );
+    await rollBack(stack);
+    const tainted = internalsOf(stack.sim)
+      .store.peekAll("Node")
+      .filter(({ spec }) => JSON.stringify(spec).includes("talos-upgrade"));
+    assert.deepEqual(
+      tainted.map(({ metadata }) => metadata.name),
+      [],
+    );
+  });
+
   it("reverts Talos without a test of the kubelet if the default route is lost", async () => {
     const stack = await kubeletStack();
     stack.onApplied("kubelet", minor, 5, (node) =>

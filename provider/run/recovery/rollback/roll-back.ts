@@ -11,6 +11,8 @@ import { callFailedError } from "../../../verify/wait-for";
 import { controlPlaneNames } from "../../../model/node";
 import { hasFailedOn } from "../../cluster/control-plane/failed-components";
 import { removeTaints } from "../../cluster/cordon/taints";
+import { setTaints } from "../../cluster/drain/move-pods";
+import { nodesWithOnlyKubelet } from "../../job/hop/changed-nodes";
 import { isOfBoot } from "../../job/error-kinds";
 import { concludeRegression } from "../../job/regressions";
 import { recordSuspectRollouts, updateControlPlane } from "../../job/hop/begun-hop";
@@ -34,7 +36,7 @@ import { backUpEtcd } from "../../upgrade/steps/back-up";
 import { recordBaseline } from "../../cluster/workloads/workload-baseline";
 import { endRollback, unfinishedError } from "./end-rollback";
 import { assignBlame, planRounds, type Round, suspectRollouts } from "./kubernetes-suspects";
-import { summarize } from "./outcomes";
+import { problemOf, summarize } from "./outcomes";
 import {
   abandonRollbacks,
   applyRemedies,
@@ -303,6 +305,8 @@ async function undoBoots(
         updateEvidence(each, { withoutChange: "keeps-failing" }),
       );
     }
+    // Their kubelet is no longer a suspect.
+    if (problem === undefined) await problemOf(setTaints(run, nodesWithOnlyKubelet(run), "absent"));
     const boots = await closeRollbacks(run, rollbacks, regressions);
     return await endRollback(run, {
       ...rollbacks,

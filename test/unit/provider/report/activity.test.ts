@@ -107,6 +107,14 @@ describe("trackActivity", () => {
     );
   });
 
+  it("clears a status that a node outside its turn has reported during a wait", () => {
+    const { reporter, current, row } = start();
+    const end = startWait(reporter, { node: "w-1", what: "its pods" });
+    reporter.emit(status("pulling an image"));
+    end();
+    assert.deepEqual([row("w-1"), current().active.has("w-1")], ["Queued", false]);
+  });
+
   it("has a text for queued, finished and stopped nodes, and lists the active ones last", () => {
     const { reporter, begin, pass, current } = start();
     begin("w-0", "reboots");

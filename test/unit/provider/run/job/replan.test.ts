@@ -49,6 +49,15 @@ describe("replan", () => {
     assert.equal(additions().length, 1);
   });
 
+  it("does not count the hops that have waited for a clean-up", async () => {
+    const { settle, start } = simulate();
+    const run = await start().begin();
+    const { plan } = run.planned;
+    run.planned = { kind: "plan", plan: { ...plan, changes: [], hops: [], waiting: plan.hops } };
+    await settle(replan(run));
+    assert.deepEqual([run.planned.plan.changes, run.progress.timesGrown], [plan.changes, 0]);
+  });
+
   it("drops the record of a replaced machine", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
