@@ -47,6 +47,8 @@ export type Defect =
       readonly app: string;
       readonly kubernetesVersion: string;
       readonly pods: "all" | "new";
+      /** Default: every node. */
+      readonly node?: string;
       /** Counted from the kubelet's start. Default: 0. */
       readonly afterSeconds?: number;
     }

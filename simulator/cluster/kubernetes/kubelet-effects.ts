@@ -34,6 +34,7 @@ export function isUnreadyByKubelet(
     const { app, kubernetesVersion, pods, afterSeconds = 0 } = defect;
     if (app !== pod.metadata.labels?.app || kubernetesVersion !== imageVersion(node.kubelet.image))
       return false;
+    if ((defect.node ?? node.name) !== node.name) return false;
     const isNew = (internalsOf(sim).podReadyAt.get(pod.metadata.uid ?? "") ?? 0) > restartedAt;
     return ageMs >= afterSeconds * 1_000 && (pods === "all" || isNew);
   });

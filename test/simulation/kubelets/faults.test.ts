@@ -69,6 +69,16 @@ describe("a kubelet under which running pods fail", () => {
         await assertHeldAfterSecondTry(stack, guarded);
       });
 
+  for (const kind of workloadKinds)
+    it(`is undone and held if only the last node fails in the second try: ${kind}`, async () => {
+      const stack = await kubeletStack({ kind });
+      const fix = stack.breakPods();
+      await assertEnds(stack, guarded, "ROLLED_BACK");
+      fix();
+      stack.breakPods({ node: "demo-worker-3" });
+      await assertHeldAfterSecondTry(stack, guarded);
+    });
+
   it("is undone across a minor, on a single node", async () => {
     const stack = await kubeletStack({ controlPlanes: 1, workers: 0 });
     const request = { ...guarded, kubernetesVersion: minor };

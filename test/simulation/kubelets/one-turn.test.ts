@@ -208,8 +208,8 @@ describe("a fault that shows after a node has both changes", () => {
     });
 
   it("leaves no taint on the node with only the new kubelet after a rollback of Talos", async () => {
-    const stack = await kubeletStack({ kind: "Deployment", replicas: 6 });
-    stack.onApplied("kubelet", minor, 4, () =>
+    const stack = await kubeletStack({ replicas: 6, workers: 0 });
+    stack.onApplied("kubelet", minor, 2, () =>
       injectDefect(stack.sim, { kind: "pods-crash", app: "shop", talosVersion: newTalos }),
     );
     await rollBack(stack);

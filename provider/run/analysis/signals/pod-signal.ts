@@ -311,6 +311,9 @@ function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding)
 }
 
 function worksOnOtherHosts(run: KnownFacts, { test, regression: { nodes } }: Suspect): boolean {
+  const hop = run.hopRecord.current;
+  // A failure has ended with a revert of these kubelets before, which outweighs the nodes that work.
+  if (hop?.kind === "kubernetes" && hop.kubernetes?.wasRetried) return false;
   const others = test.exposed.filter(witnessesFor(run, nodes));
   const working = test.siblings
     .filter(({ node }) => others.includes(node) && !nodes.includes(node))
