@@ -19,6 +19,9 @@ function installs(component: string, nodes: number): Expectation {
     assert.equal(installed.filter(({ name }) => name === component).length, nodes);
 }
 
+/** After its revert, a component that has failed must keep running for this long. */
+const watchMinutes = 2;
+
 function endsWithin(minutes: number): Expectation {
   return ({ tookMs }) =>
     assert.ok(tookMs < minutes * minuteMs, `It took ${tookMs / minuteMs} min.`);
@@ -278,7 +281,7 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     { ...crashingApiServer, shape: "3+0", step: "minor", settings: "template" },
     rollsBack,
     installs("kube-apiserver", 1),
-    endsWithin(6),
+    endsWithin(6 + watchMinutes),
   ],
   "a single node's kubelet that fails after a boot gets two minutes": [
     { shape: "1+0" },
@@ -289,7 +292,7 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
   "a single node's kubelet that exits later gets two minutes": [
     { culprit: "kubelet", symptom: "crashes later", seconds: 30, shape: "1+0" },
     rollsBack,
-    endsWithin(7),
+    endsWithin(7 + watchMinutes),
   ],
   "a scheduler that never starts gets two minutes": [
     { culprit: "kube-scheduler" },
