@@ -257,6 +257,7 @@ function bootstrapStep(recovery: Recovery, address: string): Step {
       `  grep -q 'code = FailedPrecondition' "$output" || stop "$(cat "$output")"`,
       "  return 1",
       "}",
+      "are_workers_stale=yes",
       waitFor(`${address} to accept the snapshot`, "bootstrap", address),
       `state="Upgrades are NOT paused. When etcd is running, pause them: $pause"`,
       waitFor(`etcd to start on ${address}`, "is_recovered", address),

@@ -23,6 +23,7 @@ export function restartClientsStep(workers: readonly RecoveryWorker[]): Step {
         addToState(
           "'Talos discovery lists no worker. If there are any, reboot them one at a time.'",
         ),
+        "are_workers_stale=",
       ],
     };
   const quickly = `call ${String(callSeconds)} talosctl --nodes "$1"`;
@@ -43,6 +44,7 @@ export function restartClientsStep(workers: readonly RecoveryWorker[]): Step {
       `  ${addToState('"$2 may still have outdated caches. If it is running, reboot it: $talosctl $1 reboot"')}`,
       "}",
       ...workers.map(({ name, address }) => shellLine("restart_worker", address, inComment(name))),
+      "are_workers_stale=",
       addToState(
         "'Restart the other pods on workers that watch the Kubernetes API, such as operators and ingress controllers.'",
       ),

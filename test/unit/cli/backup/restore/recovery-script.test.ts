@@ -332,6 +332,22 @@ TABLE
         assert.deepEqual(beforeHealth.match(/.* restart\b.*/g), restarts);
         assert.deepEqual(result.stdout.match(/(?<=--nodes )\S+(?= reboot$)/gm) ?? [], toReboot);
       });
+
+    const interrupt = "kill $PPID; hang";
+    const endings: readonly [string, string, boolean][] = [
+      ["before the restore", "*reset*) error PermissionDenied;;", false],
+      ["during the upload", `*bootstrap*) ${interrupt};;`, true],
+      ["at the pause", "pause*) echo 'Code: INPUTS_WRONG'; exit 1;;", true],
+      ["between two workers", `*10.5.0.6*) ${interrupt};;`, true],
+      ["in a second run, because etcd responds", healthy, true],
+      ["at the health check", "*health*) exit 1;;", false],
+    ];
+    for (const [title, branch, isDue] of endings)
+      it(`${isDue ? "advises" : "does not advise"} a reboot if it stops ${title}`, async () => {
+        const result = await run({ recovery: { workers }, branches: `${branch} ${containers}` });
+        assert.equal(result.exitCode, 1);
+        assert.equal(/ talosctl --nodes .* reboot$/m.test(result.stderr), isDue, result.stderr);
+      });
   });
 
   it("quotes arbitrary names safely", async () => {
