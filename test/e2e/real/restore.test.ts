@@ -4,10 +4,11 @@ import { join } from "node:path";
 import { succeed } from "../../integration/engine/support/engine";
 import { startS3Server } from "../../unit/provider/backup/stores/s3-server";
 import { useRealNodes } from "./checked-upgrades";
+import { kubernetesReleases } from "./defaults";
 import { longestMs } from "./real-cluster";
 import { type BackupSource, generateRecoveryScript, loseEtcd } from "./recovery-script";
 
-const wanted = { talos: "1.13.4", kubernetes: "1.35.0" };
+const wanted = { talos: "1.13.4", kubernetes: kubernetesReleases.running };
 
 interface Drill extends BackupSource {
   readonly name: string;
@@ -16,7 +17,9 @@ interface Drill extends BackupSource {
 
 describe("the recovery script on real Talos nodes", function () {
   this.timeout(longestMs);
-  const real = useRealNodes("--nodes", "3+1", "--talos", "1.13.0,1.13.4");
+  const real = useRealNodes(
+    ...["--nodes", "3+1", "--talos", `1.13.0,${wanted.talos}`, "--kubernetes", wanted.kubernetes],
+  );
 
   const runCli = (...args: readonly string[]) =>
     real().upgrades.runCli(...args, "--talosconfig", real().upgrades.access.talosconfig);
