@@ -139,15 +139,37 @@ describe("a fault that shows after a node has passed", () => {
 });
 
 describe("a fault that appears on all changed nodes at once", () => {
-  it("keeps only the latest of them out of service", async () => {
+  /** A DaemonSet starts to crash on the new Talos while the last worker reboots. */
+  async function arrangeCrash(more?: Properties) {
     const { stack, request } = await arrange(
       ({ sim }) => void injectObjects(sim, [daemonSet(crashingPlugin)]),
+      more,
     );
-    stack.at("down", 3, () =>
-      stack.sim.defects.add({ kind: "plugin-crashes", talosVersion: badVersion }),
-    );
+    const defect = { kind: "plugin-crashes", talosVersion: badVersion } as const;
+    stack.at("down", 3, () => stack.sim.defects.add(defect));
+    return { stack, request, repair: () => stack.sim.defects.delete(defect) };
+  }
+
+  it("keeps only the latest of them out of service", async () => {
+    const { stack, request } = await arrangeCrash();
     assert.equal((await stack.up(request)).code, "NODE_HAS_LESS");
     assert.deepEqual(cordonedNodes(stack), [workers[2]]);
+  });
+
+  it("is rolled back on all of them in the same job", async () => {
+    const { stack, request } = await arrangeCrash({ rollbackOnFailure: true });
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "ROLLED_BACK", text);
+    assert.deepEqual([...changedNodes(stack), ...cordonedNodes(stack)], []);
+  });
+
+  it("is rolled back on only one, and not held, if it ends everywhere during that rollback", async () => {
+    const { stack, request, repair } = await arrangeCrash({ rollbackOnFailure: true });
+    stack.at("rollback", 1, repair);
+    assert.equal((await stack.up(request)).code, "ROLLED_BACK");
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "done", text);
+    assert.equal(stack.logged("rollback").length, 1);
   });
 });
 

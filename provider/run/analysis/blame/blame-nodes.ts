@@ -2,15 +2,24 @@ import type { UpgradeError } from "../../../errors/upgrade-error";
 import type { Evidence } from "../../../model/regression";
 import type { ChangedNode } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
+import { minSteadyMs } from "../../../workloads/pod-symptoms";
+import { templateKey } from "../../../workloads/workload";
+import { worksAgain } from "../signals/counter-test";
 import { hasKind, isOfHealth } from "../../job/error-kinds";
 import { concludeRegression } from "../../job/regressions";
 import { continuesRecentJob } from "../../job/hop/begun-hop";
-import { runsChange } from "../../job/hop/changed-nodes";
+import { nodesWithChange, nodesWithOnlyKubelet, runsChange } from "../../job/hop/changed-nodes";
 import { isRolledBack, type RunState } from "../../job/run-state";
-import { needsRollbackTest, type ObservedRegression } from "../../job/owners/judge";
+import { isRollbackDue, needsRollbackTest, type ObservedRegression } from "../../job/owners/judge";
 import type { TurnOutcome } from "../../job/owners/turns";
 import { changedTurn, outcomeOf } from "../../upgrade/node/changed-turns";
-import { findFault, isAnotherNodeFailing, isHealthyNow, recoversOnOldSystem } from "./node-faults";
+import {
+  findFault,
+  isAnotherNodeFailing,
+  isHealthyNow,
+  listFailingOwnPods,
+  recoversOnOldSystem,
+} from "./node-faults";
 import type { NodeTurn } from "../../upgrade/node/node-turn";
 import { wasInterrupted } from "../../upgrade/node/resumed-turn";
 
@@ -69,7 +78,10 @@ export async function blameChangedNodes(run: RunState, error: UpgradeError): Pro
   if (hop === undefined || hop.kind === "kubernetes") return;
   if (!isOfHealth(error)) return;
   // A node that is already known to be broken also fails the pods and checks of others.
-  if (run.regressions.judgedNodes("reverted").length > 0) return blameBrokenMembers(run);
+  if (run.regressions.judgedNodes("reverted").length > 0) {
+    await blameBrokenMembers(run);
+    return blameSameFailures(run);
+  }
   const nodes = await unlessPortError(run.ports.kubernetes.nodes());
   const unready = new Set(nodes?.filter(({ ready }) => !ready).map(({ name }) => name));
   for (const changed of hop.nodes.toReversed()) {
@@ -91,6 +103,22 @@ async function blameBrokenMembers(run: RunState): Promise<void> {
   for (const changed of members.toReversed()) {
     const regression = await blameEarlierNode(run, changed, outcomeOf(run, changed.node));
     if (regression?.signal === "node") concludeRegression(run, regression);
+  }
+}
+
+/** A DaemonSet whose failure a rollback is about to test may also fail on the nodes that passed earlier. */
+async function blameSameFailures(run: RunState): Promise<void> {
+  const due = run.regressions.concluded().filter(isRollbackDue);
+  if (due.some(({ signal }) => signal !== "workloads")) return;
+  const tested = run.regressions.judgedNodes("reverted");
+  const templates = new Set((await listFailingOwnPods(run, tested)).map(templateKey));
+  if (templates.size === 0) return;
+  const skipped = [...due.map(({ subject }) => subject), ...nodesWithOnlyKubelet(run)];
+  const others = [...nodesWithChange(run)].filter((node) => !skipped.includes(node));
+  for (const pod of await listFailingOwnPods(run, others)) {
+    if (!templates.has(templateKey(pod))) continue;
+    const regression = ofNode(pod.node, definite, { isBroken: false });
+    concludeRegression(run, { ...regression, signal: "workloads" });
   }
 }
 
@@ -124,11 +152,17 @@ export async function confirmSideBySide(
     .filter(({ nodes }) => !nodes.some((node) => isRolledBack(run, node)));
   if (others.length === 0) return false;
   for (const turn of restored) if ((await findFault(turn)) !== undefined) return false;
+  // The cause may have ended during the rollback, while the pods are still in their backoff.
+  const [pod] = await listFailingOwnPods(
+    run,
+    others.map(({ subject }) => subject),
+  );
+  const hasEnded = pod !== undefined && (await worksAgain(run, pod, minSteadyMs));
   let hasConfirmed = false;
   for (const regression of others) {
     const changed = run.hopRecord.current?.nodes.find(({ node }) => node === regression.subject);
     const turn = changed && changedTurn(run, changed);
-    const persists = turn !== undefined && (await findFault(turn)) !== undefined;
+    const persists = !hasEnded && turn !== undefined && (await findFault(turn)) !== undefined;
     const withChange = persists ? "keeps-failing" : "works";
     concludeRegression(run, { ...regression, evidence: { withChange, withoutChange: "works" } });
     hasConfirmed ||= persists;

@@ -13,7 +13,7 @@ import {
 } from "../../../verify/checks";
 import { asWaiting } from "../../../verify/wait-for";
 import { isPullFailing } from "../../../workloads/failing-pods";
-import { isServing, needsEviction } from "../../../workloads/pod";
+import { isServing, needsEviction, type PodFacts } from "../../../workloads/pod";
 import { isSystemTemplate, templateKey } from "../../../workloads/workload";
 import { expectationOf } from "../../cluster/checks/checks";
 import { followNode } from "../../job/connection/follow-node";
@@ -96,6 +96,19 @@ async function hasFailingPods({ run, change: { node } }: NodeTurn): Promise<bool
         run.workloads.isTestable(pod),
     );
   });
+}
+
+/** The DaemonSet pods and static pods that were ready on these nodes, and fail now. Empty if that cannot be read. */
+export async function listFailingOwnPods(
+  run: RunState,
+  nodes: readonly string[],
+): Promise<readonly PodFacts[]> {
+  if (nodes.length === 0) return [];
+  const losses = (await unlessPortError(findLosses(run, nodes, { isNodeOnly: true }))) ?? [];
+  return losses
+    .flatMap(({ workloads }) => workloads)
+    .flatMap(({ unreadyPods }) => unreadyPods)
+    .filter((pod) => !isPullFailing(pod) && run.workloads.isTestable(pod));
 }
 
 /** For a DaemonSet's pod or a static pod, which was ready here before the change. */
