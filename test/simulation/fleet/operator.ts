@@ -2,7 +2,7 @@ import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { simulationEpoch } from "../../../simulator/cluster/clocks";
 import { rollback } from "../../../simulator/cluster/operations/power";
 import { actAs } from "../../../simulator/cluster/record";
-import { withConfigCommands } from "../runner/config-commands";
+import { withConfigCommands, withPrintedEntry } from "../runner/config-commands";
 import { newStack } from "../runner/pulumi";
 import { beginIncident } from "./incidents";
 import { powerCycle, upgradeByHand } from "./machines";
@@ -192,6 +192,21 @@ async function applyRemedy(
     ring,
     withAllowed(requestFor(operator.scenario, ring.name, wanted), isRetry ? retried : []),
   );
+  if (remedy === "repair") await retryHeldVersion(operator, ring);
+}
+
+/** A run's own rollback holds the version. The operator learns that from the next job, and pastes its command. */
+async function retryHeldVersion(operator: Operator, ring: Ring): Promise<void> {
+  const { request: repaired, truth } = ring;
+  if (!truth.jobs.some(({ codes }) => codes.includes("ROLLED_BACK"))) return;
+  const refusal = () =>
+    truth.jobs.find(
+      ({ request, codes }) => request === repaired && codes.includes("NODE_FELL_BACK_BEFORE"),
+    );
+  await operator.until(() => refusal() !== undefined || isSettled(ring) || isStuck(operator));
+  const text = refusal()?.text;
+  if (text !== undefined)
+    configure(operator, ring, withPrintedEntry(repaired, text, "retry-fallback:"));
 }
 
 /** Without a failed run, a failing health check holds back every newer version. The operator has to silence it. */

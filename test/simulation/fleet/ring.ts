@@ -218,6 +218,7 @@ function endJob(
     isRecorded,
     isRefused: outcome?.kind === "refused" && !codes.includes("CLUSTER_UNREACHABLE"),
     codes,
+    text,
     rollbackCommands: rollbackCommandsIn(text),
     leftovers: [...cordonedNodes(sim), ...taintedNodes(sim)],
   });

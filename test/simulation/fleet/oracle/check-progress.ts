@@ -8,11 +8,13 @@ import {
   during,
   type FleetTruth,
   isNodeJustDown,
+  isOlder,
   isSilent,
   isUpgrade,
   type Job,
   leavesTraces,
   pendingAt,
+  requestedVersion,
   type RingTruth,
   touching,
   type Violation,
@@ -100,37 +102,93 @@ function checkIdleJob(ring: RingTruth, job: Job): Finding | undefined {
 }
 
 /** A run's rollback may leave the version one more try. An operator's rollback does not. */
-function hasSecondTry({ jobs, changes, interventions }: RingTruth, job: Job, to: string): boolean {
-  if (interventions.some(({ at, action }) => action === "roll back" && at <= job.start))
+function hasSecondTry(ring: RingTruth, job: Job, to: string): boolean {
+  if (ring.interventions.some(({ at, action }) => action === "roll back" && at <= job.start))
     return false;
-  const tries = jobs.filter(
-    (each) =>
+  return rollingBackJobs(ring, job, to).length === 1;
+}
+
+/** The earlier jobs that have rolled this version back with success, or finished that for a killed one. */
+function rollingBackJobs(
+  { jobs, rollbacks }: RingTruth,
+  job: Job,
+  version: string,
+): readonly Job[] {
+  return jobs.filter((each, index) => {
+    const previous = jobs[index - 1];
+    const start = previous?.result === "killed" ? previous.start : each.start;
+    return (
       each.end <= job.start &&
       each.codes.includes("ROLLED_BACK") &&
-      during(changes, each).some((change) => change.to === to),
-  );
-  return tries.length === 1;
+      during(rollbacks, { start, end: each.end }).some(({ from }) => from === version)
+    );
+  });
 }
 
 /** Whether a node was rolled back from the version of this change, or has failed with it and left. */
 function isRejected(ring: RingTruth, job: Job, { component, to }: Change): boolean {
   const { rollbacks, interventions } = ring;
-  if (hasSecondTry(ring, job, to)) return false;
+  if (hasSecondTry(ring, job, to) || allowsRetry(job)) return false;
   if (interventions.some(({ at, retires }) => retires === to && at <= job.start)) return true;
   if (job.request["rollbackOnFailure"] === false && interventions.length === 0) return false;
   return rollbacks.some(
-    (each) => each.component === component && each.from === to && each.at <= job.start,
+    (each) =>
+      each.component === component &&
+      each.from === to &&
+      each.at <= job.start &&
+      isAgainstVersion(ring, each),
+  );
+}
+
+function allowsRetry({ request }: Job): boolean {
+  return (request["allow"] as readonly string[]).some((each) => each.startsWith("retry-fallback:"));
+}
+
+/** Not if it was requested, has not helped, or was the test of a kubelet that a rollback of Talos had to follow. */
+function isAgainstVersion({ jobs, rollbacks }: RingTruth, rollback: Change): boolean {
+  const { at, node, component, to } = rollback;
+  const job = jobs.find(({ start, end }) => start <= at && at <= end);
+  if (job === undefined) return true;
+  if (requestedVersion(job.request, node, component) === to) return false;
+  if (job.codes.includes("ROLLBACK_DID_NOT_HELP")) return false;
+  return (
+    component === "talos" || during(rollbacks, job).every((each) => each.component !== "talos")
   );
 }
 
 /** Whether a run has rolled this version back for a fault of the release other than a failing health check. */
 function hasBrokenNode(ring: RingTruth, job: Job, { to }: Change): boolean {
-  return ring.jobs.some(
-    (each) =>
-      each.end <= job.start &&
-      each.codes.includes("ROLLED_BACK") &&
-      during(ring.changes, each).some((change) => change.to === to) &&
+  return (
+    !allowsRetry(job) &&
+    rollingBackJobs(ring, job, to).some((each) =>
       touching(ring, each).some(({ kind, isRegression }) => isRegression && kind !== "check"),
+    )
+  );
+}
+
+/** The change, and the hops on its way that a run has rolled back. */
+function withIntermediateHops({ rollbacks }: RingTruth, change: Change): readonly Change[] {
+  const onTheWay = rollbacks.filter(
+    ({ component, from }) =>
+      component === change.component &&
+      isOlder(change.from, from) &&
+      !isSameMinor(from, change.to) &&
+      isOlder(from, change.to),
+  );
+  return [change, ...onTheWay.map(({ from }) => ({ ...change, to: from }))];
+}
+
+function isSameMinor(left: string, right: string): boolean {
+  return left.split(".", 2).join() === right.split(".", 2).join();
+}
+
+/** A killed job may have rolled a node back without verifying it. The next job does that, and ends as that one would have. */
+function finishesRollback({ jobs, rollbacks }: RingTruth, job: Job): boolean {
+  const previous = jobs[jobs.indexOf(job) - 1];
+  return (
+    previous?.result === "killed" &&
+    job.codes.includes("ROLLED_BACK") &&
+    during(rollbacks, { start: previous.start, end: job.start }).length > 0
   );
 }
 
@@ -142,7 +200,7 @@ function checkRejected(ring: RingTruth, job: Job): Finding | undefined {
 }
 
 function checkJob(truth: FleetTruth, ring: RingTruth, job: Job): Finding | undefined {
-  if (job.result === "killed") return undefined;
+  if (job.result === "killed" || finishesRollback(ring, job)) return undefined;
   const goal = goalOf(truth, ring, job);
   if (goal === undefined) return undefined;
   const { invariant, required } = goal;
@@ -182,7 +240,8 @@ export function goalOf(truth: FleetTruth, ring: RingTruth, job: Job): Goal | und
   if (isWindowClosed(job) || periods.some((each) => !each.isRegression || leavesTraces(each)))
     return undefined;
   const pending = pendingAt(ring, job.request, job.start);
-  if (pending.some((change) => isRejected(ring, job, change) || hasBrokenNode(ring, job, change)))
+  const hops = pending.flatMap((change) => withIntermediateHops(ring, change));
+  if (hops.some((change) => isRejected(ring, job, change) || hasBrokenNode(ring, job, change)))
     return undefined;
   const rollbacks = pending.filter((change) => !isUpgrade(change));
   if (rollbacks.length > 0) return { invariant: "rollback-gets-through", required: rollbacks };

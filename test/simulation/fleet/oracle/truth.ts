@@ -19,6 +19,8 @@ export interface Job {
   readonly codes: readonly string[];
   /** The printed commands that roll nodes back. */
   readonly rollbackCommands: string | undefined;
+  /** What it has printed as its errors. */
+  readonly text?: string;
   /** Nodes that are cordoned or have our taint at its end. */
   readonly leftovers: readonly string[];
 }
