@@ -35,6 +35,7 @@ export function inMemoryRun(
     const text = await files.readText(path);
     return text === undefined ? undefined : readProfile(text, path);
   };
+  const record = memoryRecord();
   let scoped = request;
   return {
     ports,
@@ -42,15 +43,18 @@ export function inMemoryRun(
     clusterName: "demo",
     toolVersion: "0.0.0",
     unresolved: nothingUnresolved,
-    record: memoryRecord(),
+    record,
     gate: openGate,
     neededBackups: () => Promise.resolve([]),
     stopping: createStopping({ clock, deadlineMs: request.timeouts.runMs }),
     observe: (focus) => observe(ports, request, { focus }),
     plan: async (snapshot) => {
       scoped = withAllowScope(scoped, snapshot);
+      const lastHop = record.events.findLast((event) => event.kind === "hop-changed")?.hop;
       return makePlan(snapshot, scoped, {
         matrix,
+        lastHop,
+        begunKubernetes: lastHop?.kind === "kubernetes" ? lastHop.to : undefined,
         profile: await readProfileFile(request.profile),
       });
     },

@@ -5,14 +5,13 @@ import { type UpgradeError, collapseFullStops } from "../../provider/errors/upgr
 import { recordReport } from "../../provider/lifecycle/engine/record-report";
 import type { AddOn } from "../../provider/model/add-on";
 import type { Request } from "../../provider/model/request";
-import type { ClusterSnapshot } from "../../provider/model/snapshot";
 import type { UpgradeReport } from "../../provider/model/state";
 import type { Clock } from "../../provider/ports";
 import { observe } from "../../provider/observe/observe";
-import { makePlan } from "../../provider/plan/make-plan";
 import { runUpgrade } from "../../provider/run/run";
 import { pacedClock } from "../../provider/adapters/system/clock";
 import { readEnvironment, readPace } from "../../provider/adapters/system/environment";
+import type { UpgradeRun } from "../../provider/run/job/run-state";
 import { createStopping } from "../../provider/run/job/stopping";
 import { configurationOf } from "../../simulator/cluster/machine-configuration/read";
 import { type InProcess, inProcessPorts, runInVirtualTime } from "../../simulator/in-process";
@@ -35,7 +34,6 @@ import { requestedVersions } from "./copy/copy-request";
 import { newRebootRequest } from "../../provider/model/reboot-request";
 import { savePlan } from "./saved-plan";
 import { inMemoryRun } from "./in-memory-run";
-import { withAllowScope } from "../../provider/plan/allow-scope";
 
 /** The seed and injected faults of one simulation run. */
 export interface Scenario {
@@ -56,8 +54,8 @@ export interface ScenarioResult extends Scenario {
 
 /** Describes the first difference between the simulated plan and the live cluster's; undefined if they match. */
 export async function differenceInPlan(copy: ClusterCopy): Promise<string | undefined> {
-  const { settle, plan } = setUpSimulation(copy, 1);
-  const planned = await settle(plan());
+  const { settle, run } = setUpSimulation(copy, 1);
+  const planned = await settle(run.observe().then(run.plan));
   if (planned.kind === "refused")
     return planned.refusals.map(({ message }) => render(message)).join(" ");
   const lines = savePlan(planned.plan.changes);
@@ -68,13 +66,13 @@ export async function differenceInPlan(copy: ClusterCopy): Promise<string | unde
 
 /** Simulates one upgrade in virtual time. */
 export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promise<ScenarioResult> {
-  const { sim, ports, request, settle, takeSnapshot, plan } = setUpSimulation(copy, scenario.seed);
+  const { sim, ports, settle, run } = setUpSimulation(copy, scenario.seed);
   for (const fault of scenario.faults) injectFailure(sim, fault);
   const apiDowntimeMs = measureApiDowntime(sim);
   const checker = attachChecker(sim, [neverBelowQuorum], {});
-  const snapshot = await settle(takeSnapshot());
+  const snapshot = await settle(run.observe());
   const upgrade = {
-    request,
+    request: run.request,
     snapshot,
     cluster: copy.cluster,
     reporter: ports.reporter,
@@ -85,7 +83,7 @@ export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promis
   const recording = await settle(recordReport(upgrade, ports));
   const result = await settle(
     runUpgrade({
-      ...inMemoryRun(ports, request),
+      ...run,
       ports: {
         ...ports,
         kubernetes: withRookExemptions(ports.kubernetes, copy),
@@ -95,8 +93,6 @@ export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promis
       endpointAddresses: () => Promise.resolve(simulatedEndpoint(sim, copy)),
       toolVersion: "",
       stopping: createStopping({ clock: ports.clock, deadlineMs: undefined }),
-      observe: takeSnapshot,
-      plan,
     }),
   );
   const report = await settle(recording.end(result));
@@ -194,10 +190,8 @@ function withNodeNames(message: Message, sim: SimulatedCluster): Message {
 interface Simulation {
   readonly sim: SimulatedCluster;
   readonly ports: InProcess;
-  readonly request: Request;
+  readonly run: UpgradeRun;
   readonly settle: <T>(promise: Promise<T>) => Promise<T>;
-  readonly takeSnapshot: () => Promise<ClusterSnapshot>;
-  readonly plan: () => Promise<ReturnType<typeof makePlan>>;
 }
 
 /** A request for those simulated nodes whose originals are still to reboot. */
@@ -244,18 +238,11 @@ function setUpSimulation(copy: ClusterCopy, seed: number): Simulation {
   const { snapshot: takeSnapshot } = cached({ snapshot: () => observe(ports, request) }, [
     "snapshot",
   ]);
-  let scoped = request;
   return {
     sim,
     ports,
-    request,
-    takeSnapshot,
+    run: { ...inMemoryRun(ports, request, matrix), observe: takeSnapshot },
     settle: (promise) => runInVirtualTime({ clock }, promise),
-    plan: async () => {
-      const snapshot = await takeSnapshot();
-      scoped = withAllowScope(scoped, snapshot);
-      return makePlan(snapshot, scoped, { matrix });
-    },
   };
 }
 

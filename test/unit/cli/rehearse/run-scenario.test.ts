@@ -31,6 +31,14 @@ describe("runScenario", () => {
       assert.equal((await runScenario(own, { seed: 0, faults: [] })).problem, undefined);
     });
 
+  it("lets the kubelets skip a minor and change with Talos, as a live run does", async () => {
+    const nodes = copy.nodes.map((node) => ({ ...node, kubernetesVersion: "1.33.4" }));
+    const { problem, report } = await runScenario({ ...copy, nodes }, { seed: 0, faults: [] });
+    assert.equal(problem, undefined);
+    const worker = report.tracks.find(({ name }) => name === "w-b");
+    assert.match(worker?.stretches.map(({ does }) => does).join() ?? "", /reboots.*installs/);
+  });
+
   const kubernetesPatch = (more = {}): ClusterCopy => ({
     ...copy,
     nodes: copy.nodes.filter(({ name }) => name === "cp-a" || name === "w-b"),
