@@ -167,9 +167,12 @@ function withKubelets(
   return { ...talos, changes };
 }
 
-/** A boot activates a staged configuration with its own kubelet. Talos must be judged by itself there. */
-function isSettled({ staged }: Node): boolean {
-  return staged === undefined;
+/**
+ * Whether a boot keeps the node's kubelet. It would start that of a staged configuration, and without an image in the
+ * configuration the default of the new Talos, which may be newer than the API servers.
+ */
+function isSettled({ staged, configuration }: Node): boolean {
+  return staged === undefined && (configuration === undefined || "kubelet" in configuration.images);
 }
 
 /** Whether the new Talos works with the old kubelet, and nothing is known against changing the kubelet on it. */

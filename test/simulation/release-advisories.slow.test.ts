@@ -31,7 +31,7 @@ function codesOf(outcome: Outcome): string {
   return [outcome.kind, ...new Set(reasons.map(({ code }) => code))].join(" ");
 }
 
-/** Runs the upgrade on a cluster that changes only when the preview has passed and the run takes its Lease. */
+/** Runs the upgrade on a cluster that changes only when the preview has passed and the run takes its Lease. The damage stays. */
 function upWithoutPreflight(
   { sim, up }: CaseCluster,
   request: Properties,
@@ -43,7 +43,7 @@ function upWithoutPreflight(
     change(sim);
   };
   sim.listeners.add(listener);
-  return up(request);
+  return up({ ...request, rollbackOnFailure: false });
 }
 
 /** Returns the text of the refusal, after checking its code and that nothing was changed. */
@@ -272,16 +272,13 @@ describe("the multipath-tools extension on the way to Talos 1.14", () => {
     }
   }
 
-  it("keeps the first node in booting if nobody applies the document", async () => {
+  it("rolls the first node back if nobody applies the document", async () => {
     const cluster = withMultipath();
     const text = await refusal(cluster, request, "multipath-config-missing");
     const outcome = await cluster.up(withConfigCommands(request, text));
-    assert.equal(codesOf(outcome), "failed CHECKS_FAILED");
+    assert.equal(codesOf(outcome), "failed ROLLED_BACK");
     assert.match(JSON.stringify(outcome), /ext-multipathd.*\/etc\/multipath\.conf/);
-    assert.deepEqual(
-      upgradedNodes(cluster.sim, "1.14.1").map(({ stage }) => stage),
-      ["booting"],
-    );
+    assert.deepEqual(upgradedNodes(cluster.sim, "1.14.1"), []);
   });
 
   it("is upgraded unattended with the printed loop and the printed allow command", async () => {

@@ -25,6 +25,15 @@ function withControlPlane(version: string, kubelets: readonly string[]): Cluster
 const afterFirst = withControlPlane(next, [first]);
 const halfway = withNode(afterFirst, member, { talosVersion: "1.13.0", kubeletVersion: next });
 const staged = { digest: "d", fields: [] } as never;
+const withoutImages = {
+  configuration: {
+    images: {},
+    documentKinds: [],
+    settings: [],
+    installsExtensions: false,
+    shape: "",
+  },
+};
 
 function recorded(hop: Partial<BegunHop>, change: Partial<KubernetesChange> = {}): PlanContext {
   const entry = { node: first, isControlPlane: false, from: old, image: "" };
@@ -75,6 +84,7 @@ describe("deferKubelets", () => {
     ["a single node", buildSnapshot({ controlPlaneNodes: 1, workers: 0 }), {}, {}, "K0 T0"],
     ["a node that Talos leaves out", untouched, { nodes: [member, first] }, {}, "K2? T2"],
     ["a staged configuration", withNode(untouched, other, { staged }), {}, {}, "K4? T4"],
+    ["no kubelet image", withNode(untouched, other, withoutImages), {}, {}, "K4? T4"],
     [
       "an old kubelet that the new Talos does not support",
       buildSnapshot({ kubernetesVersion: "1.30.4" }),
