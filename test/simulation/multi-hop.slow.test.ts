@@ -145,7 +145,7 @@ async function interruptAt(
   hop: number,
   interrupt: (kill: () => void) => void,
 ): Promise<RunResult | undefined> {
-  const watch = watchOneRun(simulation.sim, {});
+  const watch = watchOneRun(simulation.sim, { mayUndo: true });
   const result = await simulation.settle(
     new Promise<RunResult | undefined>((resolve, reject) => {
       const engine = simulation.start({

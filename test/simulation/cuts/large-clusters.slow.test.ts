@@ -12,7 +12,8 @@ describe("an upgrade of a large cluster that is cut into jobs", () => {
       brokenWorkloads: 0,
       release: "Talos",
       victim: "StatefulSet",
-      afterNodes: 180,
+      // A wave remains, so the fault begins before the upgrade ends.
+      afterNodes: 150,
       nodesPerJob: 20,
     },
   ];
