@@ -16,8 +16,9 @@ const minute = 60_000;
 /** The longest run finishes, although one read always hangs and is tried three times. */
 const longestMs = 270 * minute;
 
-/** These methods return no promise, so they cannot hang. */
-const synchronous: readonly string[] = [
+/** These methods return no promise, or only load a module. */
+const neverHanging: readonly string[] = [
+  "backupStores.openCipher",
   "talos.close",
   "talosInspection.access",
   "kubernetes.watch",
@@ -33,6 +34,8 @@ const reportedByEffect: Readonly<Record<string, RegExp>> = {
   "kubernetes.probePod": /API server of \S+ does not respond/,
   "talosctl.upgrade": /it has not rebooted yet/,
   "talosctl.reboot": /it has not rebooted yet/,
+  "talosctl.pullImage": /no other node could pull its image/,
+  "talosctl.validateConfiguration": /talosctl validate gave no result/,
   "talosctl.version": /TALOSCTL_UNREADABLE/,
 };
 
@@ -120,7 +123,7 @@ function allCalls(): readonly string[] {
       Object.entries(methods as object)
         .filter(([, method]) => typeof method === "function")
         .map(([name]) => `${port}.${name}`)
-        .filter((call) => !synchronous.includes(call)),
+        .filter((call) => !neverHanging.includes(call)),
     );
 }
 
@@ -172,11 +175,14 @@ function assertNamed(silent: string, { outcome }: SilentRun): void {
   assert.ok(isNamed || reportedByEffect[silent]?.test(text) === true, `${silent}: ${text}`);
 }
 
-/** A node that could not be verified after its reboot stays cordoned, and the error says so. */
+/** A node that could not be verified after its reboot or its new kubelet stays cordoned, and the error says so. */
 function unexplainedCordons(fixture: Fixture, { outcome }: SilentRun): readonly string[] {
   return cordonsOf(fixture).filter((node) => {
     const isReported = JSON.stringify(outcome).includes(`(cordoned): ${node}`);
-    return !isReported || fixture.sim.nodes.get(node)?.lastDownAt === undefined;
+    const { lastDownAt, kubelet } = fixture.sim.nodes.get(node) ?? assert.fail(node);
+    const hasChanged =
+      lastDownAt !== undefined || !kubelet.image.endsWith(`v${base.sim.kubernetesVersion}`);
+    return !isReported || !hasChanged;
   });
 }
 
