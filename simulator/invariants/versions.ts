@@ -141,7 +141,9 @@ export const oneMinorAtATime: Invariant = {
           // `no-unasked-downgrade` checks which images a component returns to.
           const isUndone = mayUndo && (!isTalos || rolledBack.has(change.node));
           const isRequested = isTalos && (talosMayGoBack || talosMayLeave.includes(former));
-          const least = isUndone || isRequested ? -(isKubelet ? maxKubeletSkew : 1) : 0;
+          // A rollback takes back as many minors as its upgrade has skipped.
+          const back = isKubelet ? maxKubeletSkew : isTalos && isUndone ? talosMinorsPerUpgrade : 1;
+          const least = isUndone || isRequested ? -back : 0;
           const distance = minorNumber(version) - minorNumber(former);
           if (distance < least || distance > most)
             report(`${what} went from ${former} to ${version}`);

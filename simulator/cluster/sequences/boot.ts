@@ -161,7 +161,8 @@ function waitingServices(sim: SimulatedCluster, node: SimulatedNode): string[] {
 /** The service pulls its image unless the node has it (v1.13.9 …/system/services/etcd.go, PreFunc). */
 function hasEtcdImage(sim: SimulatedCluster, node: SimulatedNode): boolean {
   const image = etcdImage(node.running.talosVersion, sim.options);
-  return node.images.system.has(image) || !isImageMissing(sim, image);
+  const isPreinstalled = image === etcdImage(sim.options.talosVersion, sim.options);
+  return isPreinstalled || node.images.system.has(image) || !isImageMissing(sim, image);
 }
 
 function rejoinEtcd(sim: SimulatedCluster, node: SimulatedNode): void {

@@ -261,9 +261,8 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   GATE_UNREADABLE: "the argument after",
   GATE_CLOSED: "the argument after: test/simulation/fleet",
   STATE_TOO_NEW: "the state of a newer version",
-  // Scenarios stage only a variable, and never undo it: test/unit/provider/plan/reboots.test.ts.
+  // Scenarios stage only a variable: test/unit/provider/plan/reboots.test.ts.
   STAGED_KUBERNETES_VERSION: "a staged Kubernetes image",
-  STAGED_CHANGE_REVERTED: "a staged change that was undone",
   STAGED_CONFIGURATION_REJECTED:
     "an invalid staged configuration: test/simulation/cases/reboots.test.ts",
   INSTALLATION_PENDING:

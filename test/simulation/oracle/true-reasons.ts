@@ -113,6 +113,10 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
         detail.includes("/kubelet:") &&
         text.includes(node),
     ),
+  // Scenarios never undo a staged change, so only a run's own rollback can have.
+  STAGED_CHANGE_REVERTED: ({ fired, sim }) =>
+    fired.size > 0 &&
+    sim.log.some(({ action, by }) => action === "apply-configuration" && by === undefined),
   NODE_CAME_BACK_DIFFERENT: isCaused,
   NODE_IN_MAINTENANCE: isCaused,
   // The node was down, unreachable or removed.
@@ -401,9 +405,12 @@ function isRefusedBySetting(
 /** Whether each entry that the text offers is new, and names a workload with a volume on its node that the request protects. */
 function wouldLoseData({ request, history, startedAt }: GroundTruth, { text }: Reason): boolean {
   const { localData } = (request["drain"] ?? {}) as Properties;
-  const offered = [...text.matchAll(/"lose-data:([^"]+)"/g)]
-    .filter(([entry]) => !JSON.stringify(request["allow"] ?? []).includes(entry))
-    .map(([, workload = ""]) => workload);
+  // Among several refusals, only the last one has the command with the entries.
+  const named = /"lose-data:/.test(text)
+    ? text.match(/(?<="lose-data:)[^"]+/g)
+    : /local data of (.*?) in every upgrade/.exec(text)?.[1]?.split(/, | and /);
+  const allowed = JSON.stringify(request["allow"] ?? []);
+  const offered = (named ?? []).filter((workload) => !allowed.includes(`"lose-data:${workload}"`));
   const pods = history
     .podsSince(startedAt)
     .filter((pod) => holdsData(pod) || (localData !== undefined && hasEmptyDir(pod)));
@@ -476,11 +483,18 @@ function hasNamedPdb({ sim, actions }: GroundTruth, { text }: Reason): boolean {
 
 /** Whether each named Longhorn volume has a replica on the named node, and no other node can take one. */
 function hasOnlyUsableReplicas({ sim }: GroundTruth, reason: Reason): boolean {
-  const nodes = namedNodes(reason);
-  const volumes = volumesOf(sim).filter(({ metadata }) => reason.text.includes(metadata.name));
-  const hasOtherHost = workloadNodes(sim).some(
-    ({ name }) => !nodes.includes(name) && !isNodeCordoned(sim, name) && isNodeReady(sim, name),
+  const hosts = workloadNodes(sim)
+    .map(({ name }) => name)
+    .filter((name) => !isNodeCordoned(sim, name) && isNodeReady(sim, name));
+  // A merged finding lists the claims, and does not name their node.
+  const claims = /Affected: (.*?)\. /.exec(reason.text)?.[1]?.split(", ");
+  const nodes = claims === undefined ? namedNodes(reason) : hosts.slice(0, 1);
+  const volumes = volumesOf(sim).filter(
+    ({ metadata, status: { kubernetesStatus: claim } }) =>
+      reason.text.includes(metadata.name) ||
+      claims?.includes(`${claim.namespace}/${claim.pvcName}`),
   );
+  const hasOtherHost = hosts.some((name) => !nodes.includes(name));
   return (
     !hasOtherHost &&
     volumes.length > 0 &&

@@ -29,7 +29,9 @@ function followOne(request: Properties, { text }: Reason): Properties {
   const allowed = namesIn(/allow: \[([^\]…]+)\]/.exec(text)?.[1]);
   const drainSetting = /drain\.(barePods) (?:to )?evict/.exec(text)?.[1];
   const forced = text.match(/(?<=")(?:force-drain|lose-data):[^"]+/g) ?? [];
-  const retried = [...text.matchAll(/retry-fallback:[\w.@-]*\w/g)].map(([name]) => name);
+  const retried = [...text.matchAll(/retry-(?:fallback|configuration):[\w.@-]*\w/g)].map(
+    ([name]) => name,
+  );
   const allow = [...new Set([...listOf(request["allow"]), ...allowed, ...forced, ...retried])];
   return {
     ...request,

@@ -24,8 +24,20 @@ export function watchReboots({ sim, scenario, stack, request }: Fixture): () => 
   return () => {
     checker.finish();
     const overwritten = sim.log.filter(({ action, by }) => action === "apply-configuration" && by);
-    for (const node of staged)
+    for (const node of staged.filter(({ name }) => !wasRolledBack(sim, name)))
       if (sim.nodes.get(node.name) === node && !overwritten.some((each) => each.node === node.name))
         assert.ok(node.machineConfig.includes(variable), `${node.name} lost what was staged`);
   };
+}
+
+/** Whether a run has staged another configuration after the node's boot, which only a rollback does. */
+function wasRolledBack({ log }: Fixture["sim"], name: string): boolean {
+  const entries = log.filter(({ node, by }) => node === name && by === undefined);
+  const boot = entries.findIndex(({ action }) => action === "up");
+  return (
+    boot !== -1 &&
+    entries
+      .slice(boot)
+      .some(({ action, detail }) => action === "apply-configuration" && detail.startsWith("staged"))
+  );
 }
