@@ -119,13 +119,14 @@ describe("engine: the identity of a cluster", function () {
   });
 });
 
-describe("engine: a cluster that cannot be reached", function () {
+describe("engine: a cluster that cannot be reached, with onUnreachable: warn", function () {
   let fixture: Fixture;
   let silence: Server;
 
   before(async () => {
     fixture = await openFixture();
     await fixture.openStack("dev");
+    fixture.configure({ onUnreachable: "warn" });
     await fixture.succeeds("up");
     // Accepts connections and never responds, which is the slowest way to be unreachable.
     silence = createServer();
@@ -149,7 +150,7 @@ describe("engine: a cluster that cannot be reached", function () {
   });
 
   it("plans nothing for another request either, and fails up before anything is touched", async () => {
-    fixture.configure({ talosVersion: "1.13.0" });
+    fixture.configure({ talosVersion: "1.13.0", onUnreachable: "warn" });
     assert.deepEqual(await fixture.plan(), []);
     const before = fixture.engine.state("dev");
     const output = await fixture.fails("up");

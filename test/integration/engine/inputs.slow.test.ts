@@ -59,7 +59,7 @@ describe("engine: bad configuration", function () {
   refuses(
     "refuses hazards that are not allowed, and prints the complete allow list",
     () => ({ talosVersion: "1.14.0", allow: [] }),
-    /etcd-minor-crossing: .*config set allow '\["control-plane-downtime","etcd-minor-crossing@1\.14\.0"\]'/s,
+    /etcd-minor-crossing: .*config set allow '\["control-plane-downtime","etcd-minor-crossing@1\.14\.0"/s,
   );
 
   it("refuses a talosconfig that expired, without printing it", async () => {

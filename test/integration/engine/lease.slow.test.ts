@@ -92,7 +92,7 @@ const request = { talosVersion: "1.13.9", kubernetesVersion: "1.36.0" };
 const halfWay = [
   "demo-control-plane-1 1.13.9 1.36.0",
   "demo-worker-1 1.13.0 1.36.0",
-  "demo-worker-2 1.13.0 1.36.0",
+  "demo-worker-2 1.13.0 1.35.0",
 ];
 
 describe("engine: a run that fails in the middle", () => {
@@ -124,7 +124,8 @@ describe("engine: a run that fails in the middle", () => {
       outputs.nodes.map(({ name, talosVersion }) => `${name} ${talosVersion}`),
       halfWay.map((line) => line.replace(/ \S+$/, "")),
     );
-    assert.equal(outputs.kubernetesVersion, request.kubernetesVersion);
+    // The last kubelet changes together with its Talos.
+    assert.equal(outputs.kubernetesVersion, "1.35.0");
     assert.deepEqual(movesIn(outputs.plan), ["demo-worker-1", "demo-worker-2"]);
     assert.equal(initErrors.length, 1);
     const lines = (initErrors[0] ?? "").split(/\n(?=Why|Changed so far|Cluster now|Do next|Code)/);

@@ -34,8 +34,8 @@ describe("engine: a multi-hop upgrade", function () {
       plan.filter((line) => line.startsWith("hop ")).map((line) => line.replace(/, ~.*$/, "")),
       [
         "hop 1 of 3: Talos 1.11.6 → 1.12.90 (Talos 1.11 accepts Kubernetes only up to 1.34)",
-        "hop 2 of 3: Kubernetes 1.34.1 → 1.35.1 (the requested version)",
-        "hop 3 of 3: Talos 1.12.90 → 1.13.0 (the requested version)",
+        "hop 2 of 3: Kubernetes 1.34.1 → 1.35.1 with 1 kubelet (the requested version)",
+        "hop 3 of 3: Talos 1.12.90 → 1.13.0 with kubelet 1.35.1 (the requested version)",
       ],
     );
     assert.ok(plan.every((line) => !/\d{2}:\d{2}|20\d\d-/.test(line)));
@@ -69,7 +69,8 @@ describe("engine: a multi-hop upgrade", function () {
   it("stores the measured durations for the next estimate", async () => {
     const { lastUpgrade } = await fixture.engine.outputs("dev");
     const { durations } = lastUpgrade as { durations: Record<string, number> };
-    const kinds = ["controlPlaneNodeMs", "kubernetesMs", "workerMs"];
+    // A Kubernetes hop that leaves kubelets to Talos is no measure of a whole one.
+    const kinds = ["controlPlaneNodeMs", "workerMs"];
     assert.deepEqual(Object.keys(durations).toSorted(), kinds);
     const backups = join(fixture.engine.directory, "backups");
     const file = join(

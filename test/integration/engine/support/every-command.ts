@@ -158,9 +158,10 @@ export function describeEveryCommand(project: () => OwnProject): void {
         assert.match(await cli(["plan", "--json"], 2), /"from":"1\.13\.4","to":"1\.13\.6"/);
       },
       rehearse: async () => {
-        // It warns, because the simulated nodes have no API servers at their own addresses.
-        const output = await cli(["rehearse", "--runs=1", "--json"], 2);
-        assert.match(output, /"pod-network-unchecked".*demo-control-plane-3/);
+        assert.match(
+          await cli(["rehearse", "--runs=1", "--json"]),
+          /"order":.*demo-control-plane-3/,
+        );
       },
     };
 

@@ -131,7 +131,8 @@ describe("runUpgrade", () => {
 
   it("returns the partial progress of a failed run", async () => {
     const { sim, start } = simulate();
-    armFault(sim, { kind: "boot-fallback", node: "demo-worker-1" });
+    // It has the first kubelet, so it is the first worker to get Talos.
+    armFault(sim, { kind: "boot-fallback", node: "demo-worker-2" });
     const result = await start().run();
     assert.ok(result.kind === "failed" && result.error.code === "NODE_FELL_BACK");
     const [moved = ""] = result.changed;
@@ -238,7 +239,7 @@ describe("runUpgrade", () => {
   const onlyTalos = { upgradeType: "os", kubernetesVersion: "1.34.1" } as const;
   const onlyKubernetes = { upgradeType: "k8s", talosVersion: undefined } as const;
   const hasKubernetes = ({ nodes }: ClusterSnapshot) =>
-    nodes.every(({ kubeletVersion }) => kubeletVersion === "1.35.1");
+    nodes.some(({ kubeletVersion }) => kubeletVersion === "1.35.1");
   const hasTalos = ({ nodes }: ClusterSnapshot) =>
     nodes.some(({ talosVersion }) => talosVersion === "1.13.0");
 

@@ -131,7 +131,8 @@ describe("step update-profile-after-hop", () => {
     `talosVersion: ${talos}\nkubernetesVersion: ${kubernetes}\n`;
 
   for (const [title, before, after] of [
-    ["writes the finished hops", text("1.12.0", "1.33.1"), text("1.12.0", "1.35.1")],
+    // The kubelets get 1.35 in the hop that fails.
+    ["writes the finished hops", text("1.12.0", "1.33.1"), text("1.12.0", "1.34.11")],
     ["keeps requested versions", text("1.13.0", "1.35.1"), text("1.13.0", "1.35.1")],
   ] as const)
     it(`${title} if a later hop fails`, async () => {
