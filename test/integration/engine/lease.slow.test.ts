@@ -136,7 +136,7 @@ describe("engine: a run that fails in the middle", () => {
     assert.equal(title, "A node did not upgrade.");
     assert.match(why, /^Why: demo-worker-1 has not rebooted into Talos 1\.13\.9 /);
     assert.match(changed, /^Changed so far: Talos 1\.13\.0 → 1\.13\.9 on demo-control-plane-1;/);
-    assert.match(changed, /; Kubernetes 1\.35\.0 → 1\.36\.0 on all 3 nodes[;.]/);
+    assert.match(changed, /; Kubernetes 1\.35\.0 → 1\.36\.0 on 2 nodes[;.]/);
     assert.match(next, /^ +pulumi up --stack dev$/m);
     assert.equal(code, "Code: NODE_NOT_UPGRADED");
   });
@@ -162,7 +162,7 @@ describe("engine: a run that fails in the middle", () => {
     await fixture.succeeds("up");
     assert.deepEqual(
       runningOn(fixture),
-      halfWay.map((line) => line.replace(" 1.13.0 ", " 1.13.9 ")),
+      halfWay.map((line) => line.replace(/ .*/, " 1.13.9 1.36.0")),
     );
     const { log } = fixture.simulator.sim;
     const downs = log.filter(({ action }) => action === "down").map(({ node }) => node);
