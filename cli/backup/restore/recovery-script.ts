@@ -88,7 +88,7 @@ export function recoveryScript(recovery: Recovery): string {
   ]);
   const { directory, executable } = recovery.cli;
   const definitions = [
-    ...shellFunctions(),
+    ...shellFunctions(recovery.workers.map((worker) => worker.address)),
     `step() { printf '\\n%s\\n' "$1"; }`,
     "# Replaces the shell, so that a deadline ends the command itself. Use it only through within or call.",
     `cli() { ${shellLine("cd", directory)} && ${shellLine("exec", ...executable)} "$@"; }`,
@@ -253,11 +253,12 @@ function bootstrapStep(recovery: Recovery, address: string): Step {
     title: "Recover etcd on one node only. The others join automatically.",
     lines: [
       "bootstrap() {",
+      "  are_workers_stale=yes # also if the response is lost",
       `  if call ${String(transferSeconds)} ${bootstrap.join(" ")}; then cat "$output"; return 0; fi`,
-      `  grep -q 'code = FailedPrecondition' "$output" || stop "$(cat "$output")"`,
-      "  return 1",
+      `  if grep -q 'code = FailedPrecondition' "$output"; then are_workers_stale=; return 1; fi`,
+      "  is_temporary || are_workers_stale=",
+      '  stop "$(cat "$output")"',
       "}",
-      "are_workers_stale=yes",
       waitFor(`${address} to accept the snapshot`, "bootstrap", address),
       `state="Upgrades are NOT paused. When etcd is running, pause them: $pause"`,
       waitFor(`etcd to start on ${address}`, "is_recovered", address),

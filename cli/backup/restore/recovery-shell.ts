@@ -24,13 +24,14 @@ const labels = "--system-labels-to-wipe=";
 export const wipeEphemeralFlag = `${labels}EPHEMERAL`;
 export const wipeEphemeralAndEtcdFlag = `${labels}EPHEMERAL,ETCD`;
 
-/** Shell functions used by the recovery steps. */
-export function shellFunctions(): readonly string[] {
+/** Shell functions used by the recovery steps. `workers` are addresses. */
+export function shellFunctions(workers: readonly string[]): readonly string[] {
+  const nodes = workers.length === 0 ? ["<address of a worker>"] : workers.map(shellQuote);
   return [
     "# Helper functions. Nothing changes before step 1.",
     `self='sh <this file>'; [ ! -f "$0" ] || self="sh '$0'"`,
     'talosctl="$self talosctl --nodes" # used in error messages',
-    'reboot="$talosctl <address of a worker> reboot"',
+    `reboot=$(for node in ${shellLine(...nodes)}; do printf '%s\\n' "$talosctl $node reboot"; done)`,
     ...callFunctions,
     ...etcdFunctions(),
   ];
@@ -122,7 +123,7 @@ function etcdFunctions(): readonly string[] {
     "# Talos checks the snapshot only after it has accepted the bootstrap.",
     "is_recovered() {",
     '  read_service "$1" || return 1',
-    "  if has_state Failed; then fail; fi",
+    "  if has_state Failed; then are_workers_stale=; fail; fi",
     '  has_state Running && is_serving "$1"',
     "}",
   ];

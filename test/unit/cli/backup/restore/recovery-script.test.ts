@@ -336,6 +336,10 @@ TABLE
     const interrupt = "kill $PPID; hang";
     const endings: readonly [string, string, boolean][] = [
       ["before the restore", "*reset*) error PermissionDenied;;", false],
+      ["because Talos refuses the snapshot", "*bootstrap*) error InvalidArgument;;", false],
+      ["because Talos is never ready for it", "*bootstrap*) error FailedPrecondition;;", false],
+      ["because etcd cannot read it", "*bootstrap*) rm wiped; exit;;", false],
+      ["without a response to the upload", "*bootstrap*) error Unavailable;;", true],
       ["during the upload", `*bootstrap*) ${interrupt};;`, true],
       ["at the pause", "pause*) echo 'Code: INPUTS_WRONG'; exit 1;;", true],
       ["between two workers", `*10.5.0.6*) ${interrupt};;`, true],
@@ -346,7 +350,8 @@ TABLE
       it(`${isDue ? "advises" : "does not advise"} a reboot if it stops ${title}`, async () => {
         const result = await run({ recovery: { workers }, branches: `${branch} ${containers}` });
         assert.equal(result.exitCode, 1);
-        assert.equal(/ talosctl --nodes .* reboot$/m.test(result.stderr), isDue, result.stderr);
+        const toReboot = result.stderr.match(/(?<= talosctl --nodes ).*(?= reboot$)/gm) ?? [];
+        assert.deepEqual(toReboot, isDue ? ["10.5.0.5", "10.5.0.6"] : [], result.stderr);
       });
   });
 

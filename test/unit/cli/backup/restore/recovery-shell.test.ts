@@ -12,7 +12,7 @@ import { shellQuote } from "../../../../../provider/errors/shell-quote";
 /** Calls one of the functions with a fake talosctl. */
 function call(words: string, fake: string) {
   const talosctl = `talosctl() { ${fake}; }`;
-  const input = [talosctl, ...shellFunctions(), words].join("\n");
+  const input = [talosctl, ...shellFunctions([]), words].join("\n");
   return execa("sh", ["-s"], { reject: false, input });
 }
 
