@@ -171,6 +171,20 @@ describe("a fault that appears on all changed nodes at once", () => {
     assert.equal(code, "done", text);
     assert.equal(stack.logged("rollback").length, 1);
   });
+
+  it("is rolled back on all of them, although another DaemonSet recovers after its backoff", async () => {
+    const { stack, request } = await arrangeCrash({ rollbackOnFailure: true });
+    injectObjects(stack.sim, [daemonSet("agent")]);
+    await stack.wait(120_000);
+    const defect = { kind: "pods-crash", app: "agent", talosVersion: badVersion } as const;
+    stack.at("down", 3, () => stack.sim.defects.add(defect));
+    stack.at("uncordon", 3, () =>
+      stack.sim.clock.after(45_000, () => stack.sim.defects.delete(defect)),
+    );
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "ROLLED_BACK", text);
+    assert.deepEqual([...changedNodes(stack), ...cordonedNodes(stack)], []);
+  });
 });
 
 describe("a failure that the change has not caused", () => {

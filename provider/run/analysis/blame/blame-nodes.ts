@@ -152,20 +152,36 @@ export async function confirmSideBySide(
     .filter(({ nodes }) => !nodes.some((node) => isRolledBack(run, node)));
   if (others.length === 0) return false;
   for (const turn of restored) if ((await findFault(turn)) !== undefined) return false;
-  // The cause may have ended during the rollback, while the pods are still in their backoff.
-  const [pod] = await listFailingOwnPods(
+  const recovering = await findRecoveringNodes(
     run,
     others.map(({ subject }) => subject),
   );
-  const hasEnded = pod !== undefined && (await worksAgain(run, pod, minSteadyMs));
   let hasConfirmed = false;
   for (const regression of others) {
     const changed = run.hopRecord.current?.nodes.find(({ node }) => node === regression.subject);
     const turn = changed && changedTurn(run, changed);
+    const hasEnded = recovering.includes(regression.subject);
     const persists = !hasEnded && turn !== undefined && (await findFault(turn)) !== undefined;
     const withChange = persists ? "keeps-failing" : "works";
     concludeRegression(run, { ...regression, evidence: { withChange, withoutChange: "works" } });
     hasConfirmed ||= persists;
   }
   return hasConfirmed;
+}
+
+/** The cause may have ended during the rollback, while the pods are still in their backoff. One pod of each workload is watched. */
+async function findRecoveringNodes(
+  run: RunState,
+  nodes: readonly string[],
+): Promise<readonly string[]> {
+  const pods = await listFailingOwnPods(run, nodes);
+  const hasRecovered = new Map<string, boolean>();
+  const failing = new Set<string>();
+  for (const pod of pods) {
+    if (failing.has(pod.node)) continue;
+    const works = hasRecovered.get(templateKey(pod)) ?? (await worksAgain(run, pod, minSteadyMs));
+    hasRecovered.set(templateKey(pod), works);
+    if (!works) failing.add(pod.node);
+  }
+  return pods.map(({ node }) => node).filter((node) => !failing.has(node));
 }
