@@ -54,7 +54,6 @@ export function inMemoryRun(
       return makePlan(snapshot, scoped, {
         matrix,
         lastHop,
-        begunKubernetes: lastHop?.kind === "kubernetes" ? lastHop.to : undefined,
         profile: await readProfileFile(request.profile),
       });
     },

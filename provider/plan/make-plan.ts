@@ -90,8 +90,6 @@ export interface PlanContext {
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   /** An interrupted run did not run its afterRun hooks. */
   readonly areHooksPending?: boolean;
-  /** The version of the Kubernetes hop in which a run has last changed the cluster. */
-  readonly begunKubernetes?: Version | undefined;
   /** The last hop in which this run, or an unfinished earlier one, has changed the cluster. */
   readonly lastHop?: BegunHop | undefined;
 }
@@ -122,7 +120,8 @@ function planRequest(observed: ClusterSnapshot, request: Request, context: PlanC
   const held = heldChanges(fallbacks, context.rejected ?? []);
   const planInput = { snapshot, request };
   const pathFacts = { snapshot, matrix, wayBack: context.wayBack };
-  const requested = { ...pathRequest(snapshot, request), begunKubernetes: context.begunKubernetes };
+  const begunKubernetes = context.lastHop?.kind === "kubernetes" ? context.lastHop.to : undefined;
+  const requested = { ...pathRequest(snapshot, request), begunKubernetes };
   const shortest = findPathOrWayBack(requested, pathFacts);
   const path = withTalosRepairFirst(shortest, requested, {
     repairFrom: allowedSubjects(request, "repair-from"),

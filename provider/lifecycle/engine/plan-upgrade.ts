@@ -58,7 +58,6 @@ export async function planUpgrade(
     areRolloutsUnknown: hop?.areRolloutsUnknown,
     wayBack: findWayBack(state.lastHop, request),
     areHooksPending: state.unresolved.areHooksPending,
-    begunKubernetes: state.lastHop?.kind === "kubernetes" ? state.lastHop.to : undefined,
     lastHop: state.lastHop,
   });
   // Other refusals were made without the record, so their advice may be wrong.
