@@ -23,7 +23,18 @@ export function generateFleet(seed: number): FleetScenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
   if (seed >= firstInterventionSeed) return drawIntervention(random, seed);
   const scenario = drawScenario(random, seed);
-  return seed < firstRecoverySeed ? scenario : withRecovery(random, scenario);
+  if (seed >= firstRecoverySeed) return withRecovery(random, scenario);
+  return happens(random, 50) ? withoutRollbacks(scenario) : scenario;
+}
+
+/** Only then do jobs meet a failure that an earlier one has left on the nodes. */
+function withoutRollbacks(scenario: FleetScenario): FleetScenario {
+  const change = (ring: RingScenario): RingScenario => ({
+    ...ring,
+    settings: { ...ring.settings, rollbackOnFailure: false },
+  });
+  const { canary, production } = scenario.rings;
+  return { ...scenario, rings: { canary: change(canary), production: change(production) } };
 }
 
 /** Seeds from here on add refreshes and automatic rollbacks. The lower ones keep the scenarios that have found bugs. */

@@ -14,6 +14,7 @@ import { isNodeReady, type Taint } from "../../../simulator/cluster/kubernetes/r
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import type { SimulatedCluster, Toleration } from "../../../simulator/cluster/types";
 import type { Reason } from "../runner/pulumi";
+import { wasRolledBack } from "../runner/reboots";
 import { overrideFor } from "../scenario/generate-overrides";
 import { causesOf, type Causes } from "./causes";
 import { isHealthFailureReal, isMissingTrue } from "./named-causes";
@@ -115,8 +116,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
     ),
   // Scenarios never undo a staged change, so only a run's own rollback can have.
   STAGED_CHANGE_REVERTED: ({ fired, sim }) =>
-    fired.size > 0 &&
-    sim.log.some(({ action, by }) => action === "apply-configuration" && by === undefined),
+    fired.size > 0 && sim.log.some(({ node }) => node !== undefined && wasRolledBack(sim, node)),
   NODE_CAME_BACK_DIFFERENT: isCaused,
   NODE_IN_MAINTENANCE: isCaused,
   // The node was down, unreachable or removed.

@@ -31,7 +31,7 @@ export function watchReboots({ sim, scenario, stack, request }: Fixture): () => 
 }
 
 /** Whether a run has staged another configuration after the node's boot, which only a rollback does. */
-function wasRolledBack({ log }: Fixture["sim"], name: string): boolean {
+export function wasRolledBack({ log }: Fixture["sim"], name: string): boolean {
   const entries = log.filter(({ node, by }) => node === name && by === undefined);
   const boot = entries.findIndex(({ action }) => action === "up");
   return (
