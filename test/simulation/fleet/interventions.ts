@@ -1,3 +1,4 @@
+import { imageVersion } from "../../../simulator/cluster/compatibility";
 import { stageConfiguration } from "../../../simulator/cluster/machine-configuration/stage";
 import { joinWorker, leaveCluster } from "../../../simulator/cluster/node/join-and-leave";
 import { rollback } from "../../../simulator/cluster/operations/power";
@@ -25,6 +26,7 @@ export function scheduleIntervention(
     const isDuringJob = ring.job !== undefined;
     const retires = hasLeft && wasAffected ? version : undefined;
     ring.truth.interventions.push({ at: clock.now(), action, isDuringJob, retires });
+    if (hasLeft) recordBegunRollback(ring, node);
     actAs(sim, action === "scale down" ? "cluster-autoscaler" : "operator", () => {
       if (hasLeft) leaveCluster(sim, node);
       if (action === "replace")
@@ -44,4 +46,18 @@ export function scheduleIntervention(
     clock.after(delayMs, () => intervene(node));
   };
   sim.listeners.add(listener);
+}
+
+/** A machine that leaves during the reboot of its rollback never shows the previous version, but it was rolled back. */
+function recordBegunRollback(
+  { fixture, truth }: Ring,
+  { name, role, running }: SimulatedNode,
+): void {
+  const last = fixture.sim.log.findLast(
+    ({ node, action }) => node === name && (action === "rollback" || action === "up"),
+  );
+  const to = last?.action === "rollback" ? imageVersion(last.detail) : undefined;
+  if (to === undefined) return;
+  const change = { node: name, role, component: "talos", from: running.talosVersion, to } as const;
+  truth.rollbacks.push({ ...change, at: fixture.clock.now() });
 }
