@@ -1,6 +1,6 @@
 module tools/kube-apiserver
 
-go 1.26.0
+go 1.27.0
 
 tool k8s.io/kubernetes/cmd/kube-apiserver
 

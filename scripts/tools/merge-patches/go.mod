@@ -1,6 +1,6 @@
 module tools/merge-patches
 
-go 1.26.5
+go 1.27.0
 
 require github.com/siderolabs/talos/pkg/machinery v1.14.0-alpha.2
 

@@ -1,6 +1,6 @@
 module tools/pulumi
 
-go 1.26.6
+go 1.27.0
 
 tool github.com/pulumi/pulumi/pkg/v3/cmd/pulumi
 

@@ -1,6 +1,6 @@
 module tools/pulumi-language-go
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/pulumi/pulumi/sdk/v3/go/pulumi-language-go
 

@@ -1,6 +1,6 @@
 module tools/talosctl-1.10.0
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/siderolabs/talos/cmd/talosctl
 
