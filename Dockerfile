@@ -2,7 +2,7 @@
 #
 #     docker build --build-arg TALOSCTL_VERSION=1.13.0 --tag registry.example.org/pulumi-talos-upgrade:0.11.0 .
 
-ARG NODE_IMAGE=node:22-bookworm-slim
+ARG NODE_IMAGE=node:26-slim
 ARG TALOSCTL_VERSION=1.13.0
 
 FROM ghcr.io/siderolabs/talosctl:v${TALOSCTL_VERSION} AS talosctl

@@ -10,6 +10,7 @@ import type {
   TalosctlState,
   UpgradeReport,
 } from "./model/state";
+import { describeOldNode } from "./errors/old-node";
 import { programError } from "./errors/program-error";
 import { argumentsWith } from "./inputs/argument-traits";
 import { splitNames } from "./model/text";
@@ -667,6 +668,7 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
   declare public readonly clusterUid: pulumi.Output<string>;
 
   constructor(name: string, args: TalosClusterVersionArgs, opts?: pulumi.CustomResourceOptions) {
+    assertNodeVersion();
     assertEngine();
     const use = settingsUse(args);
     // ClusterUpgrade adds what its `clusterStack` declares.
@@ -743,6 +745,11 @@ function readOrganization(): string | undefined {
     // Mocks and older engines provide none.
     return undefined;
   }
+}
+
+function assertNodeVersion(): void {
+  const problem = describeOldNode();
+  if (problem !== undefined) throw programError(problem);
 }
 
 /** A copy of the SDK that is not connected to an engine accepts resources silently and registers nothing. */

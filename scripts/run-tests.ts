@@ -33,13 +33,6 @@ const compiledSettings = [
   "--exit",
 ];
 
-const lessOptimisation = [
-  "--no-turbo-inlining",
-  "--interrupt-budget=1000000",
-  "--min-semi-space-size=32",
-  "--max-semi-space-size=32",
-];
-
 /** A word after one of Mocha's flags is its value, unless it is a path in test/. */
 export function parseTestRun(args: readonly string[]): TestRun {
   let tier: Tier = "test";
@@ -132,7 +125,6 @@ function runMocha(
   const env = { ...process.env };
   // Tests contact only servers that they have started.
   env["PULUMI_TALOS_UPGRADE_TALOS_RELEASES"] ??= "none";
-  const nodeFlags: string[] = [];
   const flags = [...compiledSettings];
   // Unit specs seldom wait, so a worker without a core would only add its start-up time.
   const jobs = tier === "unit" && availableParallelism() < defaultJobs ? 2 : defaultJobs;
@@ -142,16 +134,8 @@ function runMocha(
     env[purposeVariable] = tier === "unit" ? "test" : tier;
     flags.push("--forbid-only");
   }
-  if (paths.length === 0 && (tier === "test" || tier === "unit")) {
-    // Node.js 20 parses this file at every start, for longer than the start itself. These tests download nothing.
-    delete env["NODE_EXTRA_CA_CERTS"];
-    // Mocha passes these on to its workers. Without a free core, V8's optimising compiler costs more than it saves.
-    // V8's flags differ between versions, and Node.js refuses unknown ones.
-    if (jobs >= availableParallelism() && process.versions.node.startsWith("20."))
-      nodeFlags.push(...lessOptimisation);
-  }
   const files = specs.map((spec) => `dist/${spec.replace(/\.ts$/, ".js")}`);
-  const args = [...nodeFlags, "node_modules/mocha/bin/mocha.js", ...files, ...flags, ...mochaFlags];
+  const args = ["node_modules/mocha/bin/mocha.js", ...files, ...flags, ...mochaFlags];
   return runNode(args, env);
 }
 

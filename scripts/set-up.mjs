@@ -1,11 +1,10 @@
 // Installs and builds what a command needs: node scripts/set-up.mjs <purpose>. Without a purpose it lists them.
 
 // This check uses only old syntax. The rest is imported afterwards, since an old Node.js could not parse it.
-const neededVersion = [20, 19];
-const [major, minor] = process.versions.node.split(".").map(Number);
-if (major < neededVersion[0] || (major === neededVersion[0] && minor < neededVersion[1])) {
+const neededMajor = 26;
+if (parseInt(process.versions.node, 10) < neededMajor) {
   console.error(
-    `This project needs Node.js ${neededVersion.join(".")} or newer; this is ${process.versions.node}.\n` +
+    `This project needs Node.js ${neededMajor} or newer; this is ${process.versions.node}.\n` +
       "Install the current long-term support release of Node.js and run the command again.",
   );
   process.exit(1);

@@ -22,7 +22,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       # For the binaries that have no release to download.
       - uses: actions/setup-go@v6
         with:

@@ -97,7 +97,7 @@ function replaceValues(text: string, values: ReadonlySet<string>): string {
   const patterns = found
     .sort((left, right) => right.length - left.length)
     .map((value) => {
-      const escaped = value.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+      const escaped = RegExp.escape(value);
       return /^(?:.{1,7}|[a-z]{1,11})$/.test(value) ? `(?<![\\w-])${escaped}(?![\\w-])` : escaped;
     });
   return text.replace(new RegExp(patterns.join("|"), "g"), placeholder);

@@ -22,6 +22,8 @@ interface YamlSchema {
    * names.
    */
   readonly schema?: "core" | "failsafe";
+  /** Whether the key `<<` merges mappings, as in YAML 1.1. */
+  readonly merge?: boolean;
 }
 
 /** The first document, with its errors. A second document is an error. */
@@ -84,7 +86,7 @@ function duplicateKey(node: Node | null): Node | undefined {
 }
 
 /** `problem` is a clause without subject or full stop. It never quotes the text, which may be secret. */
-type FromYaml<T> =
+export type FromYaml<T> =
   | { readonly kind: "value"; readonly value: T }
   | { readonly kind: "problem"; readonly problem: string };
 

@@ -35,19 +35,12 @@ export function byName(left: { readonly name: string }, right: { readonly name: 
   return left.name < right.name ? -1 : left.name > right.name ? 1 : 0;
 }
 
-/** Groups in the order in which their keys first appear. */
+/** Groups in the order in which their keys first appear. Unlike that of `Map.groupBy`, its type says that none is empty. */
 export function groupBy<Item>(
   items: readonly Item[],
   keyOf: (item: Item) => string,
 ): ReadonlyMap<string, readonly [Item, ...Item[]]> {
-  const groups = new Map<string, [Item, ...Item[]]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return groups;
+  return Map.groupBy(items, keyOf) as Map<string, [Item, ...Item[]]>;
 }
 
 const ipAddress = /\d{1,3}(?:\.\d{1,3}){3}|(?:[0-9a-f]{0,4}:){2,7}[0-9a-f]{0,4}/gi;

@@ -88,12 +88,9 @@ export async function* withChunkTimeout<Chunk>(
 
 /** `start` restarts it if it is running. */
 function alarmAfter(ms: number) {
-  let ring: (reason: ResponseTimeoutError) => void;
   let isRung = false;
   let timer: NodeJS.Timeout | undefined;
-  const rings = new Promise<never>((_resolve, reject) => {
-    ring = reject;
-  });
+  const { promise: rings, reject: ring } = Promise.withResolvers<never>();
   const stop = (): void => {
     clearTimeout(timer);
   };

@@ -83,7 +83,7 @@ export function openStack(
       // The checkout may be in a temporary directory, where backups are otherwise refused.
       PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(directory, "tmp"),
       NO_PROXY: "127.0.0.1",
-      // Node.js 20 parses this file at every start, and the simulator has its own certificate authorities.
+      // The simulator has its own certificate authorities.
       NODE_EXTRA_CA_CERTS: "",
     },
     ...(onOutput && { onOutput }),

@@ -35,7 +35,7 @@ function buildConfig({ sources, specs }: Selection, jobs: number): object {
   return {
     mutate: sources,
     ignorePatterns: ["/**", "!/dist/**/*.js", "!/dist/**/*.json", ...sources.map((s) => `!/${s}`)],
-    buildCommand: `esbuild ${sources.join(" ")} --outbase=. --outdir=dist --format=cjs --target=node20.19 --log-level=error`,
+    buildCommand: `esbuild ${sources.join(" ")} --outbase=. --outdir=dist --format=cjs --target=node26 --log-level=error`,
     tempDirName: join(workDirectory, "copy"),
     cleanTempDir: "always",
     symlinkNodeModules: false,

@@ -27,7 +27,7 @@ export async function bundleRuntime(root) {
     outfile: output,
     bundle: true,
     platform: "node",
-    target: "node20.19",
+    target: "node26",
     minifyWhitespace: true,
     lineLimit: 120,
     external: packages.filter((name) => !bundledPackages.includes(name)),

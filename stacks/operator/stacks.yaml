@@ -46,7 +46,7 @@ spec:
   workspaceReclaimPolicy: Delete
   workspaceTemplate:
     spec:
-      image: pulumi/pulumi:3.259.0-nonroot
+      image: pulumi/pulumi:3.280.0-nonroot
       env:
         # With this, an upgrade is refused unless a backup location is set.
         - name: CI
@@ -85,7 +85,7 @@ spec:
   workspaceReclaimPolicy: Delete
   workspaceTemplate:
     spec:
-      image: pulumi/pulumi:3.259.0-nonroot
+      image: pulumi/pulumi:3.280.0-nonroot
       env:
         - name: CI
           value: "true"

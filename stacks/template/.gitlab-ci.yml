@@ -14,7 +14,7 @@ workflow:
 
 stacks:
   stage: build
-  image: node:22
+  image: node:26
   # The same runners as in ci/gitlab-jobs.yml: this job receives the project's variables too.
   tags: [talos]
   variables:

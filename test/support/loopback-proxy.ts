@@ -39,7 +39,7 @@ export async function startLoopbackSocks(port: number): Promise<LoopbackProxy> {
     client.once("data", (hello) => {
       if (hello[0] !== 5) return void client.destroy();
       client.write(Buffer.from([5, 0]));
-      client.once("data", (request) => {
+      client.once("data", (request: Buffer) => {
         // A name follows its length.
         const name = request[3] === 3 ? request.subarray(5, -2).toString() : "an address";
         requests.push(`${name}:${String(request.readUInt16BE(request.length - 2))}`);

@@ -1,7 +1,8 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import type { Agent as HttpAgent } from "node:http";
-import { Agent, type AgentOptions } from "node:https";
-import { createSecureContext, type SecureContext } from "node:tls";
+import { Agent, type AgentOptions, type RequestOptions } from "node:https";
+import { isIP } from "node:net";
+import { checkServerIdentity, createSecureContext, type SecureContext } from "node:tls";
 import type { KubeConfig, User } from "@kubernetes/client-node";
 import { messageOf } from "../../errors/message-of";
 import { redact, rememberSecrets } from "../../errors/redact";
@@ -10,7 +11,12 @@ import { withTimeout } from "../../ports/waiting";
 import { codeOf, FileError } from "../../ports/file-error";
 import { fileLimits, readUpTo } from "../../ports/file-limits";
 import { tunnelAgent } from "../system/proxies";
-import { KubeconfigError, type KubeconfigAccess, type PlainCredentials } from "./kubeconfig";
+import {
+  asJson,
+  KubeconfigError,
+  type KubeconfigAccess,
+  type PlainCredentials,
+} from "./kubeconfig";
 import { type PluginCredential, runCredentialPlugin } from "./credential-plugin";
 import { systemClock } from "../system/clock";
 import { fieldsOf } from "../../model/fields";
@@ -86,11 +92,18 @@ function agentsFor(tls: PlainCredentials["tls"], proxy: string | undefined): Age
  * The proxy agents of the Kubernetes client differ from kubectl: for `socks5://` they resolve the server's name on this
  * machine, and they send IPv6 addresses without brackets. Throws KubeconfigError.
  */
-function agentFor(options: AgentOptions, proxy: string | undefined): Agent {
+function agentFor(given: AgentOptions, proxy: string | undefined): Agent {
+  const options = { ...given, ...identityOptions(given.servername) };
   if (proxy === undefined) return new Agent(options);
   if (!URL.canParse(proxy)) throw new KubeconfigError("its proxy-url is not a URL");
   const url = new URL(proxy);
   return tunnelAgent(options, () => url);
+}
+
+/** Node.js refuses to send an IP address as the server name (RFC 6066). kubectl only verifies the certificate against it. */
+function identityOptions(name: string | undefined): AgentOptions {
+  if (name === undefined || isIP(name) === 0) return {};
+  return { servername: "", checkServerIdentity: (_host, peer) => checkServerIdentity(name, peer) };
 }
 
 function secureContextOf(tls: PlainCredentials["tls"]): SecureContext {
@@ -188,14 +201,13 @@ interface LoadedKubeconfig {
 async function loadKubeconfig(kubeconfig: string): Promise<LoadedKubeconfig> {
   const client = await import("@kubernetes/client-node");
   const config = new client.KubeConfig();
+  const json = asJson(kubeconfig);
   try {
-    config.loadFromString(kubeconfig);
+    config.loadFromString(json);
   } catch (error) {
-    // Its YAML parser differs from ours, and its errors quote the surrounding lines.
-    const { mark } = error as { readonly mark?: { readonly line: number } };
-    const reason = mark
-      ? `the Kubernetes client cannot parse line ${mark.line + 1}`
-      : reasonOf(error);
+    // An error of its parser quotes the text.
+    const isOfParser = fieldsOf(error).mark !== undefined;
+    const reason = isOfParser ? "the Kubernetes client cannot parse it" : reasonOf(error);
     throw new KubeconfigError(reason, { cause: error });
   }
   const { server = "", proxyUrl = "" } = config.getCurrentCluster() ?? {};
@@ -209,17 +221,18 @@ async function fetchAuthentication(
   config: KubeConfig,
   proxy: string | undefined,
 ): Promise<Authentication> {
-  const { HttpMethod, RequestContext } = await import("@kubernetes/client-node");
-  const request = new RequestContext("https://kubernetes", HttpMethod.GET);
   await refuseLargeFiles(config);
-  await config.applySecurityAuthentication(request);
-  const agent = request.getAgent();
-  if (agent === undefined) throw new Error("it does not say how to reach the API server");
-  const isProxied = proxy !== undefined && agent instanceof Agent;
-  return {
-    agent: isProxied ? agentFor(agent.options, proxy) : agent,
-    headers: request.getHeaders(),
+  const options: RequestOptions = {};
+  await config.applyToHTTPSOptions(options);
+  const { agent, auth, ca, cert, key, servername, rejectUnauthorized } = options;
+  const headers = {
+    ...(auth && { Authorization: `Basic ${Buffer.from(auth).toString("base64")}` }),
+    ...(options.headers as Authentication["headers"] | undefined),
   };
+  if (config.getCurrentCluster()?.server.startsWith("http:"))
+    return { agent: agent as HttpAgent, headers };
+  // The client caches its agent, which would keep a certificate that has been renewed.
+  return { agent: agentFor({ ca, cert, key, servername, rejectUnauthorized }, proxy), headers };
 }
 
 /** The client reads these files without a size limit. It reports their other problems itself. */

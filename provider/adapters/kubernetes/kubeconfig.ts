@@ -2,7 +2,13 @@ import type { AgentOptions } from "node:https";
 import { isAbsolute } from "node:path";
 import { type Fields, isFields, listOf, textIn } from "../../model/fields";
 import { resolvePath } from "../../model/home-directory";
-import { fromYaml, maxFileLength, rejectCircular, yamlValue } from "../../model/parse-yaml";
+import {
+  type FromYaml,
+  fromYaml,
+  maxFileLength,
+  rejectCircular,
+  yamlValue,
+} from "../../model/parse-yaml";
 import { PortError } from "../../ports";
 
 /** The server and credentials of one kubeconfig context. Secret. */
@@ -81,9 +87,18 @@ export function hasProxy(text: string): boolean {
   return Boolean(readCurrentContext(text).cluster["proxy-url"]);
 }
 
+/** For the Kubernetes client, whose YAML parser ignores merge keys. Throws KubeconfigError. Secret. */
+export function asJson(text: string): string {
+  return JSON.stringify(readCurrentContext(text).config);
+}
+
+/** Resolves merge keys, as kubectl does. The result's problem does not quote the input. */
+function readYaml(text: string): FromYaml<unknown> {
+  return fromYaml(text, maxFileLength, (yaml) => rejectCircular(yamlValue(yaml, { merge: true })));
+}
+
 function readCurrentContext(text: string): Record<"config" | "cluster" | "user", Fields> {
-  // The parser's own errors may quote the input.
-  const read = fromYaml(text, maxFileLength, yamlValue);
+  const read = readYaml(text);
   if (read.kind === "problem") throw new KubeconfigError(`it ${read.problem}`);
   const config = read.value;
   if (!isFields(config)) throw new KubeconfigError("it is not a kubeconfig");
@@ -153,7 +168,7 @@ type CompletedKubeconfig =
  * neither change, or is not a kubeconfig, is returned unchanged. Secret.
  */
 export function completeKubeconfig(text: string): CompletedKubeconfig {
-  const read = fromYaml(text, maxFileLength, (yaml) => rejectCircular(yamlValue(yaml)));
+  const read = readYaml(text);
   if (read.kind === "problem" || !isFields(read.value)) return { kind: "kubeconfig", text };
   const config = read.value;
   const names = listOf(config.contexts).flatMap(({ name }) => textIn(name) ?? []);
@@ -199,7 +214,7 @@ interface Reference {
  * returned unchanged. Secret.
  */
 export function resolveRelativePaths(kubeconfig: string, directory: string): string {
-  const read = fromYaml(kubeconfig, maxFileLength, (text) => rejectCircular(yamlValue(text)));
+  const read = readYaml(kubeconfig);
   if (read.kind === "problem" || !isFields(read.value)) return kubeconfig;
   const references = referencesIn(read.value).filter(isRelative);
   if (references.length === 0) return kubeconfig;

@@ -83,7 +83,7 @@ export async function runChild(program: Program, options: ChildOptions): Promise
     killSignal: "SIGINT",
   });
   // A descendant in another process group may hold the streams open forever.
-  child.once("exit", () => {
+  child.nodeChildProcess.once("exit", () => {
     const release = () => [child.stdout, child.stderr].forEach((stream) => stream.destroy());
     setTimeout(() => setImmediate(release), readingMs).unref();
   });

@@ -1,5 +1,6 @@
 import { singleLine } from "../../model/text";
 import { X509Certificate } from "node:crypto";
+// `toLegacyObject` breaks node:tls for the whole process unless that is loaded before (Node.js 26.15).
 import "node:tls";
 import { isScalar } from "yaml";
 import { type Fields, isFields, textIn, fieldsOf } from "../../model/fields";
@@ -27,8 +28,6 @@ import { type Role, machineStages } from "../../model/node";
 import type { EtcdAlarms, EtcdMembers, EtcdStatus, ServiceList, Version } from "./messages";
 import { memoize } from "../../model/memoize";
 import { digestSecret } from "../../model/managed-fields";
-
-// `toLegacyObject` breaks node:tls for the whole process unless that is loaded before (Node 20.20).
 
 /** Throws PortError if the node does not report a full version. */
 export function versionFacts(message: Version): TalosVersionFacts {

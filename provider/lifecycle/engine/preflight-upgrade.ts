@@ -165,8 +165,7 @@ async function checkWithTalosctl(
   input: PreflightRequest,
   dependencies: PreflightDependencies,
 ): Promise<readonly Finding[]> {
-  let provide: (talosctl: Talosctl | undefined) => void = () => undefined;
-  const client = new Promise<Talosctl | undefined>((resolve) => (provide = resolve));
+  const { promise: client, resolve: provide } = Promise.withResolvers<Talosctl | undefined>();
   const checking = checkCluster(input, dependencies, validatorFor(client));
   const providing = dependencies.withTalosctl(input, async (talosctl) => {
     provide(talosctl);

@@ -126,8 +126,7 @@ function connectionLost(): StatusError {
 }
 
 function endWith(sim: SimulatedCluster, node: SimulatedNode, caller: Caller): Ending {
-  let reject: (reason: StatusError) => void = () => undefined;
-  const lost = new Promise<never>((_resolve, rejectLost) => (reject = rejectLost));
+  const { promise: lost, reject } = Promise.withResolvers<never>();
   lost.catch(() => undefined);
   let controller: AbortController | undefined;
   let reason: StatusError | undefined;

@@ -5,7 +5,7 @@ workflow:
 
 default:
   image:
-    name: pulumi/pulumi-nodejs:3.259.0
+    name: pulumi/pulumi-nodejs:3.280.0
     entrypoint: [""]
   # The runner must reach the clusters, and must not run in one of them.
   tags: [talos]

@@ -105,7 +105,10 @@ describe("the plugin in a Python program that follows the guide", () => {
     const { fixture, directory: cwd, environment: env } = project;
     const options = { cwd, env, all: true, reject: false, stdin: "ignore" } as const;
     const run = execa("pulumi", ["up", "--skip-preview"], options);
-    await Promise.race([whenLogged(fixture, ({ action }) => action === "down"), once(run, "exit")]);
+    await Promise.race([
+      whenLogged(fixture, ({ action }) => action === "down"),
+      once(run.nodeChildProcess, "exit"),
+    ]);
     run.kill("SIGINT");
     const { all, failed } = await run;
     assert.ok(failed, all);

@@ -53,7 +53,7 @@ describe(`parsers, fuzzed with ${draws} inputs each`, () => {
         const property = fc.asyncProperty(parser.wrong, async (input) => {
           await givesValue(parser, input);
         });
-        await fc.assert(property, { seed: 1, numRuns: draws, includeErrorInReport: true });
+        await fc.assert(property, { seed: 1, numRuns: draws });
       }
     });
   }

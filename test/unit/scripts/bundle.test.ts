@@ -25,7 +25,7 @@ describe("the bundled runtime", () => {
 
   it("comes with the licences of the packages that it includes", () => {
     const licences = readText(dirname(file), "runtime.licences.txt");
-    for (const path of ["zod/LICENSE", "execa/license", "cross-spawn/LICENSE"])
+    for (const path of ["zod/LICENSE", "execa/license", "signal-exit/LICENSE.txt"])
       assert.ok(licences.includes(readText(projectRoot(), "node_modules", path).trim()), path);
   });
 });

@@ -72,12 +72,12 @@ describe("set-up", () => {
     );
     const old = writeText(
       join(root, "old.cjs"),
-      'Object.defineProperty(process, "versions", { value: { ...process.versions, node: "20.18.3" } });',
+      'Object.defineProperty(process, "versions", { value: { ...process.versions, node: "24.24.0" } });',
     );
     const argv = ["--require", old, join(root, "scripts/set-up.mjs"), "build"];
     const { exitCode, stderr } = await execa(process.execPath, argv, { reject: false });
     assert.equal(exitCode, 1);
-    assert.match(stderr, /^This project needs Node\.js 20\.19 or newer; this is 20\.18\.3\./);
+    assert.match(stderr, /^This project needs Node\.js 26 or newer; this is 24\.24\.0\./);
   });
 });
 

@@ -53,8 +53,7 @@ function maintainOne(
   let current: Silence | undefined;
   let isReported = false;
   let isOver = false;
-  let end: () => void = () => undefined;
-  const ended = new Promise<void>((resolve) => (end = resolve));
+  const { promise: ended, resolve: end }: PromiseWithResolvers<void> = Promise.withResolvers();
   const report = (problem: string): void => {
     if (!isReported) reporter.info(`Cannot silence alerts: ${new URL(api).host} ${problem}.`);
     isReported = true;

@@ -32,7 +32,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - id: list
         env:
           # A pull request is checked out as a merge commit, whose first parent is the target branch.
@@ -63,10 +63,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - uses: pulumi/actions@v7
         with:
-          pulumi-version: 3.259.0
+          pulumi-version: 3.280.0
         env:
           # The action replaces ~/.pulumi/bin without a lock, and runners on one machine may share their home.
           HOME: ${{ runner.temp }}
@@ -106,10 +106,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - uses: pulumi/actions@v7
         with:
-          pulumi-version: 3.259.0
+          pulumi-version: 3.280.0
         env:
           # The action replaces ~/.pulumi/bin without a lock, and runners on one machine may share their home.
           HOME: ${{ runner.temp }}

@@ -93,7 +93,10 @@ describe("isSelected", () => {
   });
 
   it("matches objects that have all matchLabels", () => {
-    const dictionary = fc.dictionary(fc.constantFrom("a", "b", "c"), fc.constantFrom("1", "2"));
+    const dictionary = fc.dictionary(
+      fc.constantFrom<string>("a", "b", "c"),
+      fc.constantFrom("1", "2"),
+    );
     fc.assert(
       fc.property(dictionary, dictionary, (wanted, own) => {
         const isSubset = Object.entries({ ...own, ...wanted }).every(

@@ -10,12 +10,6 @@ import {
 const never = <T>() => new Promise<T>(() => undefined);
 const anHour = 3_600_000;
 
-async function collect<T>(chunks: AsyncIterable<T>): Promise<T[]> {
-  const all: T[] = [];
-  for await (const chunk of chunks) all.push(chunk);
-  return all;
-}
-
 describe("withTimeout", () => {
   it("passes on results and errors", async () => {
     assert.equal(await withTimeout(anHour, Promise.resolve(1)), 1);
@@ -43,7 +37,7 @@ describe("withConsumerTimeout", () => {
       await sleep(60);
       yield 2;
     };
-    assert.deepEqual(await withConsumerTimeout(30, slow(), collect), [1, 2]);
+    assert.deepEqual(await withConsumerTimeout(30, slow(), Array.fromAsync), [1, 2]);
   });
 
   it("ends the stream for a consumer that hangs, so that it can clean up", async () => {
@@ -70,7 +64,7 @@ describe("withConsumerTimeout", () => {
 
 describe("withChunkTimeout", () => {
   it("yields every chunk and closes the source on an early return", async () => {
-    assert.deepEqual(await collect(withChunkTimeout(anHour, numbers())), [1, 2]);
+    assert.deepEqual(await Array.fromAsync(withChunkTimeout(anHour, numbers())), [1, 2]);
     let isClosed = false;
     const source = async function* () {
       try {
@@ -92,7 +86,9 @@ describe("withChunkTimeout", () => {
         return: never<IteratorResult<number>>,
       }),
     };
-    await assert.rejects(collect(withChunkTimeout(1, silent)), { name: "ResponseTimeoutError" });
+    await assert.rejects(Array.fromAsync(withChunkTimeout(1, silent)), {
+      name: "ResponseTimeoutError",
+    });
   });
 });
 

@@ -28,6 +28,9 @@ import { notifyListeners } from "../../../../simulator/cluster/record";
 import { testIdentity } from "./fixtures/real-endpoint";
 import { testSetting, testCluster, type TestCluster } from "./fixtures/test-call";
 
+/** Node.js refuses an IP address as the server name. */
+const byName = { "grpc.ssl_target_name_override": "localhost" };
+
 describe("openTalosApi", () => {
   it("has an endpoint for each control-plane node, which routes to every node", async () => {
     const { sim, worker } = testCluster();
@@ -40,7 +43,7 @@ describe("openTalosApi", () => {
         names.map(({ name }) => name),
       );
       const [address = ""] = api.endpoints.values();
-      const client = new Client(address, credentials);
+      const client = new Client(address, credentials, byName);
       const metadata = new Metadata();
       metadata.add("nodes", worker.address);
       metadata.add("nodes", "10.9.9.9");
@@ -62,7 +65,7 @@ async function versionAt(
   address: string,
   credentials: ChannelCredentials,
 ): Promise<VersionResponse> {
-  const client = new Client(address, credentials);
+  const client = new Client(address, credentials, byName);
   try {
     await promisify(client.waitForReady.bind(client))(Date.now() + 60_000);
     return await callsOf(client, MachineService).version({}, new Metadata());
@@ -72,7 +75,7 @@ async function versionAt(
 }
 
 async function refusedAt(address: string, credentials: ChannelCredentials): Promise<ServiceError> {
-  const client = new Client(address, credentials);
+  const client = new Client(address, credentials, byName);
   const pending = callsOf(client, MachineService).version({}, new Metadata());
   const refusal = await pending.then(
     () => new Error("The endpoint answered."),

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
+import type { Agent } from "node:https";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { redact } from "../../../../../provider/errors/redact";
@@ -10,6 +11,7 @@ import { tempDirectory } from "../../../../support/temp-directory";
 import { startApiServer } from "./fake-api-server";
 
 interface Kubeconfig {
+  clusters: { cluster: Record<string, unknown> }[];
   users: { user: Record<string, unknown> }[];
 }
 
@@ -59,12 +61,61 @@ describe("authentication", () => {
     }
   });
 
+  for (const [name, user, isTrusted] of [
+    ["127.0.0.1", {}, true],
+    ["127.0.0.1", { as: "ann" }, true],
+    ["10.5.0.2", {}, false],
+    ["10.5.0.2", { as: "ann" }, false],
+  ] as const)
+    it(`verifies the server against the tls-server-name ${name}, with the user ${JSON.stringify(user)}`, async () => {
+      const server = await startApiServer(() => ({ status: 200, body: {} }));
+      try {
+        const config = parse(server.kubeconfig) as Kubeconfig;
+        for (const { cluster } of config.clusters) cluster["tls-server-name"] = name;
+        for (const each of config.users) Object.assign(each.user, user);
+        const text = stringify(config);
+        const given = await authentication(text, parseKubeconfig(text))("single");
+        const request = { method: "GET", url: server.url, headers: {}, body: "" } as const;
+        const response = exchange({ ...request, authentication: given, timeoutMs: 60_000 });
+        await (isTrusted ? response : assert.rejects(response, /10\.5\.0\.2 is not in the cert/));
+        assert.equal(server.requests.length, isTrusted ? 1 : 0);
+      } finally {
+        server.stop();
+      }
+    });
+
   it("sends the token from tokenFile", async () => {
     const directory = tempDirectory();
     const tokenFile = join(directory, "token");
     await writeFile(tokenFile, "t-1\n");
     const authenticate = authenticationOf({ tokenFile });
     assert.deepEqual(Object.values((await authenticate("kept")).headers), ["Bearer t-1"]);
+  });
+
+  it("uses a renewed client certificate", async () => {
+    const file = join(tempDirectory(), "client.crt");
+    const authenticate = authenticationOf({ "client-certificate": file });
+    for (const certificate of ["first", "renewed"]) {
+      await writeFile(file, certificate);
+      const { agent } = await authenticate("kept");
+      assert.equal(String((agent as Agent).options.cert as Buffer), certificate);
+    }
+  });
+
+  it("sends a user name and a password", async () => {
+    const { headers } = await authenticationOf({ username: "ann", password: "pass:word" })("kept");
+    assert.deepEqual(headers, { Authorization: `Basic ${btoa("ann:pass:word")}` });
+  });
+
+  it("resolves merge keys, as kubectl does", async () => {
+    const text = [
+      "current-context: x",
+      "contexts: [{ name: x, context: { cluster: c, user: u } }]",
+      "clusters: [{ name: c, cluster: { server: 'https://c' } }]",
+      "users: [{ name: base, user: &base { token: t-1 } }, { name: u, user: { <<: *base, as: ann } }]",
+    ].join("\n");
+    const { headers } = await authentication(text, parseKubeconfig(text))("kept");
+    assert.deepEqual(headers, { Authorization: "Bearer t-1", "Impersonate-User": "ann" });
   });
 
   for (const field of ["tokenFile", "client-key"]) {
@@ -127,7 +178,6 @@ describe("authentication", () => {
     ["a shell command line as the plugin command", { exec: { command: "login -u ann:quiet-pw" } }],
     ["a plugin command that is too long", { exec: { command: `login ${"quiet ".repeat(1_000)}` } }],
     ["a token given as tokenFile", { tokenFile: "/eyJhbGciOiJSUzI1NiJ9.quiet.quiet" }],
-    ["YAML that only the client cannot parse", { as: "ann", "<<": 3, token: "quiet-token" }],
   ] as const)
     it(`leaks no secret from ${what}`, async () => {
       await assert.rejects(authenticationOf(user)("kept"), (error: Error) => {

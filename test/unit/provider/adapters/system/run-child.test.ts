@@ -91,9 +91,10 @@ describe("runChild", () => {
 
   it("loads execa only when the first command runs", () => {
     const moduleFile = join(__dirname, "../../../../../provider/adapters/talosctl/talosctl.js");
-    // execa loads cross-spawn with require.
     const program = `
-      const isLoaded = () => Object.keys(require.cache).some((file) => file.includes("cross-spawn"));
+      const loaded = [];
+      require("node:module").registerHooks({ load: (url, context, next) => (loaded.push(url), next(url, context)) });
+      const isLoaded = () => loaded.some((url) => url.includes("/node_modules/execa/"));
       const { readVersion } = require(${JSON.stringify(moduleFile)});
       const before = isLoaded();
       readVersion("/absent", {}).catch(({ code }) => console.log(code, before, isLoaded()));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { exec } from "../../../../../provider/adapters/talosctl/exec";
@@ -95,10 +95,16 @@ describe("supervisor", () => {
   });
 
   it("is not used on Windows, which has no process groups", async () => {
+    // There, execa starts any other name through cmd.exe.
+    const executable = join(directory, "sh.exe");
+    symlinkSync("/bin/sh", executable);
     const platform = Object.getOwnPropertyDescriptor(process, "platform") ?? {};
     Object.defineProperty(process, "platform", { ...platform, value: "win32" });
     try {
-      assert.equal((await shell("echo $PPID")).stdout, `${String(process.pid)}\n`);
+      assert.equal(
+        (await start(executable, ["-c", "echo $PPID"])).stdout,
+        `${String(process.pid)}\n`,
+      );
     } finally {
       Object.defineProperty(process, "platform", platform);
     }

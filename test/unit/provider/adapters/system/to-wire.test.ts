@@ -5,7 +5,7 @@ import { toWire } from "../../../../../provider/adapters/system/to-wire";
 describe("toWire", () => {
   it("preserves every JSON value", () => {
     fc.assert(
-      fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
+      fc.property(fc.jsonValue({ stringUnit: "binary" }), (value) => {
         assert.deepEqual(JSON.stringify(toWire(value)), JSON.stringify(value));
       }),
     );

@@ -191,7 +191,7 @@ describe("every ordered pair of supported states, Talos 1.8 to 1.14", function (
           const isNeighbour = neighbours(pair, request).some((one) => keyOf(one) === keyOf(next));
           assert.ok(isNeighbour, `${title}: ${hop.to} does not follow in ${shorten(path.hops)}`);
           // Kubernetes first: if Talos moves, no shortest path starts with Kubernetes.
-          const isEarly =
+          const isEarly: boolean =
             hop.kind === "talos" &&
             neighbours(pair, request)
               .filter((one) => one.kubernetes !== pair.kubernetes)
