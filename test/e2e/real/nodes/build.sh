@@ -81,8 +81,8 @@ patch_talos() {
   checked_sed "$rollback"' s|config, err := bootloader.Probe|return os.Rename("/dev/slots/previous", "/dev/slots/next"); &|' -i $server
   cp "$2/go.sum" "$talos.sum"
   cp "$2/go.mod" "$talos.mod"
-  # Older releases of go-debug do not compile with Go 1.26.
-  go mod edit -replace="github.com/siderolabs/talos=$talos" -require=github.com/siderolabs/go-debug@v0.6.2 "$talos.mod"
+  # Older releases of go-debug do not compile with Go 1.27.
+  go mod edit -replace="github.com/siderolabs/talos=$talos" -require=github.com/siderolabs/go-debug@v0.6.3 "$talos.mod"
 }
 
 build_machined() {
