@@ -123,10 +123,17 @@ export function tunnelAgent(
   return agent;
 }
 
-/** Throws if a certificate or key cannot be parsed. */
-function startTls(socket: Socket, options: ConnectionOptions): Socket {
+/**
+ * Resolves after the handshake. Node.js fails a request whose socket already has unread data, such as the server's
+ * part of the handshake (Node.js 26.15, onSocketNT in lib/internal/http/client.js).
+ */
+async function startTls(socket: Socket, options: ConnectionOptions): Promise<Socket> {
   try {
-    return secure({ ...options, socket });
+    const secured = secure({ ...options, socket });
+    // The handshake may still fail after the timeout.
+    secured.on("error", () => undefined);
+    await withTimeout(defaultTimeoutMs, once(secured, "secureConnect"));
+    return secured;
   } catch (error) {
     socket.destroy();
     throw error;

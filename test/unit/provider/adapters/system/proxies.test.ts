@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer, get } from "node:https";
 import type { IncomingMessage, RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
+import type { TLSSocket } from "node:tls";
 import {
   connectThrough,
   fetchThrough,
@@ -78,6 +79,23 @@ describe("proxyAgent", () => {
       proxy.stop();
     }
     web.close();
+  });
+
+  // Node.js would take the server's part of the handshake for stray data, and fail the request.
+  it("gives a request its socket only after the TLS handshake", async () => {
+    const { web, ca, port } = await startWeb((_request, response) => void response.end());
+    const proxy = await startLoopbackProxy(port);
+    const agent = proxyAgent({ HTTPS_PROXY: proxy.url });
+    try {
+      const request = get({ host: "web.localhost", port, agent, ca });
+      const [socket] = (await once(request, "socket")) as [TLSSocket];
+      assert.equal(socket.authorized, true);
+      await once(request, "response");
+    } finally {
+      agent.destroy();
+      proxy.stop();
+      web.close();
+    }
   });
 });
 
