@@ -29,8 +29,8 @@ export const releaseCommits = [
 ] as const;
 
 /**
- * The path of a release's tarball, built from git history on first use with the dependencies installed today. Undefined
- * if this clone lacks the commit.
+ * The path of a release's tarball, built from git history on first use. It contains the dependencies of that release,
+ * because today's may be incompatible. Undefined if this clone lacks the commit.
  */
 export function buildRelease(commit: string): string | undefined {
   const root = projectRoot();
@@ -47,17 +47,18 @@ export function buildRelease(commit: string): string | undefined {
     run("git", "-C", root, "archive", "--output", join(checkout, "source.tar"), commit);
     run("tar", "-xf", "source.tar");
     removeDirectory(join(checkout, "test"));
-    // Old sources need not type-check against newer dependencies.
+    // Some versions of npm run `prepare` despite --ignore-scripts, and it would install and build again.
+    const manifest = join(checkout, "package.json");
+    const fields = JSON.parse(readFileSync(manifest, "utf8")) as object;
+    writeFileSync(manifest, JSON.stringify({ ...fields, scripts: {}, bundleDependencies: true }));
+    run("npm", "ci", "--omit=dev", "--omit=peer", "--ignore-scripts", "--no-audit", "--no-fund");
+    // Old sources need not type-check against today's development dependencies.
     run(process.execPath, join(root, "node_modules/@typescript/native/bin/tsc"), "--noCheck");
     if (existsSync(join(checkout, "scripts/set-up/bundle.mjs"))) {
       const bundle =
         "import('./scripts/set-up/bundle.mjs').then((m) => m.bundleRuntime(process.cwd()))";
       run(process.execPath, "--eval", bundle);
     }
-    // Some versions of npm run `prepare` despite --ignore-scripts, and it would install and build again.
-    const manifest = join(checkout, "package.json");
-    const fields = JSON.parse(readFileSync(manifest, "utf8")) as object;
-    writeFileSync(manifest, JSON.stringify({ ...fields, scripts: {} }));
     renameSync(join(checkout, run("npm", "pack", "--silent").trim()), tarball);
     return tarball;
   } finally {

@@ -9,7 +9,7 @@ import { skipBecause } from "../../support/skip-because";
 import { buildRelease } from "./build-release";
 
 interface Packages {
-  /** For programs. It is inside the checkout, so that every installed package resolves its dependencies. */
+  /** For programs. It is inside the checkout, so that the package of this checkout resolves its dependencies. */
   readonly directory: string;
   /** The path of the tarball of this checkout. */
   today(): string;
