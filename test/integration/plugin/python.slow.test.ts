@@ -91,12 +91,13 @@ describe("the plugin in a Python program that follows the guide", () => {
     assert.equal(await project.shell("pulumi config get talosVersion"), "v1.9");
   });
 
-  it("ends a refusal without stack frames, and warns of the setting without a prefix", async () => {
+  it("ends a refusal without stack frames, and warns of a newer version without the prefix", async () => {
     const output = await project.shell(
-      "! pulumi preview --diff --config upgrade:talosVersion=1.12.0",
+      "! pulumi preview --diff --config upgrade:talosVersion=1.12.0 --config talosVersion=1.13.7",
     );
     await project.shell(`pulumi config set upgrade:talosVersion ${newTalos}`);
-    assert.match(output, /warning: .*"upgrade:".*talosVersion/);
+    await project.shell("pulumi config set talosVersion v1.9");
+    assert.match(output, /warning: .*machines:talosVersion.*"upgrade:"/);
     const below = output.split("TALOS_DOWNGRADE")[1] ?? assert.fail(output);
     assert.ok(below.split("\n").length < 25, output);
   });

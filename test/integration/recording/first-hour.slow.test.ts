@@ -74,6 +74,8 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
         PULUMI_TALOS_UPGRADE_PACE: "0.2",
         PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(dir, "tmp"),
         NO_PROXY: "127.0.0.1",
+        // Pulumi's SDK causes one, with a process ID. A language host that is built from source ignores `nodeargs`.
+        NODE_OPTIONS: "--disable-warning=ExperimentalWarning",
       },
     });
   });
@@ -115,7 +117,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     run("pulumi up");
     await show("The question", /Do you want to perform this update/);
     terminal.press("Up", "Enter");
-    await show("On the way", /10\/14 done/);
+    await show("On the way", /6\/10 done/);
     terminal.press("C-c");
     // The table above it may already show the final status.
     await show("Ctrl-C", /System Messages\n.*\n.*\n/, /System Messages(?:\n.+)+/);

@@ -110,14 +110,14 @@ describe("docs/sandbox.md, word for word in a temporary directory and at 100 col
     assert.match(updates[3] ?? "", /Code: ROLLED_BACK/);
   });
 
-  it("warns only of the pace while nothing is broken", () => {
+  it("warns only of the pace and the new backup key while nothing is broken", () => {
     const warnings =
       updates
         .slice(0, 3)
         .join("\n")
         .match(/warning: .*/g) ?? [];
     assert.deepEqual(
-      warnings.filter((line) => !line.includes("PULUMI_TALOS_UPGRADE_PACE")),
+      warnings.filter((line) => !/PULUMI_TALOS_UPGRADE_PACE|backup-key\.txt/.test(line)),
       [],
     );
     for (const { output } of sandboxes) assert.doesNotMatch(output(), /^VIOLATION.*/m);
