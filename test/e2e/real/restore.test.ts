@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { succeed } from "../../integration/engine/support/engine";
+import { fail, succeed } from "../../integration/engine/support/engine";
 import { startS3Server } from "../../unit/provider/backup/stores/s3-server";
 import { useRealNodes } from "./checked-upgrades";
 import { kubernetesReleases } from "./defaults";
@@ -35,7 +35,7 @@ describe("the recovery script on real Talos nodes", function () {
     await loseEtcd(real());
 
     assert.match(await runCli("status"), /ETCD_WITHOUT_LEADER/);
-    const { output } = succeed(await upgrades.engine.run("dev", "preview"));
+    const output = fail(await upgrades.engine.run("dev", "preview"));
     assert.match(output, /etcd has lost its data[^]*restore-help/);
     const recover = await generateRecoveryScript(upgrades, source);
     await recover();
