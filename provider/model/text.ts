@@ -35,7 +35,7 @@ export function byName(left: { readonly name: string }, right: { readonly name: 
   return left.name < right.name ? -1 : left.name > right.name ? 1 : 0;
 }
 
-/** Groups in the order in which their keys first appear. Unlike that of `Map.groupBy`, its type says that none is empty. */
+/** Groups in the order in which their keys first appear. Unlike `Map.groupBy`, it types each group as non-empty. */
 export function groupBy<Item>(
   items: readonly Item[],
   keyOf: (item: Item) => string,

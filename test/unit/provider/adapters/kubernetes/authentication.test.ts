@@ -187,6 +187,14 @@ describe("authentication", () => {
       });
     });
 
+  it("leaks no secret from an invalid merge key", () => {
+    const text = "users: [{ name: u, user: { <<: quiet, token: quiet-token } }]";
+    assert.throws(
+      () => parseKubeconfig(text),
+      (error: Error) => error.name === "PortError" && !/quiet|context/.test(error.message),
+    );
+  });
+
   it("registers the credentials that it sends for redaction", async () => {
     const plain = { tls: {}, token: "quiet-plain" };
     await authentication("", { server: "https://c", plain })("kept");
