@@ -9,7 +9,7 @@ import { assertVersions } from "../e2e/real/live-state";
 import { underTraffic } from "../e2e/real/under-traffic";
 import { succeed } from "../integration/engine/support/engine";
 import { onRealNodes } from "./real-nodes";
-import { installServices } from "./requests/install-services";
+import { installServices, resetPlacement } from "./requests/install-services";
 import { runShellLoop } from "./requests/shell-loop";
 import { ratio, type Table } from "./table";
 
@@ -30,6 +30,7 @@ interface Comparison {
 
 interface Measured {
   readonly seconds: number;
+  readonly sentRequests: number;
   readonly failedRequests: number;
   readonly apiServersDown: number;
 }
@@ -96,6 +97,7 @@ async function compare(comparison: Comparison): Promise<readonly Table[]> {
       title: `${titles[hop]} on real ${shape} nodes under traffic, one run each`,
       columns: ["", "pulumi up", rival.name],
       rows: [
+        row("requests", "sentRequests"),
         row("failed requests", "failedRequests"),
         row("API servers down at once", "apiServersDown"),
         row("duration in seconds", "seconds"),
@@ -128,12 +130,13 @@ async function measure(
   procedure: Procedure,
   wanted: Versions,
 ): Promise<Measured> {
-  const { result, failedRequests } = await underTraffic(cluster.nodes, async () => {
+  await resetPlacement(cluster);
+  const { result, sentRequests, failedRequests } = await underTraffic(cluster.nodes, async () => {
     const started = performance.now();
     const ended = procedure(cluster, wanted);
     const apiServersDown = await countApiServersDown(cluster.nodes, ended);
     return { apiServersDown, seconds: (performance.now() - started) / 1_000 };
   });
   await assertVersions(await cluster.upgrades.inNamespace("default"), wanted);
-  return { ...result, failedRequests };
+  return { ...result, sentRequests, failedRequests };
 }

@@ -12,6 +12,7 @@ import type { RealCluster } from "./real-cluster";
 
 interface Traffic<Result> {
   readonly result: Result;
+  readonly sentRequests: number;
   readonly failedRequests: number;
   /** Those of the failed requests that were open when MetalLB moved their address. */
   readonly lostInHandovers: number;
@@ -80,6 +81,7 @@ export async function underTraffic<Result>(
   );
   return {
     result: result.value,
+    sentRequests: sent,
     failedRequests: failures.length,
     lostInHandovers,
     lostInKubeletRestarts,
