@@ -106,11 +106,11 @@ describe("plan, on a cluster", () => {
     assert.deepEqual([exitCode, stderr], [2, ""]);
     assert.equal(
       stdout.split("\n\n")[0],
-      `2 hops, 5 reboots, ~30 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0
+      `2 hops, 5 reboots, ~27 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0
 back up etcd before the first change
 upgrade control-plane nodes one at a time, database primaries and the etcd leader last
-hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~15 min
-hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~15 min
+hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 with 1 kubelet (the requested version), ~11 min
+hop 2 of 2: Talos 1.12.0 → 1.13.0 with kubelet 1.35.1 (the requested version), ~16 min
 [demo-control-plane-1 10.5.0.2] Talos 1.12.0 → 1.13.0, reboot, ~3 min
 [demo-control-plane-2 10.5.0.3] Talos 1.12.0 → 1.13.0, reboot, ~3 min
 [demo-control-plane-3 10.5.0.4] Talos 1.12.0 → 1.13.0, reboot, ~3 min

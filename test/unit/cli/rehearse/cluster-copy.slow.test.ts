@@ -71,6 +71,14 @@ function apart(name: string, topologyKey = "kubernetes.io/hostname"): object {
   };
 }
 
+const dnsPdb = pdbObject(
+  { namespace: "kube-system", name: "dns" },
+  { minAvailable: 2, selector: { matchLabels: { "k8s-app": "kube-dns" } } },
+);
+
+/** A surge would keep the last replica of a Deployment ready. */
+const withoutSurge = { drain: { surge: false } };
+
 interface Case {
   readonly install: (sim: SimulatedCluster) => void;
   readonly request?: Properties;
@@ -87,7 +95,6 @@ const cases: Readonly<Record<string, Case>> = {
     install: (sim) => {
       installRook(sim, { osdsPerNode: 2 });
     },
-    paused: ["rook-ceph/rook-ceph-operator"],
     named: [/Ceph/],
   },
   Longhorn: {
@@ -99,7 +106,6 @@ const cases: Readonly<Record<string, Case>> = {
   },
   "CloudNativePG with three instances": {
     install: installCloudNativePg,
-    paused: ["cnpg-system/cnpg-controller-manager"],
   },
   "CloudNativePG with one instance": {
     install: (sim) => {
@@ -125,7 +131,6 @@ const cases: Readonly<Record<string, Case>> = {
     install: (sim) => {
       installLocalPath(sim, { replicas: 3, minAvailable: 2 });
     },
-    paused: ["local-path-storage/local-path-provisioner"],
   },
   "replicas that share a node": {
     install: (sim) => {
@@ -140,6 +145,7 @@ const cases: Readonly<Record<string, Case>> = {
       app("twin", 2, {}, "StatefulSet"),
       app("x".repeat(240), 2),
     ),
+    request: withoutSurge,
     paused: ["twin"],
   },
   "a bare pod that must not be evicted": {
@@ -152,7 +158,6 @@ const cases: Readonly<Record<string, Case>> = {
     install: (sim) => {
       installCiRunners(sim, { kind: "gitlab", hasPdb: true });
     },
-    paused: ["ci/gitlab-runner"],
     named: [/must finish/],
   },
   "pending pods": {
@@ -174,6 +179,7 @@ const cases: Readonly<Record<string, Case>> = {
       app("b", 1),
       pdb("both", ["a", "b"], { maxUnavailable: "50%" }),
     ),
+    request: withoutSurge,
     paused: ["a", "b"],
   },
   "two PDBs on one pod": {
@@ -223,13 +229,10 @@ const cases: Readonly<Record<string, Case>> = {
     },
     request: { workers: { groups: ["tier=canary"] } },
   },
+  "a PDB on CoreDNS that a surge opens": { install: withObjects(dnsPdb) },
   "a PDB on CoreDNS that cannot open": {
-    install: withObjects(
-      pdbObject(
-        { namespace: "kube-system", name: "dns" },
-        { minAvailable: 2, selector: { matchLabels: { "k8s-app": "kube-dns" } } },
-      ),
-    ),
+    install: withObjects(dnsPdb),
+    request: withoutSurge,
     fails: "DRAIN_BLOCKED",
   },
   "no CoreDNS": {
