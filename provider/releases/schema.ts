@@ -1,5 +1,6 @@
 import { validRange } from "semver";
 import { z } from "zod";
+import { missingPart } from "../errors/allow-entries";
 import {
   badReleaseEffects,
   type Condition,
@@ -20,6 +21,9 @@ function oneOf<const Values extends readonly string[]>(values: Values) {
   const error = `must be ${values.slice(0, -1).join(", ")} or ${values.at(-1) ?? ""}`;
   return z.enum(values, { error });
 }
+
+/** A release names no PDB or extension, so no entry of `allow` could be offered for a hazard that needs one. */
+const releaseHazard = oneOf(hazards.filter((name) => missingPart(name) !== "object"));
 
 function listOf<Item extends z.ZodType>(item: Item) {
   return z.array(item, { error: "must be a list" });
@@ -149,7 +153,7 @@ const badRelease = object(
     etcd: versionRange.optional(),
     cluster: oneOf(["any", "etcd-members", ...nodeTraits]).default("any"),
     effect: oneOf(badReleaseEffects),
-    hazard: oneOf(hazards).optional(),
+    hazard: releaseHazard.optional(),
     problem: text,
     remedy: text,
     source: text,
@@ -230,7 +234,7 @@ const advisory = object(
     talos: versionRange.optional(),
     when: boundedCondition.optional(),
     severity: oneOf(["blocker", "warning", "note"]),
-    hazard: oneOf(hazards).optional(),
+    hazard: releaseHazard.optional(),
     message: text,
     summary: text.optional(),
     remedy: text,

@@ -121,6 +121,16 @@ kubernetes: [{ minor: 1.34, latest: 1.34.1 }]`;
 
   const table: readonly [string, string, readonly string[]][] = [
     ["no YAML", "talos: [", ["… YAML: line 1, column 9 (bad indent)"]],
+    [
+      "a hazard of an advisory that needs an object in allow",
+      advisory("hazard: force-drain"),
+      ["advisories[0].hazard … manual-step …"],
+    ],
+    [
+      "a hazard of a bad release that needs an object in allow",
+      "badReleases: [{ code: a, to: 1.14.x, effect: avoid, hazard: generic-image, problem: b, remedy: c, source: d }]",
+      ["badReleases[0].hazard … manual-step …"],
+    ],
     ["nothing", "", ["… talos, kubernetes, badReleases or advisories"]],
     ["text", "1.15", ["… talos, kubernetes, badReleases or advisories"]],
     [
