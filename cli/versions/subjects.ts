@@ -119,7 +119,8 @@ export async function surveyCluster(
         for (const { message } of explained.findings) activeRun.add(message);
         return explained.planned;
       },
-      advisories: ({ plan }) => clusterAdvisories({ cluster, snapshot, plan, matrix, request }),
+      advisories: ({ plan }, scoped) =>
+        clusterAdvisories({ cluster, snapshot, plan, matrix, request: scoped }),
     });
     return { ...survey, notes: [...[...activeRun].slice(0, 1), ...survey.notes] };
   } finally {

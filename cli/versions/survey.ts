@@ -49,7 +49,7 @@ export interface Subject extends Cluster {
   readonly failed: readonly ComponentVersion[];
   readonly notes: readonly string[];
   readonly plan: (request: Request) => Promise<Planned>;
-  readonly advisories: (planned: Planned) => Promise<readonly AdvisoryMatch[]>;
+  readonly advisories: (planned: Planned, request: Request) => Promise<readonly AdvisoryMatch[]>;
 }
 
 /** A pair of versions, and the plan that leads to it. */
@@ -137,7 +137,8 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
   const { hops } = planned.plan;
   const changes = hops.flatMap((hop) => hop.changes);
   const refusals = planned.kind === "refused" ? planned.refusals : [];
-  const advisories = await subject.advisories(planned);
+  const scoped = withAllowScope(request, subject.snapshot);
+  const advisories = await subject.advisories(planned, scoped);
   // A live cluster whose configuration cannot be checked is refused, too.
   const blockers = advisories
     .filter(
@@ -163,7 +164,7 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
     advisories,
     unreviewed: findUnreviewed(hops, subject.matrix),
     needsAllow: sortHazards(obstacles.flatMap(({ hazard }) => hazard ?? [])),
-    installs: withAllowScope(request, subject.snapshot).allowScope ?? [],
+    installs: scoped.allowScope ?? [],
     isBlocked: obstacles.some(({ hazard }) => hazard === undefined),
   };
 }

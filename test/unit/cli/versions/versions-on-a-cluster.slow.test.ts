@@ -90,12 +90,17 @@ describe("versions, on a cluster", () => {
   });
 
   it("names the hazard that overrides a blocking advisory, until it is allowed", async () => {
-    const fields = { to: "1.12.x", severity: "blocker", hazard: "force-drain" };
+    const fields = { to: "1.12.x", severity: "blocker", hazard: "manual-step" };
     put("matrix.json", JSON.stringify({ advisories: [advisory("liftable", fields)] }));
     put(file, `${access}  p:supportMatrix: matrix.json\n`);
     const { patch } = await versions();
-    assert.deepEqual([patch?.verdict, patch?.needsAllow], ["refused", ["force-drain"]]);
-    assert.equal((await versions("--allow", "force-drain")).patch?.verdict, "pending");
+    assert.deepEqual([patch?.verdict, patch?.needsAllow], ["refused", ["manual-step"]]);
+    for (const [entry, verdict] of [
+      ["manual-step", "pending"],
+      ["manual-step@1.12.90", "pending"],
+      ["manual-step@1.13.90", "refused"],
+    ] as const)
+      assert.equal((await versions("--allow", entry)).patch?.verdict, verdict, entry);
   });
 
   it("writes only the version that upgradeType uses", async () => {
