@@ -117,7 +117,7 @@ async function runInMemory({ sim: options, faults }: GeneratedScenario): Promise
 }
 
 async function runOverTheWire(scenario: GeneratedScenario, talosctl: string): Promise<States> {
-  const request = { talosVersion, upgradeType: "os", allow: allowing("control-plane-downtime") };
+  const request = { talosVersion, upgradeType: "os", allow: ["control-plane-downtime"] };
   const roll = await openWireRoll({ sim: scenario.sim, talosctl, request });
   try {
     const { sim } = roll.simulator;

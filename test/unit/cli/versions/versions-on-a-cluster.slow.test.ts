@@ -97,7 +97,7 @@ describe("versions, on a cluster", () => {
     assert.deepEqual([patch?.verdict, patch?.needsAllow], ["refused", ["manual-step"]]);
     for (const [entry, verdict] of [
       ["manual-step", "pending"],
-      ["manual-step@1.12.90", "pending"],
+      [`manual-step@${patch?.talos ?? ""}`, "pending"],
       ["manual-step@1.13.90", "refused"],
     ] as const)
       assert.equal((await versions("--allow", entry)).patch?.verdict, verdict, entry);
