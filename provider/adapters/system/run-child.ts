@@ -77,8 +77,8 @@ export async function runChild(program: Program, options: ChildOptions): Promise
     stderr: stderr.watch,
     buffer: false,
     reject: false,
-    // Zero would disable the timeout.
-    timeout: Math.max(1, deadlineMs),
+    // Zero would disable the timeout, and execa rejects a fraction.
+    timeout: Math.max(1, Math.ceil(deadlineMs)),
     cancelSignal: signal,
     killSignal: "SIGINT",
   });

@@ -24,6 +24,11 @@ describe("runChild", () => {
     assert.deepEqual([exitCode, stdout, stderr], [4, "early\n", "late\n"]);
   });
 
+  it("accepts a deadline with a fraction of a millisecond", async () => {
+    const { exitCode } = await run(["true"], { deadlineMs: 20_000.5 });
+    assert.equal(exitCode, 0);
+  });
+
   it("does not wait for a detached process that holds the streams open", async () => {
     const script = "setsid sleep 60 & echo $!";
     const { exitCode, stdout } = await run(["/bin/sh", "-c", script]);
