@@ -19,7 +19,12 @@ import type { RollResult } from "./roll-process";
 
 /** Real time per simulated time: a boot of a minute takes 2.4 s, longer than two elections. */
 const factor = 0.04;
-const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+const request = {
+  talosVersion: "1.13.0",
+  kubernetesVersion: "1.35.1",
+  // The real kube-apiserver has no pod network to probe.
+  allow: ["overrule:pod-network@1.13.0"],
+};
 const sim = {
   controlPlanes: 3,
   workers: 2,

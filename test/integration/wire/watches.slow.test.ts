@@ -64,6 +64,8 @@ describe("watches of the real kube-apiserver", () => {
       request: {
         ...versions,
         rebootRequest: "test",
+        // The real kube-apiserver has no pod network to probe.
+        allow: [`overrule:pod-network@${versions.talosVersion}`],
         nodeSelector: "!node-role.kubernetes.io/control-plane",
         timeouts: { verifySeconds: 300 },
       },
