@@ -56,6 +56,9 @@ export async function isExecutable(path: string): Promise<boolean> {
 /** Time allowed for reading the remaining output after the child exits. */
 const readingMs = 1_000;
 
+/** The longest delay of a Node.js timer, about 25 days. */
+const maxTimerMs = 2 ** 31 - 1;
+
 /**
  * Runs a command to completion. At the deadline it is interrupted, then killed. Failures are returned, not thrown.
  * Secrets are redacted from the output.
@@ -63,7 +66,9 @@ const readingMs = 1_000;
 export async function runChild(program: Program, options: ChildOptions): Promise<ChildResult> {
   // Loaded lazily: execa takes almost as long to load as the rest of a preview, and many previews run no command.
   const { execa } = await import("execa");
-  const { deadlineMs, signal, onLine, graceMs = 10_000, killWaitMs = 60_000 } = options;
+  const { signal, onLine, graceMs = 10_000, killWaitMs = 60_000 } = options;
+  // execa rejects a fraction, and a delay that is too long for a timer. A hook's timeout can be either.
+  const deadlineMs = Math.min(Math.ceil(options.deadlineMs), maxTimerMs - killWaitMs);
   const { hasSecretOutput = false } = options;
   const { file, argv, settings } = launchOf(program, graceMs);
   const [stdout, stderr] = [watchLines(onLine, hasSecretOutput), watchLines(onLine)];
@@ -77,8 +82,8 @@ export async function runChild(program: Program, options: ChildOptions): Promise
     stderr: stderr.watch,
     buffer: false,
     reject: false,
-    // Zero would disable the timeout, and execa rejects a fraction.
-    timeout: Math.max(1, Math.ceil(deadlineMs)),
+    // Zero would disable the timeout.
+    timeout: Math.max(1, deadlineMs),
     cancelSignal: signal,
     killSignal: "SIGINT",
   });

@@ -24,10 +24,14 @@ describe("runChild", () => {
     assert.deepEqual([exitCode, stdout, stderr], [4, "early\n", "late\n"]);
   });
 
-  it("accepts a deadline with a fraction of a millisecond", async () => {
-    const { exitCode } = await run(["true"], { deadlineMs: 20_000.5 });
-    assert.equal(exitCode, 0);
-  });
+  for (const [title, deadlineMs] of [
+    ["with a fraction of a millisecond", 20_000.5],
+    ["of 30 days", 30 * 86_400_000],
+  ] as const)
+    it(`accepts a deadline ${title}`, async () => {
+      const { exitCode } = await run(["sleep", "0.1"], { deadlineMs });
+      assert.equal(exitCode, 0);
+    });
 
   it("does not wait for a detached process that holds the streams open", async () => {
     const script = "setsid sleep 60 & echo $!";
