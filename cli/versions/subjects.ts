@@ -16,6 +16,7 @@ import type { Hazard, Request } from "../../provider/model/request";
 import { makePlan } from "../../provider/plan/make-plan";
 import type { Files } from "../../provider/ports";
 import { readState } from "../../provider/state/read-state";
+import { findRepair } from "../../provider/state/repair";
 import { matchAdvisories, withAllowedHazards } from "../../provider/releases/advisories";
 import { syntheticCluster, syntheticRequest } from "../path/synthetic-cluster";
 import type { ClusterSize } from "../path/path-summary";
@@ -88,6 +89,7 @@ export async function surveyCluster(
       () => cluster.observe(),
       undefined,
     );
+    const { lastHop, unresolved } = state;
     const leases = { read: () => lease };
     // Nodes with installers from ghcr.io use a factory only from Talos 1.14 on.
     const factories = (matrix: SupportMatrix): readonly string[] =>
@@ -108,6 +110,7 @@ export async function surveyCluster(
       durations,
       isLive: true,
       failed: findFailedVersions({ snapshot, state, history }),
+      lastHop,
       plan: async (each) => {
         // Neither the profile nor pending hooks make a difference between targets.
         const compared = { ...each, profile: undefined, hooks: { ...each.hooks, afterRun: [] } };
@@ -119,8 +122,11 @@ export async function surveyCluster(
         for (const { message } of explained.findings) activeRun.add(message);
         return explained.planned;
       },
-      advisories: ({ plan }, scoped) =>
-        clusterAdvisories({ cluster, snapshot, plan, matrix, request: scoped }),
+      advisories: ({ plan }, scoped) => {
+        const repair = findRepair({ hops: plan.hops, last: lastHop, unresolved });
+        const upgrade = { plan, request: scoped, unresolved, repair };
+        return clusterAdvisories({ ...upgrade, cluster, snapshot, matrix });
+      },
     });
     return { ...survey, notes: [...[...activeRun].slice(0, 1), ...survey.notes] };
   } finally {

@@ -12,6 +12,7 @@ import type { Hazard, Request } from "../../provider/model/request";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../provider/model/snapshot";
 import type { StepDurations } from "../../provider/model/state";
 import { groupBy, listed } from "../../provider/model/text";
+import type { BegunHop } from "../../provider/model/unresolved";
 import {
   compareVersions,
   highestVersion,
@@ -47,6 +48,8 @@ export interface Subject extends Cluster {
   /** Whether an image factory has listed its versions. */
   readonly hasCheckedFactory: boolean;
   readonly failed: readonly ComponentVersion[];
+  /** The last hop of an unfinished run. */
+  readonly lastHop?: BegunHop | undefined;
   readonly notes: readonly string[];
   readonly plan: (request: Request) => Promise<Planned>;
   readonly advisories: (planned: Planned, request: Request) => Promise<readonly AdvisoryMatch[]>;
@@ -137,7 +140,7 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
   const { hops } = planned.plan;
   const changes = hops.flatMap((hop) => hop.changes);
   const refusals = planned.kind === "refused" ? planned.refusals : [];
-  const scoped = withAllowScope(request, subject.snapshot);
+  const scoped = withAllowScope(request, subject.snapshot, subject.lastHop);
   const advisories = await subject.advisories(planned, scoped);
   // A live cluster whose configuration cannot be checked is refused, too.
   const blockers = advisories

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import semver from "semver";
 import { describeSurvey } from "../../../../cli/versions/describe-survey";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
@@ -7,14 +9,17 @@ import type { Survey } from "../../../../cli/versions/survey";
 import { optionToWrite } from "../../../../cli/versions/run-versions";
 import type { VersionHistory } from "../../../../provider/model/gate";
 import type { Request } from "../../../../provider/model/request";
+import type { BegunHop } from "../../../../provider/model/unresolved";
 import { PortError } from "../../../../provider/ports";
-import { buildRequest } from "../../../support/request-builder";
+import { allowing, buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import {
   type FakeEnvironment,
   fakeEnvironment,
   seizeLease,
 } from "../../provider/lifecycle/support/fake-dependencies";
+import { buildHop, buildRecord, freeLease } from "../../provider/state/build-record";
+import { advisory } from "./run-command";
 
 describe("surveying a live cluster", () => {
   let sim: FakeEnvironment;
@@ -86,6 +91,42 @@ describe("surveying a live cluster", () => {
     const commands = (await describeIt()).match(/set allow .*/g) ?? [];
     assert.ok(commands.some((each) => each.includes("etcd-minor-crossing")));
     assert.ok(commands.every((each) => each.includes("control-plane-downtime")));
+  });
+
+  describe("after an unfinished upgrade", () => {
+    const recordHop = (hop: BegunHop) =>
+      sim.leases.create(freeLease(buildRecord({ clusterUid: sim.snapshot.clusterUid, hop })));
+    const withAdvisory = (fields: object): Partial<Request> => {
+      const supportMatrix = join(sim.directory, "matrix.json");
+      const own = advisory("own", { component: "kubernetes", to: "*", ...fields });
+      writeFileSync(supportMatrix, JSON.stringify({ advisories: [own] }));
+      return { supportMatrix };
+    };
+    const patchSeverity = async (settings: Partial<Request>) => {
+      const [patch] = (await survey(settings)).rows;
+      assert.equal(patch?.kind, "option");
+      return patch.advisories.find((match) => match.advisory.code === "own")?.advisory.severity;
+    };
+
+    it("does not refuse the replacement of a failed version for an avoidable advisory", async () => {
+      const settings = withAdvisory({ when: { role: "worker" }, talos: "1.12.0" });
+      assert.equal(await patchSeverity(settings), "blocker");
+      const failed = { to: "1.34.2", goal: { kubernetes: "1.34.2" }, failure: {} };
+      await recordHop(buildHop({ kind: "kubernetes", from: "1.34.1", nodes: [], ...failed }));
+      assert.equal(await patchSeverity(settings), "warning");
+    });
+
+    it("applies an entry of allow for the version that it has installed on all nodes", async () => {
+      const { talos } = optionToWrite(await survey(), "patch");
+      sim.snapshot = buildSnapshot({ talosVersion: talos });
+      const settings = {
+        ...withAdvisory({ severity: "blocker", hazard: "manual-step" }),
+        allow: allowing(`manual-step@${talos}`),
+      };
+      assert.equal(await patchSeverity(settings), "blocker");
+      await recordHop(buildHop({ to: talos, goal: { talos }, nodes: [] }));
+      assert.equal(await patchSeverity(settings), "warning");
+    });
   });
 
   it("blocks every row for an unreadable node, unless another run is upgrading it", async () => {
