@@ -195,6 +195,7 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     assert.deepEqual(talosOn(fixture), ["1.13.0", "1.13.0", "1.13.0"]);
     await assertNothingLeft(fixture);
     succeed(await pulumi("pulumi refresh --yes --clear-pending-creates"));
+    succeed(await pulumi("pulumi refresh"));
     const { output } = succeed(await pulumi("pulumi destroy"));
     assert.match(output, /The cluster is not changed/);
     await kubectl("kubectl -n kube-system delete lease pulumi-talos-upgrade");

@@ -73,7 +73,7 @@ describe("engine: a worker that comes back without its GPU", () => {
 
   after(() => fixture.close());
 
-  it("is rolled back by the commands in the error, and nothing is pending afterwards", async () => {
+  it("is rolled back, and the commands in the error take the other nodes back", async () => {
     const talosVersion = "1.13.9";
     injectDefect(fixture.simulator.sim, {
       kind: "gpu-not-found",
@@ -82,7 +82,12 @@ describe("engine: a worker that comes back without its GPU", () => {
     });
     fixture.configure({ talosVersion, timeouts: { recoverySeconds: 10 } });
     const output = await fixture.fails("up");
-    assert.match(output, /Code: NODE_HAS_LESS/);
+    assert.match(output, /Code: ROLLED_BACK/);
+    assert.deepEqual(runningOn(fixture), [
+      "demo-control-plane-1 1.13.9 1.35.1",
+      "demo-worker-1 1.13.0 1.35.1",
+      "demo-worker-2 1.13.0 1.35.1",
+    ]);
     const commands = rollbackCommandsIn(output) ?? assert.fail(output);
     for (const command of commands.split(" && ")) {
       const [, ...argv] = command.split(" ").map((word) => word.replace(/^'(.*)'$/, "$1"));
