@@ -92,15 +92,15 @@ describe("engine: the README's snippet in a program that creates its cluster", (
     configure("1.12.4");
     appendFileSync(
       join(directory, "Pulumi.yaml"),
-      "config:\n  upgrade:drain:\n    value: { surge: true }\n",
+      "config:\n  upgrade:timeouts:\n    value: { runSeconds: 4h }\n",
     );
     writeFileSync(
       join(directory, "Pulumi.dev.yaml"),
-      "config:\n  upgrade:drain: { barePods: evict }\n",
+      "config:\n  upgrade:timeouts: { nodeSeconds: 30m }\n",
     );
     assert.match(
       await fixture.fails("preview"),
-      /^ +pulumi config set --path upgrade:drain.surge true/m,
+      /^ +pulumi config set --path upgrade:timeouts.runSeconds 4h/m,
     );
   });
 });
