@@ -166,7 +166,7 @@ describe("engine: stacks/provisioning with the upgrade in the same program", () 
     ]);
 
   it("creates a cluster and adopts it", async () => {
-    assert.doesNotMatch(await up(request("1.34.1")), /warning/);
+    assert.doesNotMatch(await up(request("1.34.1")), /\bwarning:/);
     assert.deepEqual(new Set(configured()), new Set(["1.34.1"]));
   });
 

@@ -50,6 +50,8 @@ describe("engine: preflight checks in a preview", function () {
   });
 
   it("report all blocking findings at once, with remedies", async () => {
+    // A surge would let the only replica leave in spite of its PodDisruptionBudget.
+    fixture.configure({ ...request, drain: { surge: false } });
     const clears = [
       injectDefect(fixture.simulator.sim, { kind: "budget-without-disruptions", node: worker }),
       injectDefect(fixture.simulator.sim, { kind: "managed-elsewhere", by: "omni" }),
@@ -64,6 +66,7 @@ describe("engine: preflight checks in a preview", function () {
     assert.match(output, /\(managed-by-omni\)/);
     assert.match(output, /cannot create leases\.coordination\.k8s\.io.* kube-system\./);
     for (const clear of clears) clear();
+    fixture.configure(request);
   });
 
   it("check that the image exists in the Image Factory", async () => {
