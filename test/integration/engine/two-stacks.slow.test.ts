@@ -89,7 +89,7 @@ describe("engine: two stacks share a backup directory and run at the same time",
     assert.deepEqual((lastUpgrade as LastUpgrade).backups, backups);
     const described = backups.map(({ path, beforeUpgrade }) => {
       const manifest = parseManifest(
-        readFileSync(path.replace(/snapshot$/, "manifest.json"), "utf8"),
+        readFileSync(path.replace(/snapshot\.age$/, "manifest.json"), "utf8"),
       );
       return [beforeUpgrade, manifest?.upgrade, manifest?.highestVersions?.talos];
     });
