@@ -40,7 +40,7 @@ export async function runStorage(scenario: Scenario, options: RealRunOptions): P
     setTimeout(() => {
       setHealth(sim, "HEALTH_OK");
     }, rebalanceMs);
-    const unwatch = breakAfterFirstNode(sim);
+    const unwatch = breakAfterFirstNode(sim, scenario);
     const isStopped = await stack.show("up", "--yes", "--skip-preview", "--suppress-outputs").then(
       () => false,
       () => true,
@@ -111,11 +111,13 @@ function setHealth(sim: SimulatedCluster, health: string): void {
 }
 
 /** Returns the function that stops watching. */
-function breakAfterFirstNode(sim: SimulatedCluster): () => void {
+function breakAfterFirstNode(sim: SimulatedCluster, { to }: Scenario): () => void {
   const watch = (
     change: Parameters<Parameters<SimulatedCluster["listeners"]["add"]>[0]>[0],
   ): void => {
     if (change.kind !== "log" || change.entry.action !== "uncordon") return;
+    // A worker is also drained for its kubelet, before any node gets the new Talos.
+    if (sim.nodes.get(change.entry.node ?? "")?.running.talosVersion !== to.talosVersion) return;
     sim.listeners.delete(watch);
     setHealth(sim, "HEALTH_ERR");
   };

@@ -27,6 +27,7 @@ describe("the demo with real tools", () => {
     const exitCode = await run(scenario, { tools, print, directory, onOutput: print });
     const text = lines.join("\n");
     assert.equal(exitCode, 0, text);
+    assert.doesNotMatch(text, /ExperimentalWarning/);
     return text;
   };
 
@@ -36,7 +37,7 @@ describe("the demo with real tools", () => {
     assert.match(await readFile(join(directory, "output.log"), "utf8"), /Previewing update/);
     assert.match(text, /The simulator confirms every version, and no invariant was violated\./);
     assert.match(text, /revision \d+, \d+ keys, restored in \d+\.\d s/);
-    assert.match(text, /Backup: .*\.snapshot \(\d+ bytes, verification level: restore\)/);
+    assert.match(text, /Backup: .*\.snapshot\.age \(\d+ bytes, verification level: restore\)/);
   });
 
   it("waits for storage, stops at a failing health check after one node, and resumes", async () => {
