@@ -42,10 +42,10 @@ const ofWorkers: readonly FaultCase[] = [
   { fault: { kind: "installer-fails-late", node: worker }, end: "NODE_NOT_UPGRADED" },
   { fault: { kind: "upgrade-exits-without-doing", node: worker }, end: "NODE_FELL_BACK" },
   { fault: { kind: "boot-fallback", node: worker }, end: "NODE_FELL_BACK" },
-  { fault: { kind: "extensions-lost", node: worker }, end: "NODE_CAME_BACK_DIFFERENT" },
+  { fault: { kind: "extensions-lost", node: worker }, end: "ROLLED_BACK" },
   {
     fault: { kind: "another-schematic", node: worker },
-    end: "NODE_CAME_BACK_DIFFERENT",
+    end: "ROLLED_BACK",
     requestAfter: { schematicId: defaultClusterOptions.schematic?.id },
   },
   {
@@ -111,7 +111,7 @@ const ofMembers: readonly FaultCase[] = [
   { fault: { kind: "etcd-leader-moves", node: member }, end: "done" },
   {
     fault: { kind: "etcd-stays-down", node: member },
-    end: "CHECKS_FAILED",
+    end: "ROLLBACK_DID_NOT_HELP",
     request: shortTimeouts,
   },
 ];
