@@ -38,10 +38,9 @@ async function runLargeRow(row: LargeRow, isCut: boolean) {
   stack.program("preview-", { behave: () => crash });
   const reached = stack.track(hasIt);
   let hasBegun = false;
-  const isOld = ({ name }: SimulatedNode): boolean =>
-    [...reached].slice(0, 0.75 * row.afterNodes).includes(name);
+  let oldest: readonly string[] = [];
   const isAffected = (node: SimulatedNode): boolean =>
-    row.victim === "DaemonSet" ? isOld(node) : node === home;
+    row.victim === "DaemonSet" ? oldest.includes(node.name) : node === home;
   if (row.victim !== "nothing") {
     const nodeSelector = { "kubernetes.io/hostname": home.name };
     stack.add(row.victim, "victim", row.victim === "DaemonSet" ? {} : { nodeSelector });
@@ -53,7 +52,11 @@ async function runLargeRow(row: LargeRow, isCut: boolean) {
 
   stack.when(
     () => reached.size >= row.afterNodes && hasIt(home),
-    () => (hasBegun = true),
+    () => {
+      hasBegun = true;
+      // Not a share of `afterNodes`, because a wave takes the release far past that number.
+      oldest = [...reached].slice(0, 0.75 * reached.size);
+    },
     minuteMs,
   );
   const { code, text } = await stack.job();
