@@ -73,6 +73,18 @@ export type Defect =
   | { readonly kind: "pod-network-down"; readonly talosVersion: string; readonly node?: string }
   /** A node drops pod traffic to and from other nodes while it has a ready pod with this image. */
   | { readonly kind: "image-cuts-pod-network"; readonly image: string }
+  /** The pods of a node lose DNS, Services or the pods of other nodes, while all that is given holds for that node. */
+  | {
+      readonly kind: "pod-path-lost";
+      readonly path: PodPath;
+      readonly node?: string;
+      readonly talosVersion?: string;
+      readonly kubeletVersion?: string;
+      /** That of a ready pod on the node, such as kube-proxy or an add-on. */
+      readonly image?: string;
+      /** Counted from when that began to hold, and again from each boot. Default: 0. */
+      readonly afterSeconds?: number;
+    }
   /** kube-proxy of this version is ready, but cannot write its rules. */
   | { readonly kind: "proxy-cannot-sync"; readonly kubernetesVersion: string }
   /** `upgrade-k8s` reads the manifests before Talos has rendered kube-proxy's new image, and exits with 0. In-process only. */
@@ -150,6 +162,15 @@ export type Defect =
       readonly extension: string;
       readonly talosVersion: string;
     };
+
+/**
+ * What the pods of a node can lose, while they stay ready and every host still reaches them.
+ *
+ * - `dns`: their UDP packets to Services, as with a wrong checksum. TCP works.
+ * - `services`: all their packets to cluster IPs, which include that of DNS.
+ * - `pod-traffic`: the packets between them and the pods of other nodes, in both directions.
+ */
+export type PodPath = "dns" | "services" | "pod-traffic";
 
 /** `link` is a network card without its driver. */
 export const harmfulLosses = [

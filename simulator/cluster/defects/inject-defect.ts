@@ -34,6 +34,7 @@ import {
   injectDataOnNode,
 } from "./workload-defects";
 import { trackEndpoints } from "../kubernetes/kube-proxy";
+import { injectLostPath } from "../kubernetes/lost-paths";
 import { injectSlowControllers } from "./slow-controllers";
 
 type Injector<Kind extends Defect["kind"]> = (
@@ -54,6 +55,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "plugin-crashes": injectPlugin,
   "pod-network-down": passive,
   "image-cuts-pod-network": passive,
+  "pod-path-lost": injectLostPath,
   "proxy-cannot-sync": (sim, defect) => {
     trackEndpoints(sim);
     return passive(sim, defect);

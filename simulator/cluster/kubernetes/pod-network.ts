@@ -1,7 +1,6 @@
 import { defectsOfKind } from "../defects/passive-defects";
-import { internalsOf } from "../internals";
 import type { SimulatedCluster, SimulatedNode } from "../types";
-import { imagesOf, isPodReady, nodeNameOf } from "./read-objects";
+import { runsImage } from "./lost-paths";
 
 type NodeRule = (node: SimulatedNode) => boolean;
 
@@ -22,10 +21,4 @@ export function dropsPodTraffic(sim: SimulatedCluster, node: SimulatedNode): boo
     runsImage(sim, node, image),
   );
   return isCutByTalos || isCutByImage || rules.get(sim)?.(node) === true;
-}
-
-function runsImage(sim: SimulatedCluster, { name }: SimulatedNode, image: string): boolean {
-  return internalsOf(sim)
-    .store.peekAll("Pod")
-    .some((pod) => nodeNameOf(pod) === name && isPodReady(pod) && imagesOf(pod).includes(image));
 }

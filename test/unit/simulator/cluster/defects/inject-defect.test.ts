@@ -55,6 +55,7 @@ const seenElsewhere = [
   "kubelet-breaks-pods",
   "missing-extension",
   "pod-network-down",
+  "pod-path-lost",
   "pods-crash",
   "private-api-servers",
   "image-cuts-pod-network",
