@@ -85,6 +85,14 @@ export interface MachineStatusFacts {
 
 export type EtcdStatusFacts = Omit<EtcdView, "node" | "members" | "alarms">;
 
+/** Talos' `EtcdMembershipStatus`. */
+export interface EtcdMembershipFacts {
+  /** `preparing`, `joining` (it has no data), `learner`, `member`, `leaving` or `left`. */
+  readonly phase: string;
+  /** The last error, or empty. While a node waits in `joining`, it says why there is nothing to join. */
+  readonly error: string;
+}
+
 export type SecurityFacts = Pick<
   Node,
   "secureBoot" | "bootedWithUki" | "bootedSigned" | "isSelinuxEnforcing"
@@ -137,6 +145,8 @@ export interface TalosApi extends Installer, InventoryReader, NodeLogs {
   /** The last lines of a container's log. They may contain secrets. */
   containerLog(node: string, id: string): Promise<string>;
   etcdStatus(node: string): Promise<EtcdStatusFacts>;
+  /** Responds also while etcd does not run. Undefined on workers and before Talos 1.15. */
+  etcdMembership(node: string): Promise<EtcdMembershipFacts | undefined>;
   /** The list as this node's own member sees it. */
   etcdMembers(node: string): Promise<readonly EtcdMember[]>;
   /** The alarms of all members, queried from this node's member or, without `node`, from any reachable endpoint. */

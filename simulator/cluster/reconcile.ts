@@ -1,5 +1,6 @@
+import { isWaitingForData } from "./etcd/lifecycle";
 import { hasQuorum, memberOf, newMember, removeMember } from "./etcd/membership";
-import { etcdDataOf, internalsOf, setEtcdData } from "./internals";
+import { internalsOf, setEtcdData } from "./internals";
 import { reconcilePdbs } from "./kubernetes/pdbs";
 import { reconcileDeployments, reconcileOrphans } from "./kubernetes/deployments";
 import { reconcileJobs } from "./kubernetes/jobs";
@@ -22,13 +23,8 @@ export function admitWaitingMember(sim: SimulatedCluster): void {
   if (internalsOf(sim).etcdData.size === 0) return;
   const { etcd, nodes } = sim;
   if (!hasQuorum(etcd) || etcd.members.some(({ isLearner }) => isLearner)) return;
-  const waiting = [...nodes.values()].find((node) => isWaiting(sim, node));
+  const waiting = [...nodes.values()].find((node) => isWaitingForData(sim, node));
   if (waiting !== undefined) join(sim, waiting);
-}
-
-function isWaiting(sim: SimulatedCluster, node: SimulatedNode): boolean {
-  const state = node.services.get("etcd")?.state;
-  return node.isUp && state === "Preparing" && etcdDataOf(sim, node) === "empty";
 }
 
 /** A member of the same name is removed first (services/etcd.go addMember). */

@@ -11,6 +11,7 @@ import type { AccessFacts, ManifestFacts, TalosInspection } from "../../provider
 import { simulationEpoch } from "../cluster/clocks";
 import { etcdVersion } from "../cluster/compatibility";
 import { membersSeenFrom } from "../cluster/defects/passive-defects";
+import { membershipStatusOf } from "../cluster/etcd/lifecycle";
 import { hexOf } from "../cluster/etcd/membership";
 import { blocksEtcdCalls, progressOf, rejectIfLearner } from "../cluster/etcd/status";
 import { countObservedEtcdFaults } from "../cluster/faults/etcd-faults";
@@ -57,6 +58,11 @@ export function talosApiPort(sim: SimulatedCluster, lifetime: ProcessLifetime): 
     ...machineReads(sim, query),
     ...installerPort(sim, lifetime, (node) => query(node, (found) => found)),
     ...etcdReads(sim, queryEtcd),
+    etcdMembership: (node) =>
+      query(node, (found) => {
+        const status = membershipStatusOf(sim, found);
+        return status && { phase: status.phase, error: status.error };
+      }),
     inventory: async (node) => {
       const read = query(node, (found) => ({
         ...inventoryOf(sim, found),
@@ -132,6 +138,7 @@ function machineReads(
   | "etcdStatus"
   | "etcdMembers"
   | "etcdAlarms"
+  | "etcdMembership"
 > {
   return {
     version: (node) =>

@@ -63,6 +63,7 @@ function talosOf(snapshot: ClusterSnapshot): TalosApi {
     nodename: (address) => at(address, ({ name }) => name),
     nodeId: (address) => at(address, ({ nodeId = "" }) => nodeId),
     services: (address) => at(address, () => []),
+    etcdMembership: (address) => at(address, () => undefined),
     systemUuid: (address) => at(address, ({ systemUuid }) => systemUuid),
     securityState: (address) =>
       at(address, ({ secureBoot, bootedWithUki, bootedSigned }) => ({

@@ -175,6 +175,7 @@ export const resourceKinds = {
   /** Named without `runtime`: v1.9 to v1.14 resources/runtime/security_status.go. */
   securityStates: { type: "SecurityStates.talos.dev", namespace: "runtime" },
   machineConfigs: { type: "MachineConfigs.config.talos.dev", namespace: "config" },
+  etcdMemberships: { type: "EtcdMembershipStatuses.etcd.talos.dev", namespace: "etcd" },
   nodenames: { type: "Nodenames.kubernetes.talos.dev", namespace: "k8s" },
   discoveredVolumes: { type: "DiscoveredVolumes.block.talos.dev", namespace: "runtime" },
   manifests: { type: "Manifests.kubernetes.talos.dev", namespace: "controlplane" },

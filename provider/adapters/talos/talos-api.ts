@@ -36,7 +36,7 @@ import { type InventoryReading } from "../../ports/inventory";
 export type { TalosApiOptions };
 
 /**
- * Talos API client (gRPC with mTLS) for Talos 1.9 to 1.14. Loads gRPC and connects on the first read. Every
+ * Talos API client (gRPC with mTLS) for Talos 1.9 to 1.15. Loads gRPC and connects on the first read. Every
  * method throws PortError.
  */
 export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosApi {
@@ -188,6 +188,13 @@ function nodeReads(resources: Resources) {
       const read = text({ node }, resourceKinds.machineConfigs, "persistent");
       const found = await unlessPortError(read, "not-found");
       return found === undefined ? undefined : unwrapMachineConfiguration(found);
+    },
+    etcdMembership: async (node) => {
+      const read = spec({ node }, resourceKinds.etcdMemberships, "etcd");
+      // Talos denies access to a type that it does not know. Every role may read this one.
+      const found = await unlessPortError(read, "not-found", "not-permitted");
+      if (found === undefined) return undefined;
+      return { phase: textAt(found, "phase"), error: textAt(found, "error") };
     },
     securityState: async (node) => {
       const kind = resourceKinds.securityStates;

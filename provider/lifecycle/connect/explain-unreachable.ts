@@ -13,7 +13,7 @@ import { unreachableAfter } from "../../ports/waiting";
 import { describeUnread } from "../../backup/archive/describe-unread";
 
 interface DiagnosisPorts extends FindPorts {
-  readonly talos: Pick<TalosApi, "members" | "services" | "etcdStatus">;
+  readonly talos: Pick<TalosApi, "members" | "services" | "etcdStatus" | "etcdMembership">;
 }
 
 interface Cluster {
@@ -36,6 +36,9 @@ const timeout = { ms: 2_000, message: "request timed out" };
 
 /** How long etcd may be Preparing in a normal boot, during which it may pull its image. */
 const preparingMs = 5 * 60_000;
+
+/** Since Talos 1.15, only these phases show it: the service is not listed (v1.15.0 …/controllers/etcd/service.go). */
+const phasesWithoutData: ReadonlySet<string | undefined> = new Set(["joining", "left"]);
 
 /**
  * Diagnoses an unreachable cluster. Returns ETCD_WITHOUT_LEADER, with the newest backup, if Talos reports that etcd has
@@ -108,9 +111,10 @@ async function readMemberState(
   name: string,
   address: string,
 ): Promise<MemberState> {
-  const [status, services] = await Promise.allSettled([
+  const [status, services, membership] = await Promise.allSettled([
     unreachableAfter(ports.clock, timeout, ports.talos.etcdStatus(address)),
     unreachableAfter(ports.clock, timeout, ports.talos.services(address)),
+    unreachableAfter(ports.clock, timeout, ports.talos.etcdMembership(address)),
   ]);
   if (status.status === "fulfilled") {
     if (hasLeader(status.value)) return { kind: "working" };
@@ -120,6 +124,8 @@ async function readMemberState(
     if (!isPortError(services.reason, "unreachable")) return { kind: "working" };
     return { kind: "unreachable", description: `${name} is unreachable` };
   }
+  if (membership.status === "fulfilled" && phasesWithoutData.has(membership.value?.phase))
+    return { kind: "broken", description: `etcd on ${name} has no data` };
   const etcd = services.value.find(({ id }) => id === "etcd");
   if (etcd === undefined)
     return { kind: "restarting", description: `etcd on ${name} has not started` };
@@ -131,7 +137,7 @@ async function readMemberState(
 }
 
 /**
- * Without data, etcd is Preparing for 30 minutes and then Failed. With damaged data, it is restarted forever (v1.13.0
+ * Up to Talos 1.14, etcd without data is Preparing for 30 minutes and then Failed. With damaged data, it is restarted forever (v1.13.0
  * internal/app/machined/pkg/system/services/etcd.go, …/system/runner/restart/restart.go).
  */
 function isBroken({ state, lastEvent, lastEventAt }: ServiceFacts, now: number): boolean {

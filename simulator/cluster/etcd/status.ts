@@ -1,5 +1,6 @@
 import type { SimulatedCluster, SimulatedEtcd, SimulatedEtcdMember, SimulatedNode } from "../types";
 import { ClusterError } from "../cluster-error";
+import { hasEtcdControllers } from "./lifecycle";
 import { advanceRaft, hasQuorum, hexOf, memberOf } from "./membership";
 
 /** The raft indexes that a member reports. Under constant writes, the applied index always lags slightly. */
@@ -17,9 +18,12 @@ export function progressOf(
  * Whether calls to the node's etcd block instead of failing. Talos sets no deadline (v1.13.0 …/v1alpha1_server.go
  * EtcdMemberList), and its etcd client waits for a connection (etcd client/v3/options.go, defaultWaitForReady).
  */
-export function blocksEtcdCalls({ isUp, services }: SimulatedNode): boolean {
-  const state = services.get("etcd")?.state;
-  return isUp && (state === "Preparing" || state === "Failed");
+export function blocksEtcdCalls(node: SimulatedNode): boolean {
+  if (!node.isUp) return false;
+  const state = node.services.get("etcd")?.state;
+  return state === undefined
+    ? hasEtcdControllers(node)
+    : state === "Preparing" || state === "Failed";
 }
 
 /** The started member on a node. @throws ClusterError `unimplemented` on a worker, `unavailable` without one. */

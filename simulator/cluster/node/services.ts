@@ -89,19 +89,21 @@ function messageFor(state: SimulatedService["state"], healthy: boolean): string 
   }
 }
 
-/** Services that are not healthy at once, and those that do not run yet. */
+/** Services that are not healthy at once, those that do not run yet, and those that are not listed yet. */
 interface SlowServices {
   readonly slow: readonly string[];
   readonly waiting: readonly string[];
+  readonly unregistered: readonly string[];
 }
 
 /** Starts services in order, then updates the machine status once. */
 export function startServices(
   sim: SimulatedCluster,
   node: SimulatedNode,
-  { slow, waiting }: SlowServices,
+  { slow, waiting, unregistered }: SlowServices,
 ): void {
   for (const id of serviceIdsOf(node)) {
+    if (unregistered.includes(id)) continue;
     publishService(sim, node, { id, state: "Preparing" });
     if (waiting.includes(id)) continue;
     publishService(sim, node, { id, state: "Running" });

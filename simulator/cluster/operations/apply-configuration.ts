@@ -17,6 +17,7 @@ import {
   followConfiguration,
   restartKubelet,
 } from "../sequences/configuration-work";
+import { followEtcdConfiguration } from "../sequences/etcd-service";
 import { startSequence } from "../sequences/shutdown";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import { ClusterError } from "../cluster-error";
@@ -137,7 +138,9 @@ function apply(
 }
 
 function adoptAndFollow(sim: SimulatedCluster, node: SimulatedNode, yaml: string): void {
+  const before = configurationOf(node);
   followConfiguration(sim, node, adoptConfiguration(sim, node, yaml));
+  followEtcdConfiguration(sim, node, before);
   const released = syncMultipathService(node);
   if (released !== undefined) startExtensionService(sim, node, released);
 }

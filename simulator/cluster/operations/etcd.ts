@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { writeDatabase } from "../etcd/bbolt";
+import { hasEtcdControllers, isWaitingForData, reportFailedRecovery } from "../etcd/lifecycle";
 import { hasQuorum, moveLeader, stopMember } from "../etcd/membership";
 import { etcdBuckets, etcdKeys, restoreSnapshot } from "../etcd/snapshot";
 import { requireControlPlane, localMember } from "../etcd/status";
@@ -18,7 +19,7 @@ interface BootstrapRequest {
 /**
  * `MachineService.Bootstrap` from an uploaded snapshot. Returns immediately. The node's etcd then starts as the only
  * member of a new cluster, or its service reports the failure (v1.13.0 …/v1alpha1_server.go Bootstrap, …/services/etcd.go
- * recoverFromSnapshot).
+ * recoverFromSnapshot). Since 1.15, `EtcdMembershipStatus` reports the failure (v1.15.0 …/controllers/etcd/membership.go).
  *
  * @throws ClusterError `unavailable`; `already-exists` while there is data or a cluster to join; `failed-precondition`
  * before etcd waits; `unimplemented` on workers, and without a snapshot.
@@ -29,14 +30,15 @@ export function bootstrapEtcd(
   request: BootstrapRequest,
 ): void {
   requireUp(node);
-  const state = node.services.get("etcd")?.state;
   if (node.sequence !== undefined && node.sequence !== "boot")
     throw new ClusterError("failed-precondition", "bootstrap is not available yet");
   requireControlPlane(node, "bootstrap");
+  const isControlled = hasEtcdControllers(node);
+  // The controller is still in the phase `joining`, and discards the new request if this recovery succeeds.
+  if (isControlled && etcdDataOf(sim, node) === "recovering") return;
   if (etcdDataOf(sim, node) !== "empty" || hasQuorum(sim.etcd))
     throw new ClusterError("already-exists", "etcd data directory is not empty");
-  if (state !== "Preparing" && state !== "Failed")
-    throw new ClusterError("failed-precondition", "bootstrap is not available yet");
+  requireWaiting(sim, node);
   if (!request.recoverEtcd)
     throw new ClusterError(
       "unimplemented",
@@ -44,9 +46,19 @@ export function bootstrapEtcd(
     );
   recordMutation(sim, { node: node.name, action: "bootstrap", detail: "from a snapshot" });
   setEtcdData(sim, node, "recovering");
-  setService(sim, node, { id: "etcd", state: "Finished", message: "Bootstrap requested" });
-  setService(sim, node, { id: "etcd", state: "Preparing" });
+  if (!isControlled) {
+    setService(sim, node, { id: "etcd", state: "Finished", message: "Bootstrap requested" });
+    setService(sim, node, { id: "etcd", state: "Preparing" });
+  }
   runOnNode(sim, node, recovery(sim, node, request));
+}
+
+function requireWaiting(sim: SimulatedCluster, node: SimulatedNode): void {
+  if (isWaitingForData(sim, node) || node.services.get("etcd")?.state === "Failed") return;
+  throw new ClusterError(
+    "failed-precondition",
+    hasEtcdControllers(node) ? "etcd is not ready yet" : "bootstrap is not available yet",
+  );
 }
 
 function* recovery(
@@ -70,8 +82,8 @@ function* recovery(
     restoreSnapshot(sim, node, { file, skipHashCheck: request.recoverSkipHashCheck });
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
-    // The hash is verified after the file is copied, and the copy is left behind.
-    setEtcdData(sim, node, "damaged");
+    // The hash is verified after the file is copied, and before 1.15 the copy is left behind.
+    setEtcdData(sim, node, hasEtcdControllers(node) ? "empty" : "damaged");
     fail(sim, node, `error recovering from the snapshot: ${error.message}`);
     return;
   }
@@ -85,7 +97,11 @@ function* recovery(
 
 function fail(sim: SimulatedCluster, node: SimulatedNode, reason: string): void {
   const message = `Failed to run pre stage: ${reason}`;
-  setService(sim, node, { id: "etcd", state: "Failed", message });
+  if (!hasEtcdControllers(node)) setService(sim, node, { id: "etcd", state: "Failed", message });
+  else {
+    reportFailedRecovery(node, reason);
+    notifyListeners(sim, { kind: "etcd" });
+  }
 }
 
 /**

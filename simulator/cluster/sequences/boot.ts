@@ -1,10 +1,8 @@
-import { etcdAcceptsFlags, etcdImage } from "../compatibility";
-import { startMember } from "../etcd/membership";
+import { hasEtcdControllers } from "../etcd/lifecycle";
 import { findImage } from "../factory/registry";
 import { triggerFaultOn } from "../faults/armed";
-import { bootDelayOf, isImageMissing } from "../faults/install-faults";
+import { bootDelayOf } from "../faults/install-faults";
 import { etcdDataOf, internalsOf, setEtcdData } from "../internals";
-import { acceptsEtcdArguments } from "../machine-configuration/startup";
 import { syncMultipathService } from "../node/extension-services";
 import { installSystem, prepareInstall, revertBootEntry } from "../node/install";
 import {
@@ -18,6 +16,7 @@ import { runProcedure, runOnNode, type Procedure } from "../procedure";
 import { notifyListeners, recordEvent } from "../record";
 import type { ExtensionService, SimulatedCluster, SimulatedNode } from "../types";
 import { adoptStagedConfiguration, runStaticPods, startKubelet } from "./configuration-work";
+import { rejoinEtcd } from "./etcd-service";
 import { bootPhases } from "./run-sequence";
 
 /** Boots a machine up to the point where machined responds. A fault may hold it down until it is cleared. */
@@ -116,7 +115,12 @@ function* startUp(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   adoptStagedConfiguration(sim, node);
   beginBoot(sim, node);
   // etcd and kubelet run but are not healthy yet; the others have nothing to wait for.
-  startServices(sim, node, { slow: ["etcd", "kubelet"], waiting: waitingServices(sim, node) });
+  const waiting = waitingServices(sim, node);
+  startServices(sim, node, {
+    slow: ["etcd", "kubelet"],
+    waiting,
+    unregistered: hasEtcdControllers(node) ? waiting : [],
+  });
   syncMultipathService(node);
   for (const service of node.extensionServices) startExtensionService(sim, node, service);
   const running = Math.max(kubeletReady, etcdRejoin);
@@ -152,42 +156,10 @@ function beginBoot(sim: SimulatedCluster, node: SimulatedNode): void {
   }
 }
 
-/** etcd without data stays in Preparing until it can join other members or is bootstrapped. */
+/** etcd without data waits until it can join other members or is bootstrapped. */
 function waitingServices(sim: SimulatedCluster, node: SimulatedNode): string[] {
   if (etcdDataOf(sim, node) === "recovering") setEtcdData(sim, node, "empty");
   return etcdDataOf(sim, node) === "empty" ? ["etcd"] : [];
-}
-
-/** The service pulls its image unless the node has it (v1.13.9 …/system/services/etcd.go, PreFunc). */
-function hasEtcdImage(sim: SimulatedCluster, node: SimulatedNode): boolean {
-  const image = etcdImage(node.running.talosVersion, sim.options);
-  const isPreinstalled = image === etcdImage(sim.options.talosVersion, sim.options);
-  return isPreinstalled || node.images.system.has(image) || !isImageMissing(sim, image);
-}
-
-function rejoinEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
-  if (node.role !== "controlplane") return;
-  const data = etcdDataOf(sim, node);
-  const isAbleToRun =
-    data !== "damaged" &&
-    hasEtcdImage(sim, node) &&
-    etcdAcceptsFlags(node.running.talosVersion, sim.options) &&
-    acceptsEtcdArguments(sim, node);
-  if (!isAbleToRun) setService(sim, node, { id: "etcd", state: "Failed" });
-  if (!isAbleToRun || data !== "sound") return;
-  const { bootId } = node;
-  if (triggerFaultOn(sim, "etcd-stays-down", node.name) === undefined) {
-    startEtcd(sim, node);
-    return;
-  }
-  internalsOf(sim).heldMembers.set(node.name, () => {
-    if (node.isUp && node.bootId === bootId) startEtcd(sim, node);
-  });
-}
-
-function startEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
-  startMember(sim, node);
-  setService(sim, node, { id: "etcd", state: "Running", healthy: true });
 }
 
 function reportStaticPods(sim: SimulatedCluster, node: SimulatedNode): void {

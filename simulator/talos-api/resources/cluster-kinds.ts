@@ -1,12 +1,14 @@
 import type { JsonObject } from "@bufbuild/protobuf";
 import {
   EtcdMemberSchema,
+  EtcdMembershipStatusSchema,
   MachineConfigSchema,
   MachineType,
   ManifestSchema,
   MemberSchema,
 } from "../../proto/generated/specs_pb";
 import { encode } from "../../proto/grpc";
+import { membershipStatusOf } from "../../cluster/etcd/lifecycle";
 import { hexOf } from "../../cluster/etcd/membership";
 import { bootstrapManifests } from "../../cluster/kubernetes/bootstrap-manifests";
 import { addressesOf, discoveredNodes } from "../../cluster/node/join-and-leave";
@@ -86,6 +88,37 @@ export const etcdMembers = resourceKind({
         const proto = encode(EtcdMemberSchema, { memberId });
         return { id: "local", yaml: { value: { memberID: memberId } }, proto };
       }),
+});
+
+const membershipPhases = ["preparing", "joining", "learner", "member"] as const;
+
+/** v1.15.0 pkg/machinery/resources/etcd/membership_status.go and membership_phase.go. */
+export const etcdMembershipStatuses = resourceKind({
+  type: "EtcdMembershipStatuses.etcd.talos.dev",
+  singular: "EtcdMembershipStatus",
+  namespace: "etcd",
+  owner: "etcd.MembershipController",
+  since: "1.15.0",
+  printColumns: [
+    { name: "Phase", jsonPath: "{.phase}" },
+    { name: "Member ID", jsonPath: "{.memberID}" },
+    { name: "Error", jsonPath: "{.error}" },
+  ],
+  list: (sim, node) => {
+    const status = membershipStatusOf(sim, node);
+    if (status === undefined) return [];
+    const { phase, memberId, error } = status;
+    const value = {
+      phase,
+      ...(memberId !== "" && { memberID: memberId }),
+      ...(error !== "" && { error }),
+    };
+    const proto = encode(EtcdMembershipStatusSchema, {
+      ...status,
+      phase: membershipPhases.indexOf(phase),
+    });
+    return [{ id: "etcd", yaml: { value }, proto }];
+  },
 });
 
 /** Talos' bootstrap manifests, which upgrade-k8s applies. */

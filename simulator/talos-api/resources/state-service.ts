@@ -15,7 +15,14 @@ import {
 } from "../../proto/generated/cosi_pb";
 import { type NodeCall, type NodeMethods, StatusError } from "../router/node-call";
 import { discoveredVolumes } from "./block-kinds";
-import { etcdMembers, identities, machineConfigs, manifests, members } from "./cluster-kinds";
+import {
+  etcdMembers,
+  etcdMembershipStatuses,
+  identities,
+  machineConfigs,
+  manifests,
+  members,
+} from "./cluster-kinds";
 import {
   apiServerConfigs,
   bootstrapManifestsConfigs,
@@ -168,6 +175,7 @@ const kinds: readonly ResourceKind[] = [
   diagnostics,
   discoveredVolumes,
   etcdMembers,
+  etcdMembershipStatuses,
   extensionStatuses,
   imageFactorySchematics,
   kubeletConfigs,

@@ -238,9 +238,19 @@ describe("talos api", () => {
         const state = { secureBoot: false, bootedWithUki: false, bootedSigned: false };
         assert.deepEqual(await api.securityState("n"), state);
         assert.deepEqual(await api.extensions("n"), []);
+        assert.equal(await api.etcdMembership("n"), undefined);
         await assert.rejects(api.nodename("n"), { kind: "not-found" });
         await assert.rejects(api.machineStatus("n"), { kind: "other", message: /not valid YAML/ });
         assert.deepEqual(await api.otherEndpoints("n"), [apid.endpoint.text]);
+      });
+    });
+
+    it("reads why etcd has no data", () => {
+      const resources = {
+        "etcd/EtcdMembershipStatuses.etcd.talos.dev/etcd": "phase: joining\nerror: 'failed: why'",
+      };
+      return withApi({ machine: {}, resources }, async (api) => {
+        assert.deepEqual(await api.etcdMembership("n"), { phase: "joining", error: "failed: why" });
       });
     });
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { explainUnreachable } from "../../../../../provider/lifecycle/connect/explain-unreachable";
 import { PortError, type TalosApi } from "../../../../../provider/ports";
 import { stopMember } from "../../../../../simulator/cluster/etcd/membership";
+import { setEtcdData } from "../../../../../simulator/cluster/internals";
 import { setService } from "../../../../../simulator/cluster/node/services";
 import { loseEtcd } from "../../../../../simulator/cluster/operations/etcd";
 import type { SimulatedCluster, SimulatedNode } from "../../../../../simulator/cluster/types";
@@ -21,7 +22,17 @@ const service =
     setService(sim, node, { id: "etcd", state, message });
   };
 
+const unregistered: Change = (sim, node) => {
+  stopMember(sim, node);
+  node.services.delete("etcd");
+};
+
 const changes = {
+  unregistered,
+  joining: (sim, node) => {
+    unregistered(sim, node);
+    setEtcdData(sim, node, "empty");
+  },
   running: () => undefined,
   lost: loseEtcd,
   preparing: service("Preparing"),
@@ -36,6 +47,7 @@ const changes = {
 
 interface Scenario {
   readonly members: readonly (keyof typeof changes)[];
+  readonly talosVersion?: string;
   readonly minutesLater?: number;
   readonly talos?: Partial<TalosApi>;
   readonly stores?: readonly StoreSetting[];
@@ -60,6 +72,10 @@ async function explain(scenario: Scenario) {
     controlPlanes: members.length,
     workers: 0,
     workloads: [],
+    ...(scenario.talosVersion !== undefined && {
+      talosVersion: scenario.talosVersion,
+      kubernetesVersion: "1.36.0",
+    }),
   });
   const nodes = [...sim.nodes.values()];
   for (const [index, node] of nodes.entries()) changes[members[index] ?? "running"](sim, node);
@@ -94,6 +110,11 @@ describe("explainUnreachable", () => {
     "most members have failed": { members: ["running", "lost", "lost"] },
     "the only member keeps crashing": { members: ["crashing"] },
     "the only member stays Preparing": { members: ["preparing"], minutesLater: 6 },
+    "the only member of Talos 1.15 has no data": { members: ["joining"], talosVersion: "1.15.0" },
+    "one of two members of Talos 1.15 has no data": {
+      members: ["running", "joining"],
+      talosVersion: "1.15.0",
+    },
     "discovery is disabled": { members: ["lost", "lost", "lost"], talos: withoutDiscovery },
   };
   for (const [title, scenario] of Object.entries(lost)) {
@@ -135,6 +156,11 @@ describe("explainUnreachable", () => {
     "the only node is down": { members: ["down"] },
     "the only node is booting": { members: ["preparing"] },
     "the only node cannot pull the image of etcd": { members: ["without image"] },
+    "the only node of Talos 1.15 is booting": { members: ["unregistered"], talosVersion: "1.15.0" },
+    "one of three members of Talos 1.15 has no data": {
+      members: ["running", "running", "joining"],
+      talosVersion: "1.15.0",
+    },
     "one of two nodes is booting": { members: ["running", "preparing"] },
     "etcd is healthy but slow": {
       members: ["running", "running", "running"],
