@@ -4,6 +4,8 @@ import { configurationOf } from "./read";
 
 /** DefaultKubernetesVersion from each Talos release on (pkg/machinery/constants/constants.go). Before 1.13, only that of each minor's first release. */
 const defaults: readonly (readonly [talos: string, kubernetes: string])[] = [
+  ["1.15.0-0", "1.38.0"],
+  ["1.14.2", "1.37.1"],
   ["1.14.0-0", "1.37.0"],
   ["1.13.9", "1.36.3"],
   ["1.13.5", "1.36.2"],

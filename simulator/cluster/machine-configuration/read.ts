@@ -4,7 +4,7 @@ import { imageVersion, validatesKubernetesImages, kubernetesProblem } from "../c
 import { isJsonObject, isSameJson, type JsonObject } from "../json";
 import type { ControlPlaneComponentName, SimulatedNode, AddedReleases } from "../types";
 import { ClusterError } from "../cluster-error";
-import { documentProblems, foldDocuments, isDocumentKind, valueAt } from "./layout";
+import { documentProblems, foldDocuments, generatedKinds, isDocumentKind, valueAt } from "./layout";
 
 /** The setting that disables each component (v1.13.0 …/controllers/k8s/control_plane.go). */
 export const disablingSettings = {
@@ -143,10 +143,14 @@ export function sectionOf(parent: JsonObject, key: string): JsonObject {
   return isJsonObject(value) ? value : {};
 }
 
-/** @throws ClusterError `invalid-argument` for a document of Talos 1.14 before then (v1.13.9 pkg/machinery/config/internal/registry). */
+/** @throws ClusterError `invalid-argument` for a document of a later Talos (v1.13.9 pkg/machinery/config/internal/registry). */
 export function requireKnownKinds({ kinds }: Configuration, talosVersion: string): void {
-  const added = kinds.find((kind) => kind === "EtcFileConfig" || isDocumentKind(kind));
-  if (added !== undefined && !isAtLeastMinor(talosVersion, 14))
+  const isTooNew = (kind: unknown): kind is string =>
+    isDocumentKind(kind)
+      ? !generatedKinds(talosVersion).includes(kind)
+      : kind === "EtcFileConfig" && !isAtLeastMinor(talosVersion, 14);
+  const added = kinds.find(isTooNew);
+  if (added !== undefined)
     throw new ClusterError("invalid-argument", `"${added}" "v1alpha1": not registered`);
 }
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { documentsOfKind } from "../../../../../simulator/cluster/machine-configuration/documents";
 import {
   documentKinds,
+  generatedKinds,
   moveToDocuments,
   withField,
 } from "../../../../../simulator/cluster/machine-configuration/layout";
@@ -55,4 +56,30 @@ describe("the documents of Talos 1.14", () => {
         simulatedError("invalid-argument", reason),
       );
     });
+});
+
+describe("the documents that Talos 1.15 generates", () => {
+  const clusterOn = (talosVersion: string) =>
+    smallCluster({ talosVersion, kubernetesVersion: "1.37.1" });
+  const legacy = () => clusterOn("1.15.0").controlPlane(1).machineConfig;
+  const generated = () => moveToDocuments(legacy(), generatedKinds("1.15.0"));
+
+  it("have etcd's CA as plain PEM, and nothing of it in the v1alpha1 document", () => {
+    const yaml = generated();
+    assert.match(JSON.stringify(documentsOfKind(yaml, "EtcdCAConfig")), /"key":"-----BEGIN /);
+    assert.doesNotMatch(yaml, /^ +etcd:/m);
+    const { cluster, documentProblems } = readConfiguration(yaml);
+    assert.deepEqual(documentProblems, []);
+    for (const key of ["etcd", "ca", "id", "controlPlane"])
+      assert.deepEqual(cluster[key], readConfiguration(legacy()).cluster[key], key);
+  });
+
+  it("are rejected by Talos 1.14", () => {
+    const { sim, controlPlane } = clusterOn("1.14.9");
+    const request = { yaml: generated(), mode: "auto", dryRun: false } as const;
+    assert.throws(
+      () => applyConfiguration(sim, controlPlane(1), request),
+      simulatedError("invalid-argument", /"EtcdCAConfig".*not registered/),
+    );
+  });
 });
