@@ -116,6 +116,7 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "static-pod-disabled": "overrulable",
 
   "backup-key-needed": { protects: "the backup" },
+  "cluster-key-missing": { protects: "the backup" },
   "allow-incomplete": { protects: "your consent" },
   "backup-location-needed": { protects: "the backup" },
   "certificate-expires": "overrulable",
@@ -144,6 +145,7 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "etcd-flag-denied": { protects: "quorum" },
   "etcd-flag-removed": { protects: "quorum" },
   "etcd-legacy-flag-removed": { protects: "quorum" },
+  "extension-config-path-rejected": "overrulable",
   "iscsi-records-unreadable": "overrulable",
   "kubelet-restart-hangs": "overrulable",
   "multipath-config-missing": { protects: "data", ownEntry: "manual-step" },

@@ -1,5 +1,4 @@
 import { createHash } from "node:crypto";
-import { userKeyFindings } from "../../backup/user-key";
 import { isUpgradeInProgress } from "../../model/concurrent-run";
 import { isContained } from "../../model/containment";
 import type { Gate } from "../../model/gate";
@@ -28,6 +27,7 @@ import { holdFindings } from "../../plan/held-nodes";
 import { outageFindings } from "../../plan/outage";
 import { overrideFindings } from "../../plan/overrides";
 import { planUpgrade } from "./plan-upgrade";
+import { keyFindings } from "./backup-keys";
 import { findRepair } from "../../state/repair";
 import { stagingFindings } from "../../plan/reboots";
 import { installationFindings } from "../../plan/pending-installations";
@@ -138,7 +138,7 @@ async function previewOn(
     ...outdatedProfileFindings({ plan, snapshot, request }),
     ...outageFindings(planned, snapshot),
     ...(lastFailure ? [lastFailure] : []),
-    ...(isNewUpgrade ? await userKeyFindings(request, dependencies) : []),
+    ...(isNewUpgrade ? await keyFindings({ request, snapshot, cluster }, dependencies) : []),
     ...(await checkProfileSchematic(request, snapshot.nodes, files)),
     ...(await generatorFindings({ request, nodes: snapshot.nodes, plan }, files)),
   ];

@@ -22,6 +22,9 @@ const configuration = (key = encodedKey()) => ({
   cluster: { ca: { key: "b3RoZXI=" }, etcd: { ca: { crt: "Y3J0", key } } },
 });
 
+const authority = (kind: string): string =>
+  stringify({ kind, issuingCA: { key: atob(encodedKey()) } });
+
 const hex = (text: string): string | undefined => {
   const key = clusterKeyIn(text);
   return key && Buffer.from(key).toString("hex");
@@ -45,6 +48,11 @@ describe("clusterKeyIn", () => {
     "a later document": `kind: HostnameConfig\n---\n${stringify(configuration())}`,
     "a resource of talosctl get": stringify({ node: "a", spec: stringify(configuration()) }),
     "a resource of an older talosctl": stringify({ node: "a", spec: configuration() }),
+    "an EtcdCAConfig": `${stringify({ cluster: {} })}---\n${authority("EtcdCAConfig")}`,
+    "an EtcdCAConfig with a binary key": `kind: EtcdCAConfig\nissuingCA:\n  key: !!binary ${encodedKey()}`,
+    "a resource with an EtcdCAConfig": stringify({
+      spec: `version: v1alpha1\n---\n${authority("EtcdCAConfig")}`,
+    }),
     "a PEM with other line breaks": stringify(configuration(encodedKey(76, "\r\n"))),
   };
   for (const [name, text] of Object.entries(forms))
@@ -55,6 +63,7 @@ describe("clusterKeyIn", () => {
   const others = {
     "a worker's configuration": stringify({ cluster: { ca: { crt: "Y3J0", key: "" } } }),
     "a redacted configuration": stringify(configuration("******")),
+    "the CA of Kubernetes": authority("KubeAPIServerCAConfig"),
     "an identity file": "# created\nAGE-SECRET-KEY-1ABC\n",
     "broken YAML": "cluster: [",
   };

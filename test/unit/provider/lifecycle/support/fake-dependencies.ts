@@ -47,6 +47,9 @@ export interface FakeEnvironment {
   remove(): void;
 }
 
+const authorityKey = "-----BEGIN EC PRIVATE KEY-----\nbm9uZQ==\n-----END EC PRIVATE KEY-----";
+const configuration = JSON.stringify({ kind: "EtcdCAConfig", issuingCA: { key: authorityKey } });
+
 /** A port that throws if a test uses it. */
 const unusedPort = (): never =>
   new Proxy(
@@ -88,6 +91,7 @@ export async function fakeEnvironment(): Promise<FakeEnvironment> {
         name: "demo",
         talos: Object.create(unusedPort(), {
           nodeId: { value: () => Promise.resolve("") },
+          machineConfiguration: { value: () => Promise.resolve(configuration) },
           serviceLog: { value: () => Promise.resolve("") },
           kernelLog: { value: () => Promise.resolve("") },
         }) as never,
