@@ -13,6 +13,7 @@ import { fileLimits, readUpTo } from "../../ports/file-limits";
 import { tunnelAgent } from "../system/proxies";
 import {
   asJson,
+  execConfigOf,
   KubeconfigError,
   type KubeconfigAccess,
   type PlainCredentials,
@@ -163,7 +164,7 @@ function fetchedAuthentication(
     if (credential === undefined || credential.expiresAt <= timeOfDay(systemClock))
       credential = await runCredentialPlugin(
         fieldsOf(user.exec),
-        config.getCurrentCluster(),
+        { ...config.getCurrentCluster(), execConfig: execConfigOf(kubeconfig) },
         timeoutMs,
       );
     const used = credential;

@@ -12,10 +12,13 @@ export interface PluginCredential extends Pick<User, "token" | "certData" | "key
   readonly expiresAt: number;
 }
 
+/** `execConfig` is the extension of the cluster that is meant for plugins. It may be secret. */
+type PluginCluster = Partial<Cluster> & { readonly execConfig: unknown };
+
 /** Rejects with the plugin's stderr, with the `code` of a failed start, with a timeout, or with a SyntaxError for its output. */
 export async function runCredentialPlugin(
   exec: Fields,
-  cluster: Cluster | null,
+  cluster: PluginCluster,
   deadlineMs: number,
 ): Promise<PluginCredential> {
   const own = listOf(exec["env"]).map(({ name, value }) => [String(name), String(value)] as const);
@@ -44,12 +47,13 @@ export async function runCredentialPlugin(
   };
 }
 
-function execInfo({ apiVersion, provideClusterInfo }: Fields, cluster: Cluster | null): object {
-  const info = cluster && {
+function execInfo({ apiVersion, provideClusterInfo }: Fields, cluster: PluginCluster): object {
+  const info = {
     server: cluster.server,
     "tls-server-name": cluster.tlsServerName,
     "insecure-skip-tls-verify": cluster.skipTLSVerify || undefined,
     "certificate-authority-data": cluster.caData,
+    config: cluster.execConfig,
   };
   const spec = { interactive: false, ...(provideClusterInfo === true && { cluster: info }) };
   return { apiVersion, kind: "ExecCredential", spec };

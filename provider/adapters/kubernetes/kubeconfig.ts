@@ -92,6 +92,12 @@ export function asJson(text: string): string {
   return JSON.stringify(readCurrentContext(text).config);
 }
 
+/** What a credential plugin gets as `spec.cluster.config` (Kubernetes: client-go/tools/clientcmd/client_config.go). */
+export function execConfigOf(text: string): unknown {
+  const { extensions } = readCurrentContext(text).cluster;
+  return entryOf(extensions, "client.authentication.k8s.io/exec", "extension");
+}
+
 /** Resolves merge keys, as kubectl does. The result's problem does not quote the input. */
 function readYaml(text: string): FromYaml<unknown> {
   return fromYaml(text, maxFileLength, (yaml) => rejectCircular(yamlValue(yaml, { merge: true })));

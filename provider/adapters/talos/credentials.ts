@@ -72,7 +72,7 @@ function readKey(base64: string): KeyObject | undefined {
 type CertificateField = "ca" | "crt";
 
 type Problem =
-  | { readonly kind: "invalid-key" | "other-key" }
+  | { readonly kind: "invalid-key" | "other-key" | "post-quantum-key" }
   | { readonly kind: "invalid-certificate"; readonly field: CertificateField }
   | { readonly kind: "expired"; readonly field: CertificateField; readonly validTo: string }
   | {
@@ -99,6 +99,9 @@ function keyProblem(
   key: KeyObject | undefined,
   certificate: X509Certificate | undefined,
 ): Problem | undefined {
+  // Go omits ML-DSA from `signature_algorithms_cert`, so OpenSSL sends no client certificate (Go 1.27 crypto/tls/common.go).
+  const type = (key ?? unlessThrown(() => certificate?.publicKey))?.asymmetricKeyType;
+  if (type?.startsWith("ml-dsa")) return { kind: "post-quantum-key" };
   if (key === undefined) return { kind: "invalid-key" };
   return certificate?.checkPrivateKey(key) === false ? { kind: "other-key" } : undefined;
 }
@@ -107,6 +110,8 @@ function describeProblem(problem: Problem): string {
   switch (problem.kind) {
     case "invalid-key":
       return "key is not a base64-encoded PEM private key";
+    case "post-quantum-key":
+      return "key is a post-quantum ML-DSA key, with which Node.js cannot connect to Talos. To return the cluster to ECDSA, run talosctl rotate-ca --with-pqc=false";
     case "other-key":
       return "key does not match the certificate in crt";
     case "invalid-certificate":

@@ -154,7 +154,9 @@ describe("authentication", () => {
         kind: "ExecCredential",
         spec: {
           interactive: false,
-          ...(provideClusterInfo && { cluster: { server: "https://c" } }),
+          ...(provideClusterInfo && {
+            cluster: { server: "https://c", config: { audience: "c" } },
+          }),
         },
       });
     });
@@ -237,9 +239,14 @@ function pluginOf(program: string): { readonly exec: object } {
   return { exec: { apiVersion, command: process.execPath, args: ["-e", program] } };
 }
 
+const extensions = [
+  { name: "other", extension: { audience: "other" } },
+  { name: "client.authentication.k8s.io/exec", extension: { audience: "c" } },
+];
+
 function authenticationOf(user: object, timeoutMs?: number): ReturnType<typeof authentication> {
   const text = stringify({
-    clusters: [{ name: "c", cluster: { server: "https://c" } }],
+    clusters: [{ name: "c", cluster: { server: "https://c", extensions } }],
     users: [{ name: "u", user }],
     contexts: [{ name: "x", context: { cluster: "c", user: "u" } }],
     "current-context": "x",

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { createPrivateKey } from "node:crypto";
+import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import { authorityOf, decodeCredentials } from "../../../../../provider/adapters/talos/credentials";
 import type {
   CertificateAuthority,
@@ -67,6 +67,13 @@ describe("decodeCredentials", () => {
     const decoded = decode({ key: base64(other.talosPrivateKey) });
     assert.equal(decoded.kind, "problems");
     assert.match(decoded.problems.join(), /key does not match/);
+  });
+
+  it("refuses a post-quantum key by name", () => {
+    const { privateKey } = generateKeyPairSync("ml-dsa-65");
+    const decoded = decode({ key: base64(privateKey.export({ type: "pkcs8", format: "pem" })) });
+    assert.equal(decoded.kind, "problems");
+    assert.match(decoded.problems.join(), /ML-DSA.*--with-pqc=false/);
   });
 
   it("reports all invalid fields without quoting them", () => {
