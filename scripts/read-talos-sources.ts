@@ -1,4 +1,4 @@
-import { isInRange, minorOf, parseVersion, type Version } from "../provider/model/version";
+import { isInRange, minorOf, type Version } from "../provider/model/version";
 import { isPreRelease, minorNumber } from "../provider/releases/matrix";
 import reviewedNotes from "./talos-release-notes.json";
 
@@ -17,7 +17,7 @@ export const reviewed: Readonly<Record<string, ReviewedNotes>> = reviewedNotes;
 interface TalosEntry {
   readonly minor: string;
   readonly latest: Version;
-  readonly etcdVersions?: Readonly<Record<string, Version | undefined>>;
+  readonly etcdVersions?: Readonly<Record<string, string | undefined>>;
 }
 
 /** Returns a file of Talos' repository at the tag of a release. */
@@ -29,18 +29,18 @@ function releasesOf({ minor, latest }: TalosEntry, released: readonly Version[])
   return released.filter((version) => minorOf(version) === minor && !isPreRelease(version));
 }
 
-/** Adds the etcd of each release that the entry does not list. Throws if Talos no longer has the constant. */
+/** Adds the tag of etcd's image for each release that the entry does not list. Throws if Talos no longer has the constant. */
 export async function withEtcdVersions<Entry extends TalosEntry>(
   entry: Entry,
   released: readonly Version[],
   read: ReadSource,
 ): Promise<{ readonly entry: Entry; readonly changes: readonly string[] }> {
   const ranges = Object.keys(entry.etcdVersions ?? {});
-  const added: [talos: Version, etcd: Version][] = [];
+  const added: [talos: Version, tag: string][] = [];
   for (const version of releasesOf(entry, released)) {
     if (isPreRelease(version) || ranges.some((range) => isInRange(version, range))) continue;
     const constants = await read(version, "pkg/machinery/constants/constants.go");
-    const etcd = parseVersion(/\bDefaultEtcdVersion = "(v?[\d.]+)/.exec(constants)?.[1] ?? "");
+    const etcd = /\bDefaultEtcdVersion = "(v?\d[^"]*)"/.exec(constants)?.[1];
     if (etcd === undefined) throw new Error(`Talos ${version} has no DefaultEtcdVersion.`);
     added.push([version, etcd]);
   }

@@ -1,8 +1,14 @@
 import { z } from "zod";
-import { badReleaseEffects, nodeTraits, type SupportMatrix } from "../../provider/model/releases";
+import {
+  badReleaseEffects,
+  nodeTraits,
+  type SupportMatrix,
+  type TalosMinor,
+} from "../../provider/model/releases";
 import { hazards } from "../../provider/model/request";
 import { parseVersion, type Version } from "../../provider/model/version";
 import { withPatches } from "../../provider/plan/path/patches";
+import { etcdVersionOfTag } from "../../provider/releases/etcd-versions";
 import { builtInMatrix, extendMatrix } from "../../provider/releases/matrix";
 import type { AddedReleases } from "../../simulator/cluster/types";
 import { parseSavedChange, type SavedChange } from "./saved-plan";
@@ -44,7 +50,20 @@ export type SavedReleases = z.infer<typeof savedReleasesSchema>;
 /** What a saved cluster keeps of the matrix that its plan was made with. */
 export function saveReleases(matrix: SupportMatrix): SavedReleases {
   const badReleases = matrix.badReleases.filter(({ effect }) => effect !== "note");
-  return savedReleasesSchema.parse({ ...matrix, badReleases });
+  return savedReleasesSchema.parse({
+    ...matrix,
+    talos: matrix.talos.map(withoutTags),
+    badReleases,
+  });
+}
+
+/** The saved format has etcd's versions, which is all that a path depends on. */
+function withoutTags({ etcdVersions, ...entry }: TalosMinor): TalosMinor {
+  if (etcdVersions === undefined) return entry;
+  const versions = Object.entries(etcdVersions).map(
+    ([range, tag]) => [range, etcdVersionOfTag(tag)] as const,
+  );
+  return { ...entry, etcdVersions: Object.fromEntries(versions) };
 }
 
 interface SavedCluster {

@@ -43,7 +43,7 @@ export function imagePatch(
 
 /**
  * The patch that sets the installer. There is none for an UnattendedInstallConfig: every patch of that document replaces
- * its disk selector, even with an empty one (v1.14.0-rc.1 pkg/machinery/cel/cel.go, Merge).
+ * its disk selector, even with an empty one, before Talos 1.14.5 (v1.14.4 pkg/machinery/cel/cel.go, Merge).
  */
 export function installerPatch(
   { configuration }: Pick<Node, "configuration">,

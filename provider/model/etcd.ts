@@ -43,3 +43,10 @@ export function quorumOf(voters: number): number {
 export function survivesLoss(voters: number): boolean {
   return voters - 1 >= quorumOf(voters);
 }
+
+/**
+ * Advice for every change of etcd's settings. Talos 1.15 restarts a member as soon as they are applied, whatever the others
+ * do (v1.15.0 internal/app/machined/pkg/controllers/etcd/service.go).
+ */
+export const stageEtcdChange =
+  "Apply the change with --mode=staged and set rebootIfStaged: true, so that the members restart one at a time, after a backup";

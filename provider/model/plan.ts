@@ -52,8 +52,8 @@ export interface UpgradeNode {
   readonly replacedExtensions?: readonly ReplacedExtension[];
   /** Absent unless the node's etcd member moves to another minor. */
   readonly etcd?: EtcdChange;
-  /** Absent if its etcd keeps the image that it runs. */
-  readonly etcdImage?: EtcdImage;
+  /** The image that its etcd starts after the boot. Absent if it runs that already, or if the name is not known. */
+  readonly etcdImage?: string;
   /** Its boot replaces a machine configuration on which a run has failed. */
   readonly repairsConfiguration?: true;
   /** Its etcd member is down on a version that has failed, so its reboot costs no vote. */
@@ -62,14 +62,6 @@ export interface UpgradeNode {
   readonly kubelet?: { readonly from: Version; readonly to: Version };
   /** Why `rollbackOnFailure` will not undo it; absent if it will, and without that setting. */
   readonly noRollback?: string;
-}
-
-/** The image that a control-plane node pulls for etcd after its boot. */
-export interface EtcdImage {
-  /** Its possible names, the likeliest first. */
-  readonly names: readonly [string, ...string[]];
-  /** False if it may have none of these names. */
-  readonly isKnown: boolean;
 }
 
 /** A patch that is not known is the oldest possible one. */

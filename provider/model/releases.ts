@@ -43,8 +43,8 @@ export interface TalosMinor extends Minor {
   readonly kubernetes: MinorRange;
   /** Such as `3.6`. */
   readonly etcd: string;
-  /** The etcd that its releases ship, by npm semver range of Talos versions. It need not list all of them. */
-  readonly etcdVersions?: Readonly<Record<string, Version>>;
+  /** The tag of the etcd that its releases ship, by npm semver range of Talos versions. It need not list all of them. */
+  readonly etcdVersions?: Readonly<Record<string, string>>;
   readonly upgradeApi: "legacy" | "lifecycle";
   /** Where its installer is published. */
   readonly installers: readonly ("ghcr" | "factory")[];

@@ -36,7 +36,7 @@ function readRole(documents: readonly Fields[]): Role | undefined {
 function readConfigurationFacts(documents: readonly Fields[]): ConfigurationFacts {
   const machine = mainSection(documents, "machine");
   const extensions = objectIn(machine, "install")?.["extensions"];
-  // Talos 1.15 has a document for it (pkg/machinery/config/types/etcd/member.go at 987903d).
+  // Talos 1.15 has a document for it (v1.15.0 pkg/machinery/config/types/etcd/member.go).
   const etcdMember = documents.find((document) => document["kind"] === "EtcdMemberConfig");
   const etcd = etcdMember ?? objectIn(mainSection(documents, "cluster"), "etcd");
   const etcdImage = textIn(etcd, "image");

@@ -11,7 +11,7 @@ import {
   etcdImageOf,
 } from "../releases/etcd-versions";
 import { talosMinorOf } from "../releases/matrix";
-import { lowestVersion } from "../model/version";
+import { lowestVersion, type Version } from "../model/version";
 
 /** Sets `etcdImage` on the node upgrades that give a member another image, and `etcd` if that has another minor. */
 export function withEtcdChanges(
@@ -37,14 +37,23 @@ export function withEtcdChanges(
     const after = memberAfterBoot(before, { version: change.to, entry });
     const oldest = lowestVersion([...members.values()].map(({ version }) => version));
     members.set(change.node, after);
-    const etcdImage = etcdImageOf(after, change.to);
+    const etcdImage = etcdImageOf(after, { version: change.to, entry });
     const keepsImage =
-      etcdImageOf(before, change.from).names[0] === etcdImage.names[0] ||
-      (isRebootOnly(change) && before.image === after.image);
-    const planned = keepsImage ? change : { ...change, etcdImage };
+      (isRebootOnly(change) && before.image === after.image) ||
+      (before.version === after.version && imageOn(change.from, before, matrix) === etcdImage);
+    const planned = keepsImage || etcdImage === undefined ? change : { ...change, etcdImage };
     const etcd = etcdChange(before, after);
     if (etcd === undefined) return planned;
     return { ...planned, etcd: oldest && isRebootOnly(change) ? { ...etcd, oldest } : etcd };
   };
   return hops.map((hop) => ({ ...hop, changes: hop.changes.map(apply) }));
+}
+
+function imageOn(
+  version: Version,
+  member: PlannedMember,
+  matrix: SupportMatrix,
+): string | undefined {
+  const entry = talosMinorOf(matrix, version);
+  return entry && etcdImageOf(member, { version, entry });
 }

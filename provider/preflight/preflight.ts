@@ -17,7 +17,7 @@ import { changedObjects, otherManagers } from "./rules/changed-objects";
 import { defaultImages } from "./rules/default-images";
 import { disabledStaticPods, unmanagedKubeProxy } from "./rules/disabled-components";
 import { tooNewKubeProxy } from "./rules/kube-proxy";
-import { etcdHealth, pinnedEtcd } from "./rules/etcd";
+import { etcdHealth, pinnedEtcd, unknownEtcdImages } from "./rules/etcd";
 import { bootPartition, otherPlatform, overriddenImages, unsignedImage } from "./rules/images";
 import {
   activeDiagnostics,
@@ -97,6 +97,7 @@ export const rules: readonly Rule[] = [
   strandedAccess,
   etcdHealth,
   pinnedEtcd,
+  unknownEtcdImages,
   clockSkew,
   nodesAhead,
   bootingNodes,

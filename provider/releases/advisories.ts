@@ -1,11 +1,13 @@
 import { addToAllow, configSetCommand } from "../errors/commands";
 import { joinMessages, msg } from "../errors/message";
+import { stageEtcdChange } from "../model/etcd";
 import type { Finding, Hop } from "../model/plan";
 import type { Advisory } from "../model/releases";
 import type { Hazard } from "../model/request";
 import { byName, listed } from "../model/text";
 import {
   highestVersion,
+  isAtLeastMinor,
   isInRange,
   isOlder,
   lowestVersion,
@@ -156,16 +158,23 @@ function remedyFor(
 ): Pick<AdvisoryMatch, "remedy" | "commands"> {
   const addresses = affected.flatMap(({ address }) => address ?? []);
   if (addresses.length < affected.length) return {};
+  const located = remedy.replaceAll("<addresses>", addresses.join(" "));
+  if (affected.some(restartsEtcd)) return { remedy: `${located} ${stageEtcdChange}.` };
   const edit = machineConfigCommand(
     "edit",
     affected.map(({ talosVersion }) => talosVersion),
   );
   return {
-    remedy: remedy
-      .replaceAll("<addresses>", addresses.join(" "))
-      .replaceAll("talosctl edit machineconfig", () => edit),
+    remedy: located.replaceAll("talosctl edit machineconfig", () => edit),
     commands: fix === undefined ? [] : affected.flatMap(removalCommand),
   };
+}
+
+/** Whether a patch of what was found would restart the node's etcd at once. One command would stop all members. */
+function restartsEtcd({ talosVersion, found }: AffectedNode): boolean {
+  const isOfEtcd = ({ text }: Evidence): boolean =>
+    /^(?:cluster\.etcd\.|Etcd\w+Config )/.test(text);
+  return isAtLeastMinor(talosVersion, 15) && found.some(isOfEtcd);
 }
 
 /** Talos fails a `$patch: delete` of a field that is absent, so each node gets its own command. */

@@ -2,7 +2,7 @@ import semver from "semver";
 import { parseImageReference } from "../model/images";
 import { memoize } from "../model/memoize";
 import type { Node } from "../model/node";
-import { type EtcdChange, type EtcdImage } from "../model/plan";
+import type { EtcdChange } from "../model/plan";
 import type { SupportMatrix, TalosMinor } from "../model/releases";
 import type { ClusterSnapshot } from "../model/snapshot";
 import {
@@ -14,7 +14,7 @@ import {
   type Version,
   isAtLeastMinor,
 } from "../model/version";
-import { talosMinorOf } from "./matrix";
+import { builtInMatrix, talosMinorOf } from "./matrix";
 
 /** What decides which etcd a control-plane node runs, now and after its next boot. */
 export interface EtcdSettings {
@@ -52,16 +52,21 @@ export function etcdVersionIn(image: string): Version | undefined {
   return parseEtcdVersion(parseImageReference(image)?.tag ?? "");
 }
 
+/** For a value of `etcdVersions`. */
+export function etcdVersionOfTag(tag: string): Version {
+  return tag.replace(/^v/, "");
+}
+
 const startOfRange = memoize(100, (range) => semver.minVersion(range)?.version);
 
 /**
  * The etcd that a Talos release ships. For a release that the data does not list, this is a lower bound: no patch from
- * 1.8.0 to 1.13.9 has an older `DefaultEtcdVersion` than the one before it.
+ * 1.8.0 to 1.15.0 has an older `DefaultEtcdVersion` than the one before it.
  */
 export function defaultEtcd({ version, entry }: TalosRelease): PlannedMember {
-  const known = Object.entries(entry.etcdVersions ?? {}).filter(
-    ([, etcd]) => minorOf(etcd) === entry.etcd,
-  );
+  const known = Object.entries(entry.etcdVersions ?? {})
+    .map(([range, tag]) => [range, etcdVersionOfTag(tag)] as const)
+    .filter(([, etcd]) => minorOf(etcd) === entry.etcd);
   const exact = known.find(([range]) => isInRange(version, range))?.[1];
   if (exact !== undefined) return { version: exact, isExact: true };
   const earlier = known.flatMap(([range, etcd]) =>
@@ -80,8 +85,8 @@ export function currentMember(
 }
 
 /**
- * The member after its node boots a Talos release. Talos reads the image only when it starts etcd (v1.13.9
- * internal/app/machined/pkg/system/services/etcd.go). An image without a version tag is taken for the running one.
+ * The member after its node boots a Talos release. The boot activates a staged
+ * configuration, and up to Talos 1.14 also an applied one. An image without a version tag is taken for the running one.
  */
 export function memberAfterBoot(member: PlannedMember, talos: TalosRelease): PlannedMember {
   const { image } = member.staged ?? member;
@@ -91,16 +96,28 @@ export function memberAfterBoot(member: PlannedMember, talos: TalosRelease): Pla
 }
 
 /**
- * The image of a member on a Talos release. The registry changed in 1.12, and the tag lost its `v` during the
- * pre-releases of 1.14, after getting it back once (pkg/machinery/constants/constants.go of each tag).
+ * The image of a member on a Talos release. Undefined if the release data lacks its tag, which cannot be guessed: both
+ * the version and its spelling change between patches (pkg/machinery/constants/constants.go of each tag).
  */
-export function etcdImageOf({ version, isExact, image }: PlannedMember, talos: Version): EtcdImage {
-  if (image !== undefined) return { names: [image], isKnown: true };
-  const repository = isAtLeastMinor(talos, 12)
-    ? "registry.k8s.io/etcd"
-    : "gcr.io/etcd-development/etcd";
-  const [plain, prefixed] = [`${repository}:${version}`, `${repository}:v${version}`];
-  return { names: isAtLeastMinor(talos, 14) ? [plain, prefixed] : [prefixed], isKnown: isExact };
+export function etcdImageOf(
+  { image }: Pick<PlannedMember, "image">,
+  talos: TalosRelease,
+): string | undefined {
+  if (image !== undefined) return image;
+  const { version, isExact } = defaultEtcd(talos);
+  // In a user's file, a value without `v` may be only the version, as earlier releases documented it.
+  const tags = [
+    tagIn(talosMinorOf(builtInMatrix, talos.version), talos.version),
+    tagIn(talos.entry, talos.version)?.match(/^v.*/)?.[0],
+  ];
+  const tag = tags.find((each) => each !== undefined && etcdVersionOfTag(each) === version);
+  if (!isExact || tag === undefined) return undefined;
+  const isMoved = isAtLeastMinor(talos.version, 12);
+  return `${isMoved ? "registry.k8s.io/etcd" : "gcr.io/etcd-development/etcd"}:${tag}`;
+}
+
+function tagIn(entry: TalosRelease["entry"] | undefined, talos: Version): string | undefined {
+  return Object.entries(entry?.etcdVersions ?? {}).find(([range]) => isInRange(talos, range))?.[1];
 }
 
 /** `upgrade-k8s` applies the active machine configuration again, which discards a staged one. */

@@ -63,10 +63,18 @@ const versionRange = text.refine(
   'must be a version range such as ">=1.14.0-0"',
 );
 
-function versionsByTalos(example: string) {
+function versionsByTalos(example: string, value: z.ZodType<string> = fullVersion("a version")) {
   const error = `must map ranges of Talos versions to versions, such as ${example}`;
-  return z.record(versionRange, fullVersion("a version"), { error }).optional();
+  return z.record(versionRange, value, { error }).optional();
 }
+
+/** Keeps a leading `v`, which is a part of the image's name. */
+const etcdTag = z
+  .string({ error: "is missing: write the tag of etcd's image, such as v3.7.5" })
+  .refine(
+    (value) => parseVersion(value) === value.replace(/^v/, ""),
+    "must be a tag such as v3.7.5",
+  );
 
 const code = text.regex(/^[a-z][a-z0-9-]*$/, "must be in kebab-case, such as etcd-flag-removed");
 
@@ -84,7 +92,7 @@ const talosMinor = object(
     etcd: z
       .string({ error: "is missing: write the minor of etcd, such as 3.7" })
       .regex(/^\d+\.\d+$/, "must be a minor of etcd such as 3.7"),
-    etcdVersions: versionsByTalos('{ "1.13.4 - 1.13.9": 3.6.12 }'),
+    etcdVersions: versionsByTalos('{ "1.13.4 - 1.13.9": v3.6.12 }', etcdTag),
     upgradeApi: oneOf(["legacy", "lifecycle"]),
     installers: z
       .array(oneOf(["ghcr", "factory"]), { error: "must be a list of ghcr and factory" })

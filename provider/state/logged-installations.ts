@@ -40,7 +40,7 @@ function mayChange(node: Node, request: Request): boolean {
 }
 
 /**
- * With the console's dashboard, machined's log wraps within 20 minutes. Talos 1.13 and the releases after 1.14.0-rc.1
+ * With the console's dashboard, machined's log wraps within 20 minutes. Talos 1.13 and the releases from 1.14.6 on
  * also write the start and the end to the kernel log, which lasts much longer. Undefined also if no log can be read.
  */
 export async function readLoggedInstallation(

@@ -1,3 +1,4 @@
+import { isAtLeastMinor } from "../model/version";
 import {
   type EtcdProblem,
   findEtcdProblems,
@@ -277,8 +278,19 @@ export const servicesHealthy: Check = {
   name: "services-healthy",
   title: "Every Talos service that a cluster needs runs and is healthy",
   run: (subject) =>
-    queryNodes(unsettledNodes(subject), "services", async ({ name, address }) =>
-      (await subject.talos.services(address)).flatMap((service) => serviceProblems(name, service)),
+    queryNodes(
+      unsettledNodes(subject),
+      "services",
+      async ({ name, address, role, talosVersion }) => {
+        const services = await subject.talos.services(address);
+        // Talos 1.15 does not list etcd while it has no data (v1.15.0 …/controllers/etcd/service.go).
+        const mayOmitEtcd = role === "controlplane" && isAtLeastMinor(talosVersion, 15);
+        const lacksEtcd = mayOmitEtcd && !services.some(({ id }) => id === "etcd");
+        return [
+          ...services.flatMap((service) => serviceProblems(name, service)),
+          ...(lacksEtcd ? [`etcd on ${name} is not running`] : []),
+        ];
+      },
     ),
 };
 

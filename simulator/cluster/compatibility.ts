@@ -65,42 +65,49 @@ export function validatesKubernetesImages(talos: string): boolean {
   return semver.minor(talos) >= 11;
 }
 
-/** Default etcd from each release that has changed it (pkg/machinery/constants/constants.go of each tag). */
-const defaults: readonly (readonly [talos: string, etcd: string])[] = [
-  ["1.14.9", "3.7.5"],
-  ["1.14.7", "3.7.4"],
+/** DefaultEtcdVersion from each release that has changed it (pkg/machinery/constants/constants.go of each tag). */
+const defaults: readonly (readonly [talos: string, tag: string])[] = [
+  ["1.14.9", "v3.7.5"],
+  ["1.14.7", "v3.7.4"],
+  ["1.14.5", "v3.7.3"],
+  ["1.14.3", "v3.7.2"],
   ["1.14.0-0", "3.7.1"],
-  ["1.13.4", "3.6.12"],
-  ["1.13.1", "3.6.11"],
-  ["1.13.0-0", "3.6.9"],
-  ["1.12.12", "3.6.14"],
-  ["1.12.8", "3.6.11"],
-  ["1.12.7", "3.6.9"],
-  ["1.12.5", "3.6.8"],
-  ["1.12.0-0", "3.6.7"],
-  ["1.11.3", "3.6.5"],
-  ["1.11.0-0", "3.6.4"],
-  ["1.10.9", "3.5.26"],
-  ["1.9.6", "3.5.21"],
-  ["1.9.5", "3.5.19"],
-  ["1.9.3", "3.5.18"],
-  ["0.0.0-0", "3.5.17"],
+  ["1.13.10", "v3.6.14"],
+  ["1.13.4", "v3.6.12"],
+  ["1.13.1", "v3.6.11"],
+  ["1.13.0-0", "v3.6.9"],
+  ["1.12.12", "v3.6.14"],
+  ["1.12.8", "v3.6.11"],
+  ["1.12.7", "v3.6.9"],
+  ["1.12.5", "v3.6.8"],
+  ["1.12.0-0", "v3.6.7"],
+  ["1.11.3", "v3.6.5"],
+  ["1.11.0-0", "v3.6.4"],
+  ["1.10.9", "v3.5.26"],
+  ["1.9.6", "v3.5.21"],
+  ["1.9.5", "v3.5.19"],
+  ["1.9.3", "v3.5.18"],
+  ["1.8.4", "v3.5.17"],
 ];
 
-const bundledEtcd = memoize(
+const bundledTag = memoize(
   100,
-  (talosVersion) => defaults.find(([talos]) => semver.gte(talosVersion, talos))?.[1] ?? "3.5.17",
+  (talosVersion) => defaults.find(([talos]) => semver.gte(talosVersion, talos))?.[1] ?? "v3.5.16",
 );
+
+function defaultTag(talosVersion: string, releases: AddedReleases = {}): string {
+  const added = addedMinor(talosVersion, releases)?.etcd;
+  return added === undefined ? bundledTag(talosVersion) : `v${added}.0`;
+}
 
 /** The etcd version of a Talos release, unless the machine configuration overrides the image. */
 export function etcdVersion(
   talosVersion: string,
   options: Partial<Pick<ClusterOptions, "etcdImage" | "releases">> = {},
 ): { server: string; storage: string } {
-  const bundled = bundledEtcd(talosVersion);
-  const added = addedMinor(talosVersion, options.releases ?? {})?.etcd;
   const server =
-    imageVersion(options.etcdImage ?? "") ?? (added === undefined ? bundled : `${added}.0`);
+    imageVersion(options.etcdImage ?? "") ??
+    defaultTag(talosVersion, options.releases).replace(/^v/, "");
   return { server, storage: server.replace(/\.\d+$/, ".0") };
 }
 
@@ -111,8 +118,7 @@ export function etcdImage(
 ): string {
   const minor = semver.minor(talosVersion);
   const repository = minor >= 12 ? "registry.k8s.io/etcd" : "gcr.io/etcd-development/etcd";
-  const { server } = etcdVersion(talosVersion, options);
-  return options.etcdImage ?? `${repository}:${minor >= 14 ? "" : "v"}${server}`;
+  return options.etcdImage ?? `${repository}:${defaultTag(talosVersion, options.releases)}`;
 }
 
 /**

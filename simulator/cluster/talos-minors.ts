@@ -14,7 +14,7 @@ interface TalosMinor extends MinorRanges {
 }
 
 /**
- * The ranges are from v1.14.0-rc.1 pkg/machinery/compatibility/talos1*, and the releases are those of December 2026.
+ * The ranges are from v1.15.0 pkg/machinery/compatibility/talos1*, and the releases are those of December 2026.
  * Deliberately not shared with the provider, so that a bug in its release data is detected.
  */
 export const talosMinors: Readonly<Record<string, TalosMinor>> = {
@@ -26,6 +26,5 @@ export const talosMinors: Readonly<Record<string, TalosMinor>> = {
   "1.12": { latest: "1.12.12", host: [10, 14], kubernetes: [30, 36] },
   "1.13": { latest: "1.13.14", host: [11, 15], kubernetes: [31, 37] },
   "1.14": { latest: "1.14.9", host: [12, 16], kubernetes: [32, 38] },
-  // main at ad88231
   "1.15": { latest: "1.15.0", host: [13, 17], kubernetes: [33, 39] },
 };

@@ -146,12 +146,14 @@ function refuseCustomBuild(
     patch === undefined
       ? `set installer.image to ${image} with ${machineConfigCommand("edit", [node.talosVersion])} -n ${node.address}`
       : `${machineConfigCommand("patch", [node.talosVersion])} -n ${node.address} -p ${shellQuote(JSON.stringify(patch))}`;
+  // Talos rejects a new `machine.install` without a disk (v1.15.0 …/v1alpha1_validation.go).
+  const lacksSection = patch !== undefined && node.install.impliesUkiCmdline === true;
   const values = {
     node: node.name,
     runs: `v${node.talosVersion}${node.buildSuffix ?? ""}`,
     custom: setImage(image),
     // A requested schematic overrides the image in the machine configuration.
-    patch: request.schematicId === undefined ? change : "",
+    patch: request.schematicId === undefined && !lacksSection ? change : "",
     official: setImage(official),
     skip: msg`kubectl annotate node ${node.name} ${lockAnnotation}=custom-build && ${configSetCommand("upgradeType", "os")}`,
   };

@@ -1,4 +1,5 @@
 import { type Message, msg } from "../../errors/message";
+import { stageEtcdChange } from "../../model/etcd";
 import type { Refusal, VersionPair } from "../../model/plan";
 import type { Hazard } from "../../model/request";
 import { allowLine, hazardRefusals, missingHazards, refuse } from "../refusal";
@@ -193,7 +194,7 @@ function noPath(context: RequestContext): Refusal {
     const running = new Set(start.groups.flatMap(({ etcd }) => etcd?.version ?? []));
     return refuseBecause(
       `the members run etcd ${[...running].join(" and ")}, and a control-plane node would boot with an older minor, or skip one`,
-      "Set cluster.etcd.image in the machine configurations to the running minor of etcd or to the next one",
+      `Set etcd's image in the machine configurations to the running minor or to the next one. ${stageEtcdChange}`,
     );
   }
   const { text, nearest } = adviceFor(request, matrix, "Set closer versions");

@@ -1,11 +1,12 @@
 import { pulumiUp } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { type EtcdFact, findEtcdProblems, findOtherEtcdProblems } from "../../model/etcd-health";
-import type { Finding, Refusal } from "../../model/plan";
+import { type Finding, isRebootOnly, type Refusal } from "../../model/plan";
+import { stageEtcdChange } from "../../model/etcd";
 import type { Node } from "../../model/node";
 import type { SupportMatrix } from "../../model/releases";
 import { isAtLeastMinor, minorOf, type Version } from "../../model/version";
-import { etcdVersionIn } from "../../releases/etcd-versions";
+import { etcdImageOf, etcdVersionIn } from "../../releases/etcd-versions";
 import { talosMinorOf } from "../../releases/matrix";
 import { type Facts, nodeMoves } from "../facts";
 import { listed } from "../../model/text";
@@ -72,8 +73,29 @@ export function pinnedEtcd({ snapshot, plan, matrix }: Facts): readonly Finding[
       code: "etcd-image-pinned",
       severity: "note",
       message: `The machine configuration pins the etcd image, so etcd does not follow Talos: ${listed(images)}.${untagged}`,
+      remedy: `To use the etcd version of Talos, remove the image from cluster.etcd or EtcdMemberConfig. ${stageEtcdChange}.`,
+    },
+  ];
+}
+
+/** The run cannot pull etcd's image before a reboot if the release data lacks its tag. */
+export function unknownEtcdImages({ snapshot, plan, matrix }: Facts): readonly Finding[] {
+  const versions = nodeMoves(plan).flatMap((move) => {
+    const node = snapshot.nodes.find(({ name }) => name === move.node);
+    const entry = talosMinorOf(matrix, move.to);
+    if (node?.role !== "controlplane" || entry === undefined) return [];
+    if (isRebootOnly(move) && node.stagedEtcd === undefined) return [];
+    const image = etcdImageOf({ image: nextImage(node) }, { version: move.to, entry });
+    return image === undefined ? [move.to] : [];
+  });
+  if (versions.length === 0) return [];
+  return [
+    {
+      code: "etcd-image-unknown",
+      severity: "note",
+      message: `The release data lacks the etcd image of Talos ${listed([...new Set(versions)])}, so it is not pulled in advance. If a node cannot pull it after its reboot, its etcd member stays down.`,
       remedy:
-        "To use the etcd version of Talos, remove the image from cluster.etcd or EtcdMemberConfig. The change applies at the node's next boot, and the preview of an upgrade shows it.",
+        "Check that the control-plane nodes reach their registry, or add the tag to etcdVersions in a supportMatrix file. It is DefaultEtcdVersion in Talos' source.",
     },
   ];
 }
@@ -94,7 +116,7 @@ function refusesFlags(etcd: Version | undefined, talos: Version, matrix: Support
 function refusal({ name }: Node, image: string, to: Version): Finding {
   const remedy = isAtLeastMinor(to, 14)
     ? msg`First upgrade to Talos 1.13 only, with etcd 3.5.26 or later on every member. Then stage machine configurations without cluster.etcd.image, and run ${pulumiUp} with rebootIfStaged: true, so that all run etcd 3.6. Then continue.`
-    : "Set cluster.etcd.image to an image of etcd 3.6, or remove it.";
+    : `Set cluster.etcd.image to an image of etcd 3.6, or remove it. ${stageEtcdChange}.`;
   return {
     code: "etcd-image-too-far",
     severity: "blocker",

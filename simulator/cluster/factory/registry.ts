@@ -154,8 +154,8 @@ function findInKubernetes(
   path: string,
   tag: string,
 ): RegistryImage | undefined {
-  // Only the spelling that Talos 1.14 uses.
-  if (path === "etcd" && tag.startsWith("v3.7.")) return undefined;
+  // Only 3.7.1 was published without `v` (kubernetes/k8s.io de335e5d15).
+  if (path === "etcd" && /^\d[\d.]*$/.test(tag) && tag !== "3.7.1") return undefined;
   if (!kubernetesComponents.has(path) && path !== "kubelet") return { kind: "other" };
   const version = versionOf(tag);
   if (version === undefined || !isKubernetesRelease(sim, version)) return undefined;

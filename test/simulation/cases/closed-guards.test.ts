@@ -149,7 +149,10 @@ describe("a registry that lacks the image of the new etcd", () => {
   const rows: readonly [from: string, to: string, image: string][] = [
     ["1.13.0", "1.13.9", "registry.k8s.io/etcd:v3.6.12"],
     ["1.11.0", "1.11.6", "gcr.io/etcd-development/etcd:v3.6.5"],
-    ["1.14.7", "1.14.9", "registry.k8s.io/etcd:3.7.5"],
+    ["1.13.9", "1.13.14", "registry.k8s.io/etcd:v3.6.14"],
+    ["1.14.2", "1.14.3", "registry.k8s.io/etcd:v3.7.2"],
+    ["1.14.7", "1.14.9", "registry.k8s.io/etcd:v3.7.5"],
+    ["1.14.8", "1.15.0", "registry.k8s.io/etcd:v3.7.5"],
   ];
   for (const [talosVersion, to, reference] of rows)
     it(`stops the upgrade to ${to} before a node goes down`, async () => {
@@ -176,16 +179,5 @@ describe("a registry that lacks the image of the new etcd", () => {
     });
     const { code } = await stack.up({ talosVersion: "1.13.9" });
     assert.deepEqual([code, stack.logged("down").length], ["IMAGE_NOT_PULLED", 1]);
-  });
-
-  it("does not stop an upgrade whose etcd is only a guess", async () => {
-    const stack = await existingStack();
-    const clear = armFault(stack.sim, {
-      kind: "image-missing",
-      reference: "registry.k8s.io/etcd:v3.6.12",
-    });
-    stack.at("cordon", 1, clear);
-    assert.equal((await stack.up({ talosVersion: "1.13.14" })).code, "done");
-    assert.ok(stack.sim.fired.has("image-missing"));
   });
 });

@@ -49,7 +49,7 @@ describe("a new minor of etcd", () => {
     assert.equal((await up(to114)).kind, "done");
     assert.deepEqual(invariants.finish(), []);
     assertRuns(sim, { talosVersion: "1.14.1", kubernetesVersion: "1.36.1" });
-    assert.deepEqual([...mixtures], ["3.6.12", "3.7.1"]);
+    assert.deepEqual([...mixtures], ["3.6.14", "3.7.1"]);
   });
 
   it("does not come with a pinned image, so one member needs no hazard and can go back", async () => {

@@ -10,7 +10,7 @@ describe("withEtcdVersions", () => {
   it("adds the stable releases that are missing, once", async () => {
     const read = () => Promise.resolve('\tDefaultEtcdVersion = "v3.6.11"\n');
     const first = await withEtcdVersions(entry, released, read);
-    assert.deepEqual(first.entry.etcdVersions, { ...entry.etcdVersions, "1.13.2": "3.6.11" });
+    assert.deepEqual(first.entry.etcdVersions, { ...entry.etcdVersions, "1.13.2": "v3.6.11" });
     assert.equal(first.changes.length, 1);
     assert.deepEqual((await withEtcdVersions(first.entry, released, read)).changes, []);
   });

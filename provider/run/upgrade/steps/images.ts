@@ -115,10 +115,8 @@ export const pullInstallerImages: Step = {
   verify: () => Promise.resolve(),
 };
 
-/** A guess cannot stop the hop, so it waits for its node's turn. */
 async function pullEtcdImages(run: RunState, deadlineMs: number): Promise<void> {
-  const changes = pendingImages(run).filter(({ etcdImage }) => etcdImage?.isKnown);
-  const pulls = changes.map((change) => requireEtcdImage(run, change, deadlineMs));
+  const pulls = pendingImages(run).map((change) => requireEtcdImage(run, change, deadlineMs));
   for (const result of await Promise.allSettled(pulls))
     if (result.status === "rejected") throw result.reason;
 }

@@ -15,6 +15,7 @@ function imageOf(cell: string): string | undefined {
 function plan(
   [talos = "", running = "", active = "", staged = "", to = ""]: readonly string[],
   members: number,
+  matrix = fixedMatrix,
 ): Planned {
   const size = { controlPlaneNodes: members, workers: 1 };
   const cluster = syntheticCluster({ talos, kubernetes: "1.33.1" }, size);
@@ -32,7 +33,7 @@ function plan(
   const [target = "", kubernetes = "1.33.1"] = to.split("/");
   const allow: Hazard[] = ["control-plane-downtime", "downgrade"];
   const request = syntheticRequest({ talos: target, kubernetes }, allow);
-  return makePlan({ ...cluster, nodes, etcd }, request, { matrix: fixedMatrix });
+  return makePlan({ ...cluster, nodes, etcd }, request, { matrix });
 }
 
 /** The Talos hops, each with the changes of etcd's minor in it. */
@@ -53,8 +54,8 @@ const refusalsOf = (planned: Planned): string =>
 const rows = rowsOf(`
   the default follows Talos             | 1.13.9 | 3.6.12 | none     |          | 1.14.7 | 1.14.7(3.6.12>3.7.4) |
   a patch of etcd is no crossing        | 1.13.0 | 3.6.9  | none     |          | 1.13.9 | 1.13.9 |
-  an old patch takes a detour           | 1.13.0 | 3.6.9  | none     |          | 1.14.7 | 1.13.10 1.14.7(3.6.12>3.7.4) |
-  the running patch outranks the data   | 1.13.9 | 3.6.9  | none     |          | 1.14.7 | 1.13.10 1.14.7(3.6.12>3.7.4) |
+  an old patch takes a detour           | 1.13.0 | 3.6.9  | none     |          | 1.14.7 | 1.13.10 1.14.7(3.6.14>3.7.4) |
+  the running patch outranks the data   | 1.13.9 | 3.6.9  | none     |          | 1.14.7 | 1.13.10 1.14.7(3.6.14>3.7.4) |
   and is a hazard if no patch is left   | 1.13.10 | 3.6.9 | none     |          | 1.14.7 | 1.14.7(3.6.9>3.7.4) | etcd-minor-crossing
   a pin keeps the minor                 | 1.13.0 | 3.6.9  | v3.6.9   |          | 1.14.7 | 1.14.7 |
   also without a tag                    | 1.13.0 | 3.6.9  | digest   |          | 1.14.7 | 1.14.7 |
@@ -66,7 +67,7 @@ const rows = rowsOf(`
   a staged removal of the pin crosses   | 1.13.9 | 3.6.12 | v3.6.12  | none     | 1.14.7 | 1.14.7(3.6.12>3.7.4) |
   a staged pin does not                 | 1.13.9 | 3.6.12 | none     | v3.6.12  | 1.14.7 | 1.14.7 |
   unless upgrade-k8s discards it first  | 1.13.9 | 3.6.12 | none     | v3.6.12  | 1.14.7/1.33.4 | 1.14.7(3.6.12>3.7.4) |
-  a minor of etcd is never skipped      | 1.13.4 | 3.5.26 | none     |          | 1.14.7 | 1.13.10(3.5.26>3.6.12) 1.14.7(3.6.12>3.7.4) |
+  a minor of etcd is never skipped      | 1.13.4 | 3.5.26 | none     |          | 1.14.7 | 1.13.10(3.5.26>3.6.14) 1.14.7(3.6.14>3.7.4) |
   even if that leaves no path           | 1.13.10 | 3.5.26 | none    |          | 1.14.7 | | NO_SUPPORTED_PATH
   a reboot never starts an older minor  | 1.14.1 | 3.7.1  | v3.6.12  |          | 1.14.7 | | NO_SUPPORTED_PATH
 `);
@@ -91,14 +92,19 @@ describe("the changes of etcd in a plan", () => {
   });
 
   it("says when a patch is assumed, until the members report it", () => {
+    const etcdVersions = { "1.13.0": "v3.6.9", "1.13.4 - 1.13.9": "v3.6.12" };
+    const minors = fixedMatrix.talos.map((entry) =>
+      entry.minor === "1.13" ? { ...entry, etcdVersions } : entry,
+    );
+    const matrix = { ...fixedMatrix, talos: minors };
     const reason = (talos: string, running: string): string =>
-      plan([talos, running, "none", "", "1.14.7"], 3).plan.hops.at(-1)?.reason ?? "";
+      plan([talos, running, "none", "", "1.14.7"], 3, matrix).plan.hops.at(-1)?.reason ?? "";
     assert.match(reason("1.13.0", "3.6.9"), /Talos 1\.13\.10 is not known: 3\.6\.12 or later/);
     assert.doesNotMatch(reason("1.13.10", "3.6.12"), /not known/);
   });
 
   it("names the image as the reason when it leaves no path", () => {
     const planned = plan(["1.14.1", "3.7.1", "v3.6.12", "", "1.14.7"], 3);
-    assert.match(JSON.stringify(planned), /etcd 3\.7\.1.*cluster\.etcd\.image/);
+    assert.match(JSON.stringify(planned), /etcd 3\.7\.1.*etcd's image.*--mode=staged/);
   });
 });

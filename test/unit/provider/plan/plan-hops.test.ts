@@ -84,7 +84,7 @@ describe("planHops", () => {
         to: "1.13.0",
         image: `factory.talos.dev/metal-installer/${vanillaSchematicId}:v1.13.0`,
         legacy: true,
-        etcdImage: { names: ["registry.k8s.io/etcd:v3.6.9"], isKnown: true },
+        etcdImage: "registry.k8s.io/etcd:v3.6.9",
       },
     ]);
   });

@@ -114,6 +114,19 @@ describe("matchAdvisories", () => {
       assert.deepEqual(match.commands, expected);
     });
 
+  for (const [talosVersion, yaml, commands] of [
+    ["1.14.9", "cluster: { etcd: { extraArgs: { a: b } } }", 1],
+    ["1.15.0", "cluster: { etcd: { extraArgs: { a: b } } }", 0],
+    ["1.15.0", "{ kind: EtcdMemberConfig, extraArgs: { a: b } }", 0],
+    ["1.15.0", "{ kind: KubeProxyConfig, extraArgs: { a: b } }", 1],
+  ] as const)
+    it(`prints ${commands} commands that restart no etcd, on ${talosVersion} with ${yaml}`, () => {
+      const when = { any: [{ path: "cluster.etcd.extraArgs.a" }, { path: "extraArgs.a" }] };
+      const match = matchOf({ when, fix: "remove-fields" }, [{ ...node("a", yaml), talosVersion }]);
+      assert.equal(match.commands?.length ?? 0, commands);
+      assert.equal(match.remedy?.includes("--mode=staged"), commands === 0);
+    });
+
   it("lets no configuration value reach a match or a finding", () => {
     const yaml =
       "a: { b: SECRET, c: [SECRET, { d: SECRET }] }\n---\n{ kind: K, name: SECRET, a: SECRET }";
@@ -161,6 +174,9 @@ describe("the bundled advisories", () => {
     `cluster: { controllerManager: { extraArgs: { ${flag}: "23" } } }`;
   const encrypted = (key: string): string =>
     `{ kind: UserVolumeConfig, encryption: { keys: [{ slot: 0, ${key}: {} }] } }`;
+  const mountedAt = (path: string): string =>
+    `{ kind: ExtensionServiceConfig, configFiles: [mountPath: "${path}"] }`;
+  const kubelet = (config: string): string => `{ kind: KubeletConfig, config: { ${config} } }`;
   const [to36, to37] = ["3.5.26 3.6.4", "3.6.12 3.7.1"];
   const table: readonly (readonly [string, hop: string, yaml: string, nodes: string])[] = [
     ["etcd-minor-upgrade", to37, "{}", "a"],
@@ -195,6 +211,22 @@ describe("the bundled advisories", () => {
     ["tpm-volume-blocks-kubelet", "1.13.14 1.14.8", encrypted("tpm"), ""],
     ["tpm-volume-blocks-kubelet", "1.14.9 1.15.0", encrypted("tpm"), ""],
     ["tpm-volume-blocks-kubelet", "1.14.8 1.14.9", encrypted("nodeID"), ""],
+    ["extension-config-path-rejected", to115, mountedAt("/etc/nut/upsmon.conf"), ""],
+    ["extension-config-path-rejected", to115, mountedAt("/etc//upsmon.conf"), "a"],
+    ["extension-config-path-rejected", to115, mountedAt("/etc/../upsmon.conf"), "a"],
+    ["extension-config-path-rejected", to115, mountedAt("upsmon.conf"), "a"],
+    [
+      "extension-config-path-rejected",
+      to115,
+      "{ kind: ExtensionServiceConfig, environment: [] }",
+      "",
+    ],
+    ["extension-config-path-rejected", patch, mountedAt("upsmon.conf"), ""],
+    ["kubelet-collects-images-earlier", to115, kubelet("imageGCHighThresholdPercent: 90"), "w"],
+    ["kubelet-memory-reserved", to115, kubelet("systemReserved: { cpu: 1 }"), "a"],
+    ["kubelet-memory-reserved", to115, kubelet("systemReserved: { memory: 1Gi }"), ""],
+    ["bgp-route-metric-changed", to115, "{ kind: BGPInstanceConfig }", "a"],
+    ["etcd-restarts-on-apply", to115, "{}", "a"],
     ["etcd-metrics-port-moved", to114, "{}", "a"],
     ["etcd-metrics-port-moved", patch, "{}", ""],
     ["nameservers-not-merged", to113, network("nameservers: [192.0.2.1]"), "a"],
@@ -331,7 +363,31 @@ describe("the bundled advisories", () => {
     it(`are [${expected}] for ${extension} from ${from} to ${to}`, () => {
       const nodes = [node("w", "{}", [extension])];
       const matches = matchAdvisories(builtInMatrix.advisories, [talosHop(from, to, "w")], nodes);
-      assert.equal(matches.map(({ advisory }) => advisory.code).join(), expected);
+      const codes = matches.map(({ advisory }) => advisory.code);
+      assert.equal(codes.filter((code) => !ofHardware.includes(code)).join(), expected);
+    });
+
+  const ofHardware = [
+    "vmware-guestinfo-not-read",
+    "efi-entry-fails-installer",
+    "arm64-kexec-reverts-upgrade",
+  ];
+  for (const [from, to, expected] of [
+    ["1.14.2", "1.14.4", ofHardware],
+    ["1.14.4", "1.14.5", ofHardware.slice(2)],
+    ["1.14.5", "1.14.8", []],
+  ] as const)
+    it(`on hardware are [${expected.join()}] from ${from} to ${to}`, () => {
+      const matches = matchAdvisories(
+        builtInMatrix.advisories,
+        [talosHop(from, to, "w")],
+        [node("w", "{}")],
+      );
+      const codes = matches.map(({ advisory }) => advisory.code);
+      assert.deepEqual(
+        codes.filter((code) => ofHardware.includes(code)),
+        expected,
+      );
     });
 
   for (const [yaml, isBlocked] of [

@@ -2,11 +2,13 @@ import assert from "node:assert/strict";
 import { configurationReader } from "../../../../provider/observe/configuration-reader";
 import {
   defaultEtcd,
+  etcdImageOf,
   etcdMinorWith,
   etcdVersionIn,
   isEtcdReversible,
 } from "../../../../provider/releases/etcd-versions";
-import { builtInMatrix } from "../../../../provider/releases/matrix";
+import { builtInMatrix, talosMinorOf } from "../../../../provider/releases/matrix";
+import { etcdImage } from "../../../../simulator/cluster/compatibility";
 
 describe("defaultEtcd", () => {
   const etcdVersions = { "1.13.1 - 1.13.3": "3.6.11", "1.13.6": "3.6.13" };
@@ -21,6 +23,32 @@ describe("defaultEtcd", () => {
     it(`is ${isExact ? "" : "at least "}${expected} for Talos ${version} with etcd ${etcd}`, () => {
       const member = defaultEtcd({ version, entry: { etcd, etcdVersions } });
       assert.deepEqual(member, { version: expected, isExact });
+    });
+});
+
+describe("etcdImageOf", () => {
+  it("is the image that the simulator starts, for every release", () => {
+    for (const entry of builtInMatrix.talos)
+      for (let patch = 0; patch <= Number(entry.latest.split(".")[2]); patch += 1) {
+        const version = `${entry.minor}.${String(patch)}`;
+        const started = etcdImage(version, { etcdImage: undefined, releases: {} });
+        assert.equal(etcdImageOf({}, { version, entry }), started, version);
+      }
+  });
+
+  const rows: readonly (readonly [string, string, Record<string, string>?, string?])[] = [
+    ["a patch that is not listed", "1.14.99"],
+    ["a tag in a user's file", "1.14.99", { "1.14.99": "v3.7.9" }, "v3.7.9"],
+    ["a version in a user's file", "1.14.99", { "1.14.99": "3.7.9" }],
+    ["a version that the bundled data has too", "1.14.9", { "1.14.9": "3.7.5" }, "v3.7.5"],
+    ["the tag without v", "1.14.1", { "1.14.1": "3.7.1" }, "3.7.1"],
+    ["a tag that corrects the bundled one", "1.14.9", { "1.14.9": "v3.7.6" }, "v3.7.6"],
+  ];
+  for (const [title, version, etcdVersions, tag] of rows)
+    it(`has ${tag ?? "no tag"} for ${title}`, () => {
+      const bundled = talosMinorOf(builtInMatrix, version) ?? assert.fail();
+      const entry = { ...bundled, ...(etcdVersions && { etcdVersions }) };
+      assert.equal(etcdImageOf({}, { version, entry }), tag && `registry.k8s.io/etcd:${tag}`);
     });
 });
 

@@ -67,7 +67,7 @@ describe("the bundled release data", () => {
     for (const { minor, etcd, etcdVersions = {} } of talos) {
       const versions = Object.entries(etcdVersions)
         .toSorted(([left], [right]) => compareVersions(startOf(left), startOf(right)))
-        .map(([, version]) => version);
+        .map(([, tag]) => tag.replace(/^v/, ""));
       assert.deepEqual(versions, versions.toSorted(compareVersions), minor);
       for (const version of versions) assert.equal(minorOf(version), etcd, minor);
     }

@@ -81,6 +81,7 @@ const live: Readonly<Record<string, Partial<CheckSubject>>> = {
   "extension i915": node(withExtension("i915")),
   "services stopped": services(needed, false),
   "services unhealthy": services(needed, true),
+  "etcd not listed": { ...node({ talosVersion: "1.15.0" }, controlPlane), ...services([], true) },
   "own service stopped": services(["ext-tailscale"], false),
   "services forbidden": talos({ services: forbidden }),
   "a diagnosis": talos({ diagnostics: onWorker(["address is in use twice"]) }),
@@ -161,6 +162,7 @@ const rows = rowsOf(`
   schematics-kept | healthy | the other one | failed: ${worker} runs schematic ${vanilla}, not ${other}
   services-healthy | services stopped | | failed: ${eachNeeded("is not running")}
   services-healthy | services unhealthy | | failed: ${eachNeeded("is not healthy")}
+  services-healthy | etcd not listed | | failed: etcd on ${controlPlane} is not running
   services-healthy | own service stopped | |
   services-healthy | services forbidden | | skipped: ${controlPlane} … services
   diagnostics | a diagnosis | | failed: ${worker}: address is in use twice

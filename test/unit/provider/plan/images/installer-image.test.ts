@@ -324,3 +324,25 @@ describe("the installer image of a custom build", () => {
     });
   }
 });
+
+describe("the refusal of a custom build", () => {
+  for (const [impliesUkiCmdline, offersPatch] of [
+    [undefined, true],
+    [true, false],
+  ] as const)
+    it(`offers ${offersPatch ? "a" : "no"} patch of machine.install if that ${offersPatch ? "exists" : "is missing"}`, () => {
+      const install = {
+        image: undefined,
+        extraKernelArgs: [],
+        grubUseUkiCmdline: false,
+        ...(impliesUkiCmdline && { impliesUkiCmdline }),
+      };
+      const custom = { buildSuffix: "-dirty", schematic: undefined, extensions: [], install };
+      const refusal = installerImage(
+        buildNode({ role: "worker", number: 1 }, custom),
+        buildRequest(),
+        "1.13.0",
+      );
+      assert.equal(JSON.stringify(refusal).includes("patch machineconfig"), offersPatch);
+    });
+});

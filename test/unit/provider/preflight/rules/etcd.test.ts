@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import type { Plan } from "../../../../../provider/model/plan";
 import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
 import { kubernetesMoves, nodeMoves } from "../../../../../provider/preflight/facts";
-import { etcdHealth, pinnedEtcd } from "../../../../../provider/preflight/rules/etcd";
+import {
+  etcdHealth,
+  pinnedEtcd,
+  unknownEtcdImages,
+} from "../../../../../provider/preflight/rules/etcd";
 import { buildFacts } from "../../../../support/facts-builder";
 import { buildPlan } from "../../../../support/preflight-cluster";
 import {
@@ -101,4 +105,23 @@ describe("rule pinned-etcd", () => {
     assert.deepEqual(found(etcd("v3.6.12"), "1.14.0"), noted);
     assert.deepEqual(found("registry.local:5000/etcd", "1.14.0"), noted);
   });
+});
+
+describe("rule unknown-etcd-images", () => {
+  for (const [to, image, codes] of [
+    ["1.13.14", undefined, []],
+    ["1.13.99", undefined, ["etcd-image-unknown"]],
+    ["1.13.99", "registry.test/etcd:v3.6.14", []],
+  ] as const)
+    it(`reports [${codes.join()}] for Talos ${to} with ${image ?? "its own etcd"}`, () => {
+      const snapshot = buildSnapshot();
+      const nodes = snapshot.nodes.map((node) => ({ ...node, stagedEtcd: { image } }));
+      const facts = buildFacts({ snapshot: { ...snapshot, nodes } });
+      const changes = nodeMoves(facts.plan).map((change) => ({ ...change, to }));
+      const findings = unknownEtcdImages({ ...facts, plan: { ...facts.plan, changes } });
+      assert.deepEqual(
+        findings.map(({ code }) => code),
+        codes,
+      );
+    });
 });
