@@ -1,3 +1,4 @@
+# For clusters in which the temporary pods of an upgrade cannot start.
 # A pod on each node that is ready only while it can resolve a Service's name and connect to its cluster IP.
 apiVersion: apps/v1
 kind: DaemonSet
@@ -29,7 +30,7 @@ spec:
                 fi
                 sleep 2
               done
-          # An upgrade also sends this probe from other nodes, and then starts no pod of its own.
+          # An upgrade also sends this probe from other nodes, so it needs no pod of its own for that.
           readinessProbe:
             httpGet: { path: /ready, port: 8080 }
             periodSeconds: 5

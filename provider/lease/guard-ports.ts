@@ -111,9 +111,9 @@ function guardKubernetes(
       guarded(`a change of ${pod.namespace}/${pod.name}`, freshMs, () =>
         kubernetes.setPodDetached(pod, isDetached),
       ),
-    createProbePod: (node, image) =>
-      guarded(`the creation of a pod on ${node}`, freshMs, () =>
-        kubernetes.createProbePod(node, image),
+    createProbePod: (pod) =>
+      guarded(`the creation of a pod on ${pod.node}`, freshMs, () =>
+        kubernetes.createProbePod(pod),
       ),
     deletePod: (pod) =>
       guarded(`the deletion of ${pod.namespace}/${pod.name}`, freshMs, () =>

@@ -205,6 +205,29 @@ export interface DataPathBaseline {
   readonly isolatedNodes: readonly string[];
   /** The nodes on which they did, if known. */
   readonly reachedNodes?: readonly string[] | undefined;
+  readonly fromPods?: ClusterPaths | undefined;
+}
+
+/** From a pod: to the cluster's DNS, to a Service, and to the pod of another node. */
+export const podPaths = ["dns", "service", "pod"] as const;
+
+/** An IP family stands for kube-proxy's rules for it. The names are stored. */
+export const pathNames = [...podPaths, ...ipFamilies] as const;
+
+export type PathName = (typeof pathNames)[number];
+
+/** What worked for the pods of a node. */
+export interface PathBaseline {
+  readonly paths: readonly PathName[];
+  /** The workloads whose pods on other nodes responded. */
+  readonly targets: readonly string[];
+}
+
+/** The same for all nodes, grouped by their paths. */
+export interface ClusterPaths extends Pick<PathBaseline, "targets"> {
+  /** Milliseconds since 1970. */
+  readonly at: number;
+  readonly groups: readonly (Pick<PathBaseline, "paths"> & { readonly nodes: readonly string[] })[];
 }
 
 /** Identifies a node, and the machine behind its name. */
@@ -347,6 +370,7 @@ export interface NodeBaseline {
   /** The boot that the change ends. */
   readonly bootId: string;
   readonly network?: NetworkBaseline | undefined;
+  readonly fromPods?: PathBaseline | undefined;
   readonly inventory?: Inventory | undefined;
   /** The pressure conditions that it had already. */
   readonly pressure?: readonly Pressure[] | undefined;

@@ -1,3 +1,4 @@
+import type { ProbePod } from "../model/probe-pod";
 import type { PodFacts } from "../workloads/pod";
 
 /**
@@ -32,7 +33,7 @@ export interface PodProxy {
 
 /** The temporary pods with which a run checks the pod network. The other lists of pods leave them out. */
 export interface ProbePods {
-  /** Returns the pod's name, or undefined if it may not be created or could not be deleted again. */
-  createProbePod(node: string, image: string): Promise<string | undefined>;
+  /** Returns the pod's name, or as a clause why it may not be created or could not be deleted again. */
+  createProbePod(pod: ProbePod): Promise<{ readonly name: string } | { readonly reason: string }>;
   listProbePods(): Promise<readonly PodFacts[]>;
 }

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { components } from "../model/gate";
 import { origins } from "../model/regression";
-import { type BegunHop, ipFamilies } from "../model/unresolved";
+import { type BegunHop, ipFamilies, pathNames } from "../model/unresolved";
 import { unpackHop } from "./fit-hop";
 import { flag, names, orAbsent, template, validItems, version, word } from "./lenient-schemas";
 import { entrySchema, patchedNodeSchema } from "./recorded-nodes";
@@ -23,6 +23,15 @@ const dataPath = z.object({
   isolatedNodes: names,
   reachedNodes: orAbsent(names),
   hasHealthPort: orAbsent(z.boolean()),
+  fromPods: orAbsent(
+    z.object({
+      at: z.int(),
+      groups: validItems(
+        z.object({ paths: validItems(z.enum(pathNames)), nodes: validItems(word) }),
+      ),
+      targets: names,
+    }),
+  ),
 });
 
 const earlierFailures = z.object({

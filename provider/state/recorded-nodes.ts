@@ -6,7 +6,7 @@ import { parseJson } from "../model/fields";
 import { getOrCreate } from "../model/memoize";
 import { controlPlaneNames, type Node } from "../model/node";
 import { pressureConditions } from "../model/pressure";
-import { type BegunHop, type ChangedNode, endpointNames } from "../model/unresolved";
+import { type BegunHop, type ChangedNode, endpointNames, pathNames } from "../model/unresolved";
 import { inventorySchema } from "./inventory-schema";
 import { flag, names, orAbsent, template, validItems, version, word } from "./lenient-schemas";
 
@@ -21,6 +21,7 @@ const baseline = z.object({
       usesEndpoint: orAbsent(z.literal(true)),
     }),
   ),
+  fromPods: orAbsent(z.object({ paths: validItems(z.enum(pathNames)), targets: names })),
   inventory: orAbsent(inventorySchema),
   pressure: orAbsent(validItems(z.enum(pressureConditions))),
   endpoints: orAbsent(validItems(z.enum(endpointNames))),

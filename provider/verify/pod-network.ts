@@ -2,9 +2,7 @@ import type { Reachability } from "../ports/pod-proxy";
 import type { PodFacts } from "../workloads/pod";
 import { templateKey } from "../workloads/workload";
 import { PortError } from "../ports";
-import { isProbePod, probeLabel, probeNamespace } from "../model/probe-pod";
-import { type AllowFields, allows } from "../model/allow";
-import { type Finding } from "../model/plan";
+import { isProbePod } from "../model/probe-pod";
 
 /** The way from an API server to a pod on another node. */
 export interface NetworkPath {
@@ -82,39 +80,4 @@ export function evaluateNetwork(evidence: NetworkEvidence): NetworkVerdict {
   // The only control-plane node has no control. It is what the failing paths to different nodes have in common.
   if (direction === "outbound" && peers.size > 1) return { kind: "guilty", witness: undefined };
   return { kind: "unknown" };
-}
-
-/** Why a run cannot check the pod network. `obstacle` is what keeps its own pod from starting or responding. */
-export type CoverageGap =
-  | { readonly kind: "proxy-forbidden" }
-  | { readonly kind: "some-nodes" | "all-nodes"; readonly obstacle: string };
-
-/** A run that can check no node would succeed with the network cut. */
-export function uncheckedNetworkFinding(
-  gap: CoverageGap,
-  { request, isWayOut }: { readonly request: AllowFields; readonly isWayOut: boolean },
-): readonly Finding[] {
-  if (allows(request, "overrule", "pod-network")) return [];
-  const code = "pod-network-unchecked";
-  const permit = `Let the kubeconfig's user create and delete pods with the label ${probeLabel} in ${probeNamespace}, and let the API servers reach them.`;
-  if (gap.kind === "some-nodes") {
-    const message = `The run cannot check the pod network of a node that has no pod with an HTTP readiness probe. It would start a pod there, but ${gap.obstacle}.`;
-    return [{ code, severity: "warning", message, remedy: permit }];
-  }
-  const [cause, remedy] =
-    gap.kind === "proxy-forbidden"
-      ? ["the kubeconfig's user may not get pods/proxy", "Grant that permission."]
-      : [
-          `no pod responds to its HTTP readiness probe. It would start a pod, but ${gap.obstacle}`,
-          permit,
-        ];
-  return [
-    {
-      code,
-      severity: isWayOut ? "warning" : "blocker",
-      message: `The run cannot check the pod network of any node, because ${cause}.`,
-      remedy,
-      overruledAs: "pod-network",
-    },
-  ];
 }

@@ -46,6 +46,10 @@ export interface PodFacts {
   readonly deletionGraceSeconds?: number;
   /** Present if it is on the pod network, and has an HTTP readiness probe that can be sent from another node. */
   readonly httpProbe?: HttpProbe;
+  /** Its IP address, once it has one. */
+  readonly address?: string;
+  /** Present for a temporary pod of the run that has ended: its termination message. */
+  readonly probeOutput?: string;
   /** How long its probes must fail until its status shows that. Absent if it has none. */
   readonly probeFailureMs?: number;
 }

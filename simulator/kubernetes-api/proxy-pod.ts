@@ -1,6 +1,5 @@
-import { dropsPodTraffic } from "../cluster/kubernetes/pod-network";
+import { dropsPodTraffic, isIsolated } from "../cluster/kubernetes/pod-network";
 import { isPodReady, nodeNameOf, usesHostNetwork } from "../cluster/kubernetes/read-objects";
-import { type LabelSelector, matchesSelector } from "../cluster/kubernetes/selectors";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { ApiError } from "./api-error";
@@ -30,17 +29,12 @@ function firstApiServer({ nodes }: SimulatedCluster): SimulatedNode | undefined 
   );
 }
 
-/** Every NetworkPolicy denies all ingress to the pods that it selects. As in Kubernetes, a pod's own node is exempt. */
+/** As in Kubernetes, a pod's own node is exempt from its NetworkPolicies. */
 function isReachable(sim: SimulatedCluster, pod: KubernetesObject, from: SimulatedNode): boolean {
   const host = sim.nodes.get(nodeNameOf(pod) ?? "");
   if (host?.isUp !== true || !isPodReady(pod)) return false;
   if (host === from || usesHostNetwork(pod)) return true;
-  const isIsolated = sim.kubernetes.list("NetworkPolicy").some((policy) => selects(policy, pod));
-  return !isIsolated && !dropsPodTraffic(sim, host) && !dropsPodTraffic(sim, from);
-}
-
-function selects({ metadata, spec }: KubernetesObject, pod: KubernetesObject): boolean {
-  if (metadata.namespace !== pod.metadata.namespace) return false;
-  const { podSelector = {} } = (spec ?? {}) as { podSelector?: LabelSelector };
-  return matchesSelector(podSelector, pod.metadata.labels ?? {});
+  return (
+    !isIsolated(sim, pod, "Ingress") && !dropsPodTraffic(sim, host) && !dropsPodTraffic(sim, from)
+  );
 }

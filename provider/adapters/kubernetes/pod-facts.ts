@@ -19,7 +19,7 @@ import {
   isWithin,
 } from "../../workloads/pod";
 import { volumeHost } from "../../model/volume-hosts";
-import { isProbePod, probePodFacts } from "../../model/probe-pod";
+import { isProbePod, probeContainer, probePodFacts } from "../../model/probe-pod";
 
 const mirrorAnnotation = "kubernetes.io/config.mirror";
 
@@ -28,7 +28,10 @@ export function podFacts(pod: V1Pod): PodFacts {
   const attached = beforeDetachment(pod);
   if (attached !== undefined) return { ...podFacts(attached), isDetached: true };
   const facts = decodePod(pod);
-  return isProbePod(facts) ? { ...facts, ...probePodFacts } : facts;
+  if (!isProbePod(facts)) return facts;
+  const own = pod.status?.containerStatuses?.find(({ name }) => name === probeContainer);
+  const ended = own?.state?.terminated;
+  return { ...facts, ...probePodFacts, ...(ended && { probeOutput: ended.message ?? "" }) };
 }
 
 /** The run's own pods are no workload: no drain, baseline or check may count them. */
@@ -68,6 +71,7 @@ function decodePod(pod: V1Pod): PodFacts {
       volumeHosts: unlessEmpty(volumes.flatMap((volume) => volumeHost(volume) ?? [])),
       emptyDirMounts: unlessEmpty(emptyDirMounts(pod)),
       hostPathMounts: unlessEmpty(hostPathMounts(pod)),
+      address: status?.podIP,
       replicaSetUid: replicaSetUid(pod),
       createdAt: timeOf(metadata?.creationTimestamp),
       readyChangedAt: timeOf(ready?.lastTransitionTime),

@@ -85,8 +85,14 @@ export type Defect =
       /** Counted from when that began to hold, and again from each boot. Default: 0. */
       readonly afterSeconds?: number;
     }
-  /** kube-proxy of this version is ready, but cannot write its rules. */
-  | { readonly kind: "proxy-cannot-sync"; readonly kubernetesVersion: string }
+  /** The image of a pod that checks the network has neither getent nor openssl. */
+  | { readonly kind: "image-lacks-tools" }
+  /** kube-proxy of this version, or on this Talos, is ready, but cannot write its rules. */
+  | {
+      readonly kind: "proxy-cannot-sync";
+      readonly kubernetesVersion?: string;
+      readonly talosVersion?: string;
+    }
   /** `upgrade-k8s` reads the manifests before Talos has rendered kube-proxy's new image, and exits with 0. In-process only. */
   | { readonly kind: "stale-proxy-manifest" }
   /** kube-proxy of this version runs, but logs nothing and does not listen on its health port. */

@@ -60,6 +60,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
     trackEndpoints(sim);
     return passive(sim, defect);
   },
+  "image-lacks-tools": passive,
   "proxy-opens-no-port": passive,
   "stale-proxy-manifest": passive,
   "private-api-servers": passive,

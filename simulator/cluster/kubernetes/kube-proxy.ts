@@ -4,7 +4,14 @@ import { defectsOfKind } from "../defects/passive-defects";
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster } from "../types";
-import { imagesOf, isActive, isPodReady, runningSince, usesHostNetwork } from "./read-objects";
+import {
+  imagesOf,
+  isActive,
+  isPodReady,
+  nodeNameOf,
+  runningSince,
+  usesHostNetwork,
+} from "./read-objects";
 
 /** The default `syncPeriod`, after which a failed sync is retried. */
 const retryMs = 30_000;
@@ -53,8 +60,12 @@ export function proxySyncOf(sim: SimulatedCluster, pod: KubernetesObject): Proxy
   const version = imageVersion(imagesOf(pod)[0] ?? "");
   if (startedAt === undefined || version === undefined) return undefined;
   const changes = (endpointChanges.get(sim) ?? []).filter((at) => at > startedAt);
-  const defects = defectsOfKind(sim, "proxy-cannot-sync");
-  if (!defects.some(({ kubernetesVersion }) => kubernetesVersion === version)) {
+  const host = sim.nodes.get(nodeNameOf(pod) ?? "")?.running.talosVersion;
+  const isDefective = defectsOfKind(sim, "proxy-cannot-sync").some(
+    ({ kubernetesVersion = version, talosVersion = host }) =>
+      kubernetesVersion === version && talosVersion === host,
+  );
+  if (!isDefective) {
     const updatedAt = changes.at(-1) ?? startedAt;
     return { version, updatedAt, isStale: false, isHealthy: true, failedAt: [] };
   }

@@ -5,10 +5,12 @@ import { internalsOf, reconcileAfter } from "../internals";
 import { copyJson } from "../json";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster, SimulatedNode } from "../types";
+import { runChecks } from "./check-pods";
 import { advanceProgram } from "./container-programs";
 import { advanceRuns, withRuns } from "./crash-loops";
 import { silenceOf, silentFor, unreachableToleration } from "./node-objects";
 import { behaviorOf } from "./pod-behavior";
+import { allocatePodAddress } from "./pod-network";
 import {
   type Condition,
   controllerOf,
@@ -20,6 +22,7 @@ import {
   mayMove,
   nodeNameOf,
   timestampAt,
+  usesHostNetwork,
   withCondition,
 } from "./read-objects";
 import { keepLayers } from "../node/image-layers";
@@ -167,11 +170,16 @@ function asFinished(
   sim: SimulatedCluster,
   pod: KubernetesObject,
   result: { readonly phase: string; readonly reason?: string; readonly message?: string },
+  terminationMessage?: string,
 ): KubernetesObject {
   const status = withPodReadiness(sim, pod, false).status as PodStatus;
   const terminated =
     result.phase === "Succeeded"
-      ? { exitCode: 0, reason: "Completed" }
+      ? {
+          exitCode: 0,
+          reason: "Completed",
+          ...(terminationMessage && { message: terminationMessage }),
+        }
       : { exitCode: 143, reason: "Error" };
   const containerStatuses = (status.containerStatuses as readonly object[]).map((container) => ({
     ...container,
@@ -226,6 +234,11 @@ function reconcilePod(sim: SimulatedCluster, node: SimulatedNode, pod: Kubernete
     return;
   }
   keepLayers(node, pod);
+  const checks = runChecks(sim, { pod, node });
+  if (checks !== undefined && now >= checks.endsAt) {
+    internals.store.write(asFinished(sim, pod, { phase: "Succeeded" }, checks.message));
+    return;
+  }
   restartAfterReboot(sim, node, pod);
   const { runSeconds = Infinity, isNeverReady = false } = behaviorOf(pod);
   const readyAt = internals.podReadyAt.get(uid) ?? 0;
@@ -377,6 +390,8 @@ export function withPodReadiness(
     readyAt && timestampAt(Date.parse(readyAt) - simulationEpoch - probeDelayMs(pod));
   const status = {
     ...before,
+    ...(isRunning &&
+      !usesHostNetwork(pod) && { podIP: before["podIP"] ?? allocatePodAddress(sim) }),
     phase: isRunning ? "Running" : "Pending",
     conditions,
     containerStatuses: containers.map(({ name, image }) => ({

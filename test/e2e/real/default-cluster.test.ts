@@ -115,6 +115,17 @@ describe("real Talos nodes with CoreDNS and Flannel, under traffic, with the def
     await assertVersions(kubectl, running);
   });
 
+  it("Talos loses DNS: a temporary pod rolls it back at the first node", async () => {
+    repairs.push(await losesDns(real()));
+    const starts = await countKubeletStarts(real().nodes);
+    const run = await up({ ...running, talos: badVersion });
+    assert.match(fail(run), /Why:.*cannot resolve[^]*Code: ROLLED_BACK/);
+    await assertVersions(kubectl, running);
+    const startsNow = await countKubeletStarts(real().nodes);
+    assert.equal(startsNow.filter((count, index) => count !== starts[index]).length, 1);
+    assert.equal(run.failedRequests, 0);
+  });
+
   it("Talos loses DNS: stacks/network-probe.yaml rolls it back at the first node", async () => {
     const recipe = join(projectRoot(), "stacks/network-probe.yaml");
     await kubectl(`apply -f ${recipe}`);

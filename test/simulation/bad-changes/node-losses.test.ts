@@ -297,8 +297,10 @@ describe("what only looks like a loss", () => {
 });
 
 describe("the line that names what was not compared", () => {
-  function forbidProbePods({ sim }: Stack): undefined {
-    injectDefect(sim, { kind: "missing-permission", verb: "create", resource: "pods" });
+  function forbidProbePods({ sim, at }: Stack): undefined {
+    at("down", 1, () =>
+      injectDefect(sim, { kind: "missing-permission", verb: "create", resource: "pods" }),
+    );
   }
 
   for (const [change, count] of [
@@ -309,7 +311,8 @@ describe("the line that names what was not compared", () => {
       const { stack, request } = await arrange(change);
       await assertEnds(stack, request, "done");
       assert.equal(
-        stack.lines.filter((line) => /Not checked.*demo-worker-3/.test(line)).length,
+        stack.lines.filter((line) => /Not checked: the pod network.*demo-worker-3/.test(line))
+          .length,
         count,
       );
     });

@@ -1,22 +1,11 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { parse } from "yaml";
-import { projectRoot } from "../../../scripts/project-root";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
-import { injectObjects } from "../../../simulator/cluster/defects/workload-defects";
 import { programContainers } from "../../../simulator/cluster/kubernetes/container-programs";
-import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import { assertRuns } from "../assertions";
-import { existingStack, type Stack, versions } from "./existing-stack";
+import { existingStack, versions } from "./existing-stack";
+import { addProbe } from "./network-probe";
 
 const request = { talosVersion: "1.13.4" };
-
-async function addProbe({ sim, wait }: Stack): Promise<void> {
-  const text = readFileSync(join(projectRoot(), "stacks/network-probe.yaml"), "utf8");
-  injectObjects(sim, [parse(text) as KubernetesObject]);
-  await wait(600_000);
-}
 
 describe("stacks/network-probe.yaml", () => {
   it("rolls back a Talos on which pods have no DNS after one node, and lets a fixed one pass", async () => {

@@ -2,10 +2,14 @@ import assert from "node:assert/strict";
 import { probeLabel } from "../../../provider/model/probe-pod";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { armFault } from "../../../simulator/cluster/faults";
 import { cutPodNetwork } from "../../../simulator/cluster/kubernetes/pod-network";
-import { denyIngress } from "../bad-changes/node-losses";
+import { addPodPolicy } from "../../../simulator/cluster/kubernetes/pod-policies";
+import type { KubernetesObject } from "../../../simulator/cluster/object-store";
+import { addApplication, denyIngress } from "../bad-changes/node-losses";
 import { withPrintedEntry } from "../runner/config-commands";
 import { existingStack, type Stack, worker } from "./existing-stack";
+import { addProbe } from "./network-probe";
 
 const talosVersion = "1.13.4";
 const allow = ["control-plane-downtime"];
@@ -107,13 +111,87 @@ describe("a changed node without a pod to probe", () => {
     assert.equal((await stack.up({ talosVersion })).code, "done");
     assert.deepEqual(probePods(stack), []);
   });
+});
 
-  for (const verb of ["create", "delete"])
-    it(`is upgraded without a pod of the run if that may not ${verb} one`, async () => {
-      const stack = await stackWith(3, 2, [without(verb, "pods")]);
-      assert.equal((await stack.up({ talosVersion })).code, "done");
+describe("a cluster that lets no temporary pod start", () => {
+  const policy = { name: "policy", namespace: "kube-system", operation: "CREATE" } as const;
+  const isProbe = ({ metadata }: KubernetesObject): boolean =>
+    probeLabel in (metadata.labels ?? {});
+  const deny = ({ sim }: Stack): void =>
+    addPodPolicy(sim, { ...policy, validate: (pod) => (isProbe(pod) ? "no team" : undefined) });
+  const useMirror = ({ sim }: Stack): void =>
+    addPodPolicy(sim, {
+      ...policy,
+      mutate: (pod) =>
+        isProbe(pod)
+          ? (JSON.parse(
+              JSON.stringify(pod).replace(/"image":"/, "$&mirror.example.org/"),
+            ) as KubernetesObject)
+          : pod,
+    });
+  const obstacles: Record<string, readonly [(stack: Stack) => unknown, RegExp]> = {
+    "the permission to create": [
+      ({ sim }) => injectDefect(sim, without("create", "pods")),
+      /may not create/,
+    ],
+    "the permission to delete": [
+      ({ sim }) => injectDefect(sim, without("delete", "pods")),
+      /may not delete/,
+    ],
+    admission: [deny, /admission denies.*no team/],
+    "a mirror without the image": [
+      (stack) => {
+        useMirror(stack);
+        const reference = "mirror.example.org/registry.k8s.io/pause:3.10";
+        armFault(stack.sim, { kind: "image-missing", reference });
+      },
+      /mirror\.example\.org.* cannot be pulled/,
+    ],
+  };
+  for (const [title, [arrange, reason]] of Object.entries(obstacles))
+    it(`is refused for ${title}, and rolls a bad release back once it has the DaemonSet`, async () => {
+      const stack = await stackWith(3, 2, []);
+      arrange(stack);
+      cutPodNetwork(
+        stack.sim,
+        (node) => node.role === "worker" && node.running.talosVersion === talosVersion,
+      );
+      const { text } = await stack.up({ talosVersion });
+      assert.deepEqual(stack.logged("cordon"), []);
+      assert.match(text, reason);
+      assert.match(text, /kubectl apply -f \S+network-probe\.yaml.*overrule:pod-network/s);
+
+      await addProbe(stack);
+      assert.equal((await stack.up({ talosVersion })).code, "ROLLED_BACK");
+      assert.equal((await stack.up({ talosVersion: "1.13.9" })).code, "done");
       assert.deepEqual(probePods(stack), []);
     });
+
+  it("is checked in full if a policy only rewrites the images to those of a mirror", async () => {
+    const stack = await stackWith(3, 2, []);
+    useMirror(stack);
+    assert.equal((await stack.up({ talosVersion })).code, "done");
+    assert.doesNotMatch(stack.lines.join("\n"), /Not checked: (?:the pod network|.* from pods)/);
+  });
+
+  it("needs no pod on its only control-plane node", async () => {
+    const stack = await stackWith(1, 2, []);
+    deny(stack);
+    addApplication(stack);
+    assert.equal((await stack.up({ talosVersion, allow })).code, "done");
+  });
+
+  it("finishes a hop that has begun", async () => {
+    const stack = await stackWith(3, 2, []);
+    stack.at("uncordon", 1, stack.endJob);
+    assert.equal((await stack.up({ talosVersion })).code, "RUN_STOPPED");
+    deny(stack);
+    assert.equal((await stack.up({ talosVersion })).code, "done");
+    assert.match(
+      stack.lines.join("\n"),
+      /Not checked: .* from pods .*no team.*network-probe\.yaml/,
+    );
+  });
 });
 
 describe("a cluster in which no node can be checked", () => {

@@ -9,7 +9,7 @@ const upgrade = { kubernetesVersion: patch };
 function watchFewestReady({ sim, pods }: KubeletStack) {
   const started = new Set<unknown>();
   const seen = { fewest: Infinity };
-  sim.listeners.add(() => {
+  sim.kubernetes.watch(() => {
     for (const { metadata } of pods().filter(isPodReady)) started.add(metadata.uid);
     const serving = pods().filter(
       ({ metadata }) => started.has(metadata.uid) && !metadata.deletionTimestamp,

@@ -15,6 +15,7 @@ import { observedNodes, unobservedNodes } from "../../job/hop/changed-nodes";
 import { endpointSignal } from "./endpoint-signal";
 import { lossSignal, observeLoss } from "./loss-signal";
 import { steerPodsAway } from "../../cluster/drain/move-pods";
+import { requirePaths } from "../../upgrade/manifests/data-path";
 import { reportUnchecked } from "./node-losses";
 import { acceptPods } from "./pod-faults";
 import { toReports } from "./pod-regressions";
@@ -88,9 +89,9 @@ export async function endEarlierObservation(run: RunState): Promise<void> {
 
 /** The last comparison of a hop. Throws as `requireChangedNodesHealthy`. */
 export async function endObservation(run: RunState): Promise<void> {
+  run.comparisons.paths.expire();
   await requireChangedNodesHealthy(run, { stage: "ending" });
-  if (run.hopRecord.current?.kind !== "kubernetes")
-    reportUnchecked(run, observedNodes(run, "ending"));
+  await reportUnchecked(run, observedNodes(run, "ending"));
 }
 
 /**
@@ -154,6 +155,7 @@ function observeSignals(
         : signals;
     for (const signal of relevant)
       if (isDue(signal)) await requireCleared(run, await signal.observe(run, selection));
+    if (run.hopRecord.current?.kind === "kubernetes" && isDue(lossSignal)) await requirePaths(run);
   });
 }
 

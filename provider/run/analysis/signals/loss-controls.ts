@@ -1,13 +1,13 @@
-import { type Fields, fieldsOf, listOf } from "../../../model/fields";
-import { isSelected } from "../../../model/kubernetes-objects";
 import type { Evidence } from "../../../model/regression";
 import type { ChangedNode } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { evaluateNetwork, type NetworkEvidence } from "../../../verify/pod-network";
-import type { PodFacts } from "../../../workloads/pod";
+import type { FailedPath } from "../../../verify/pod-paths";
 import type { RunState } from "../../job/run-state";
 import { runsChange, unchangedNodes } from "../../job/hop/changed-nodes";
 import { earlierControls, probeControls, describeProbe } from "../../cluster/network/network-paths";
+import { readPolicies } from "../../cluster/network/path-controls";
+import { readPathControl } from "./lost-paths";
 import { isNetworkUnproven, type NodeLoss } from "./node-losses";
 import { readInventory } from "./read-inventory";
 
@@ -15,6 +15,8 @@ import { readInventory } from "./read-inventory";
 export interface LossControl extends Omit<Evidence, "withChange"> {
   /** A clause, if it works without the change. */
   readonly detail?: string;
+  /** The node to roll back, if that is not the one with the loss. */
+  readonly suspect?: string | undefined;
 }
 
 const untested: LossControl = { withoutChange: "untested" };
@@ -29,6 +31,7 @@ export async function readLossControl(
   if (known?.evidence.withoutChange === "works")
     return { withoutChange: "works", detail: "an earlier run has traced it to the change" };
   if (loss.network !== undefined) return probeOtherPaths(run, changed, loss.network);
+  if (loss.path !== undefined) return probeFromOtherPods(run, changed, loss.path);
   // The node's previous boot is the control. A link that fails later looks the same as a pulled cable.
   const isSinceBoot = changed.verified === undefined && run.progress.upgraded.has(changed.node);
   if (isSinceBoot) return { withoutChange: "works", detail: "it began with the reboot" };
@@ -58,7 +61,11 @@ async function probeOtherPaths(
     ? isNetworkUnproven(run, changed)
     : verified === undefined;
   const unchanged = isFirstTest ? undefined : unchangedNodes(run);
-  const policies = await Promise.all(failed.map(({ pod }) => readPolicies(run, pod)));
+  const policies = await Promise.all(
+    failed.map(({ pod }) =>
+      readPolicies(run, { namespace: pod.namespace, labels: [pod.labels] }, hopStart(run)),
+    ),
+  );
   let controls = await unlessPortError(probeControls(run, node, direction, failed));
   if (controls === undefined) return untested;
   if (controls.length === 0 && direction === "inbound" && policies.includes("unchanged"))
@@ -72,24 +79,24 @@ async function probeOtherPaths(
   return { withoutChange: "works", detail };
 }
 
-async function readPolicies(
-  { ports, hopRecord }: RunState,
-  { namespace, labels }: PodFacts,
-): Promise<NetworkEvidence["policies"][number]> {
-  const selection = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", namespace };
-  const policies = await unlessPortError(ports.kubernetes.objects(selection));
-  if (policies === undefined) return "unreadable";
-  const hopStart = Math.min(
-    ...(hopRecord.current?.nodes.flatMap(({ before }) => before?.at ?? []) ?? []),
-  );
-  const selecting = policies.filter(({ spec }) =>
-    isSelected(fieldsOf(fieldsOf(spec)["podSelector"]), labels),
-  );
-  return selecting.flatMap(writeTimes).some((time) => time >= hopStart) ? "changed" : "unchanged";
+async function probeFromOtherPods(
+  run: RunState,
+  changed: ChangedNode,
+  failure: FailedPath,
+): Promise<LossControl> {
+  const { verdict, witness, target } = await readPathControl(run, changed, failure, hopStart(run));
+  switch (verdict) {
+    case "guilty":
+      return { withoutChange: "works", detail: `the same works on the unchanged ${witness ?? ""}` };
+    case "innocent":
+      return { ...untested, isWaived: true };
+    case "needs-rollback":
+      return { withoutChange: "needs-rollback", suspect: target };
+    case "unknown":
+      return untested;
+  }
 }
 
-function writeTimes({ metadata }: Fields): readonly number[] {
-  const { creationTimestamp, managedFields } = fieldsOf(metadata);
-  const times = [creationTimestamp, ...listOf(managedFields).map(({ time }) => time)];
-  return times.map((time) => Date.parse(String(time)));
+function hopStart({ hopRecord }: RunState): number {
+  return Math.min(...(hopRecord.current?.nodes.flatMap(({ before }) => before?.at ?? []) ?? []));
 }

@@ -26,6 +26,7 @@ import { isCleared, isConfirmed } from "../../job/owners/judge";
 import { readLossControl } from "./loss-controls";
 import { lossError } from "./loss-error";
 import { listKnownTargets } from "../../cluster/network/network-paths";
+import { withoutBaseline } from "../../cluster/network/pod-paths";
 import {
   compareNode,
   type Comparison,
@@ -65,6 +66,7 @@ const limit = jobCache(() => requestLimiter(concurrentNodes));
 interface Subject extends ChangedNode {
   readonly before: NodeBaseline;
   readonly address: string;
+  readonly isPathTestDue: boolean;
 }
 
 interface Case {
@@ -99,13 +101,20 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   const all = subjectsOf(run, withAssumedBaselines(run, observedNodes(run, stage))).toSorted(
     (a, b) => lastTime(a) - lastTime(b),
   );
+  const withPaths = all.filter(({ before }) => before.fromPods?.paths.length);
+  const pathsDue = comparisons.paths.takeDue(
+    withPaths.map(({ node }) => node),
+    run.ports.clock.now(),
+  );
   const due: Subject[] = [];
   for (const [index, subject] of all.entries()) {
+    const isPathTestDue = pathsDue.includes(subject.node);
     const isItsTurn =
+      isPathTestDue ||
       stage === "ending" ||
       index < nodesPerRound ||
       comparisons.lastComparedAt(subject.node) === undefined;
-    if (isItsTurn || (await canShowNetwork(run, subject))) due.push(subject);
+    if (isItsTurn || (await canShowNetwork(run, subject))) due.push({ ...subject, isPathTestDue });
   }
   return examineAll(run, due);
 }
@@ -124,7 +133,7 @@ function subjectsOf(run: KnownFacts, changed: readonly ChangedNode[]): readonly 
     if (before === undefined || live === undefined) return [];
     if (isDowngraded(run, each)) return [];
     if (!run.progress.upgraded.has(each.node) && isReplaced(each, live)) return [];
-    return { ...each, before, address: run.addresses.of(live) };
+    return { ...each, before, address: run.addresses.of(live), isPathTestDue: true };
   });
 }
 
@@ -139,15 +148,20 @@ async function examineAll(
   for (const each of cases) if (!reported.includes(each)) reportWorking(run, each.regression);
   const exposed = confirmed.length > 0 ? await findExposed(run, confirmed) : [];
   return reported.map(({ subject, loss, regression, detail }) => {
-    const needsPod = loss.signal === "pod-network" && loss.network === undefined;
+    const needsPod = loss.signal === "pod-network" && !isOfPodNetwork(loss);
     const lasting = { ...loss, changed: subject, detail, needsPod };
     return { ...regression, exposed, toError: (state) => lossError(run, lasting, state) };
   });
 }
 
+/** Whether a probe has failed, as opposed to one that is missing. */
+function isOfPodNetwork({ network, path }: NodeLoss): boolean {
+  return network !== undefined || path !== undefined;
+}
+
 function toRegression({ node }: Subject, loss: NodeLoss, evidence: Evidence): Regression {
-  const { signal, symptom, network } = loss;
-  const impact = network === undefined ? "node" : "pod-network";
+  const { signal, symptom } = loss;
+  const impact = isOfPodNetwork(loss) ? "pod-network" : "node";
   return { signal, subject: node, nodes: [node], symptom, impact, evidence };
 }
 
@@ -162,17 +176,35 @@ async function examine(run: RunState, subject: Subject): Promise<readonly Case[]
   for (const signal of lossSignals)
     if (signal !== loss?.signal) reportWorking(run, { signal, subject: node });
   if (loss === undefined) return [];
-  const { detail = "", ...control } = await readLossControl(run, subject, loss);
+  const { detail = "", suspect = node, ...control } = await readLossControl(run, subject, loss);
   const withChange = (await isUndecided(run, subject, loss)) ? "fails" : "keeps-failing";
-  const regression = toRegression(subject, loss, { withChange, ...control });
+  const regression = {
+    ...toRegression(subject, loss, { withChange, ...control }),
+    nodes: [suspect],
+  };
   if (!isCleared(regression)) return [{ subject, loss, regression, detail }];
   reportRegression(run, regression);
   run.ports.reporter.warn(
-    `${node}: its pod network is no longer checked, because a NetworkPolicy has changed and ${loss.symptom}`,
+    `${node}: ${loss.path ? "a path of " : ""}its pod network is no longer checked, because a NetworkPolicy has changed and ${loss.symptom}`,
   );
-  const withoutNetwork = { ...before, network: undefined };
-  run.hopRecord.amendNode(node, { before: withoutNetwork });
-  return examine(run, { ...subject, before: withoutNetwork });
+  const remaining = withoutLoss(run, node, before, loss);
+  run.hopRecord.amendNode(node, { before: remaining });
+  return examine(run, { ...subject, before: remaining });
+}
+
+function withoutLoss(
+  run: RunState,
+  node: string,
+  before: NodeBaseline,
+  loss: NodeLoss,
+): NodeBaseline {
+  if (loss.path === undefined || before.fromPods === undefined)
+    return { ...before, network: undefined };
+  const { path } = loss.path;
+  const waived = withoutBaseline([path], "a NetworkPolicy has changed");
+  run.comparisons.paths.note(node, waived, run.ports.clock.now());
+  const paths = before.fromPods.paths.filter((each) => each !== path);
+  return { ...before, fromPods: { ...before.fromPods, paths } };
 }
 
 /** The loss that an earlier comparison has recorded, unless this one shows that it is over. */
@@ -281,7 +313,7 @@ function compare(run: RunState, subject: Subject): Promise<Comparison> {
 /** Since the last snapshot, another machine may have taken the node's name. */
 async function compareSameMachine(run: RunState, subject: Subject): Promise<Comparison> {
   const { node: name, address, before } = subject;
-  const comparison = await compareNode(run, { name, address }, before);
+  const comparison = await compareNode(run, { name, address }, before, subject);
   if (comparison.loss === undefined && comparison.noAnswer === undefined) return comparison;
   if (await isOtherMachine(run, subject))
     return { loss: undefined, isNetworkIntact: false, isInventoryIntact: false };
@@ -310,7 +342,7 @@ async function findExposed(run: RunState, confirmed: readonly Case[]): Promise<r
     ({ node }) => !broken.includes(node),
   );
   for (const other of others) {
-    const { loss } = await compare(run, other);
+    const { loss } = await compare(run, { ...other, isPathTestDue: signals.has("pod-network") });
     const hasHadLessTime = isRecent && other.before.at > firstAt;
     const mayHideIt =
       signals.has("pod-network") && (isNetworkUnproven(run, other) || hasHadLessTime);

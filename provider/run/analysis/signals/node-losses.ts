@@ -10,6 +10,7 @@ import {
   requireAnswer,
   summarizeProbes,
 } from "../../../verify/pod-network";
+import { type FailedPath, failedPaths } from "../../../verify/pod-paths";
 import { withRetry } from "../../../verify/wait-for";
 import { clusterNow } from "../../job/cluster-time";
 import { isLossAllowed } from "../../job/allow/overruling";
@@ -20,6 +21,9 @@ import {
   probeNetwork,
   describeProbe,
 } from "../../cluster/network/network-paths";
+import { retestPaths } from "../../cluster/network/pod-paths";
+import { reportUncheckedPaths } from "../../cluster/network/unchecked-paths";
+import { recordPaths } from "./lost-paths";
 import { readInventory } from "./read-inventory";
 import { requireCheckableNetwork } from "../../cluster/network/checkable-network";
 
@@ -30,6 +34,8 @@ export interface NodeLoss {
   readonly symptom: string;
   readonly inventory?: Loss;
   readonly network?: { readonly direction: Direction; readonly failed: readonly Probe[] };
+  /** Present if a pod on the node has found it. */
+  readonly path?: FailedPath;
 }
 
 /** A node compared with its baseline. A part that could not be read is neither lost nor intact. */
@@ -64,11 +70,13 @@ export async function recordNodeBaseline(run: RunState, node: Node): Promise<voi
     recordedLoss(run, node.name) !== undefined || earlier?.before?.bootId === node.bootId;
   const hasCausedPressure =
     run.regressions.find({ signal: "node-pressure", subject: node.name }) !== undefined;
+  await requireCheckableNetwork(run);
   const before = (isKept ? earlier?.before : undefined) ?? {
     pressure: hasCausedPressure ? undefined : node.pressure,
     endpoints: run.endpoints?.filter(({ workedAtStart }) => workedAtStart).map(({ name }) => name),
     at: Math.round(clusterNow(run)),
     network: await measureWithRetry(run, node),
+    fromPods: await recordPaths(run, node.name),
     inventory: await withRetry(ports, {
       node: node.name,
       what: "its inventory to be read",
@@ -76,7 +84,6 @@ export async function recordNodeBaseline(run: RunState, node: Node): Promise<voi
     }),
   };
   progress.nodeBaselines.set(node.name, { ...before, bootId: node.bootId });
-  if (before.network?.templates.length === 0) await requireCheckableNetwork(run);
 }
 
 function measureWithRetry(run: RunState, node: Node): Promise<NodeBaseline["network"]> {
@@ -87,11 +94,12 @@ function measureWithRetry(run: RunState, node: Node): Promise<NodeBaseline["netw
   });
 }
 
-/** Compares a node with its baseline once, and warns of harmless losses. Throws no PortError. */
+/** Compares a node with its baseline once, and warns of harmless losses. `isPathTestDue` also starts a pod on it. Throws no PortError. */
 export async function compareNode(
   run: RunState,
   { name, address }: Pick<Node, "name" | "address">,
   before: NodeBaseline,
+  { isPathTestDue }: { readonly isPathTestDue: boolean },
 ): Promise<Comparison> {
   const unanswered: string[] = [];
   const noteFailure = (error: unknown): undefined => {
@@ -109,14 +117,22 @@ export async function compareNode(
   const allowed = failures.filter((loss) => isLossAllowed(run, signalOf(loss)));
   for (const loss of [...warnings, ...allowed])
     reportOnce(run, "warn", `${name}: since its change, ${describeLoss(loss)}`);
-  const isNetworkIntact = network === "intact";
+  const testsPaths =
+    typeof network === "string" &&
+    (isPathTestDue || recordedLoss(run, name)?.signal === "pod-network");
+  const paths =
+    (testsPaths ? await comparePaths(run, name, before).catch(noteFailure) : undefined) ??
+    "unknown";
+  // A single node has no paths from other hosts.
+  const hadHostPaths = (before.network?.templates.length ?? 0) > 0;
+  const isNetworkIntact = paths === "intact" && (network === "intact" || !hadHostPaths);
   const isInventoryIntact = losses.length === 0 && unchecked.length === 0;
   // Through the endpoint, a control-plane node's network shows only in both directions together.
   const { usesEndpoint, servers = [] } = before.network ?? {};
-  if (isNetworkIntact && (!usesEndpoint || servers.length > 0))
+  if (network === "intact" && (!usesEndpoint || servers.length > 0))
     run.comparisons.noteIntact("network", before);
   if (isInventoryIntact) run.comparisons.noteIntact("inventory", before);
-  const loss = typeof network === "string" ? losses[0] : network;
+  const [loss] = [network, ...losses, paths].filter((each) => typeof each !== "string");
   const noAnswer = unanswered.length === 0 || (await isDown(run, name)) ? undefined : unanswered[0];
   return { loss, isNetworkIntact, isInventoryIntact, noAnswer };
 }
@@ -152,6 +168,19 @@ async function compareNetwork(
     : "unknown";
 }
 
+/** A path without a target cannot be tested, and must not hold up the node for which that target waits. */
+async function comparePaths(
+  run: RunState,
+  node: string,
+  { fromPods }: NodeBaseline,
+): Promise<NodeLoss | "intact" | "unknown"> {
+  if (fromPods === undefined || isLossAllowed(run, "pod-network")) return "intact";
+  const results = await retestPaths(run, node, fromPods);
+  const [path] = failedPaths(results);
+  if (path !== undefined) return { signal: "pod-network", symptom: path.symptom, path };
+  return Object.values(results).some(({ kind }) => kind === "not-run") ? "unknown" : "intact";
+}
+
 /** Whether no pod has shown yet that the node's network still works, although one did before. */
 export function isNetworkUnproven(
   run: Pick<RunState, "comparisons">,
@@ -161,8 +190,17 @@ export function isNetworkUnproven(
   return hadPaths && !run.comparisons.wasIntact("network", before);
 }
 
-/** Names, in one line, what this run could not compare on the changed nodes. */
-export function reportUnchecked(run: RunState, changed: readonly ChangedNode[]): void {
+/** Names what this run could not compare on the changed nodes. */
+export async function reportUnchecked(
+  run: RunState,
+  changed: readonly ChangedNode[],
+): Promise<void> {
+  // kube-proxy and the add-ons reach every node, and no node reboots.
+  if (run.hopRecord.current?.kind === "kubernetes")
+    return reportUncheckedPaths(
+      run,
+      run.snapshot.nodes.map(({ name }) => name),
+    );
   const missingIn = (part: "network" | "inventory"): readonly string[] =>
     changed
       .filter(({ before }) => !run.comparisons.wasIntact(part, before))
@@ -174,10 +212,15 @@ export function reportUnchecked(run: RunState, changed: readonly ChangedNode[]):
     parts.push(`the pod network of ${listed(network)} (${whyNetworkIsUnchecked(run)})`);
   if (inventory.length > 0) parts.push(`some links, routes or services of ${listed(inventory)}`);
   if (parts.length > 0) reportOnce(run, "info", `Not checked: ${parts.join("; ")}.`);
+  await reportUncheckedPaths(
+    run,
+    changed.map(({ node }) => node),
+  );
 }
 
-function whyNetworkIsUnchecked(run: Pick<RunState, "progress">): string {
-  return isProxyForbidden(run) ? "no permission to get pods/proxy" : "no pod responded";
+function whyNetworkIsUnchecked(run: Pick<RunState, "comparisons" | "progress">): string {
+  if (isProxyForbidden(run)) return "no permission to get pods/proxy";
+  return run.comparisons.probeObstacle ?? "no pod responded";
 }
 
 function reportOnce(run: RunState, level: "info" | "warn", line: string): void {

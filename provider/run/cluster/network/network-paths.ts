@@ -10,13 +10,13 @@ import { locateNode } from "../../job/connection/follow-node";
 import { unchangedNodes } from "../../job/hop/changed-nodes";
 import { jobCache, type KnownFacts, type RunState } from "../../job/run-state";
 import { exemptionOf } from "../../job/owners/excuse";
+import { byPreference, isUsable, maxPeers, otherNodes } from "./peer-nodes";
 import { withProbePods } from "./probe-pods";
 import { isProbePod, probeWorkload } from "../../../model/probe-pod";
 
 // These bound the requests for one node, in a cluster of any size.
 const maxPods = 4;
 const maxServers = 2;
-const maxPeers = 2;
 
 const memory = jobCache(() => ({
   /** Templates that did not respond before a change, usually because of a network policy. They are tried last. */
@@ -96,27 +96,17 @@ function nodesNeedingProbePods(
   const reached = probes.filter(({ result }) => result === "reached");
   const hasOwn = reached.some(({ pod }) => pod.node === name && !needsEviction(pod));
   if (role === "worker") return hasOwn ? [] : [name];
+  const peers = new Set(reached.map(({ pod }) => pod.node).filter((each) => each !== name));
+  const hasPeers = peers.size >= Math.min(maxPeers, run.snapshot.nodes.length - 1);
+  // No other API server can stand in for the only one, so it takes two peers to tell its failure from theirs.
+  if (controlPlaneOf(run.snapshot).length === 1) return hasPeers ? [] : otherNodes(run, [name]);
   if (reached.some(({ server }) => server === name)) return [];
-  const hasPeers = reached.filter(({ pod }) => pod.node !== name).length >= maxPeers;
-  return [...(hasOwn ? [] : [name]), ...(hasPeers ? [] : otherNodes(run, name))];
-}
-
-/** Nodes that can show whether a path works without this one, unchanged ones first. */
-function otherNodes(run: KnownFacts, node: string): readonly string[] {
-  const unchanged = unchangedNodes(run);
-  const names = run.snapshot.nodes
-    .filter(({ name, kubernetesReady }) => name !== node && kubernetesReady && isUsable(run, name))
-    .map(({ name }) => name);
-  const controlPlane = controlPlaneOf(run.snapshot).map(({ name }) => name);
-  return byPreference(names, [
-    (name) => unchanged.includes(name),
-    (name) => !controlPlane.includes(name),
-  ]).slice(0, maxPeers);
+  return [...(hasOwn ? [] : [name]), ...(hasPeers ? [] : otherNodes(run, [name]))];
 }
 
 /** The nodes whose probe pods stand in for those of a cluster that has none to probe. */
 export function sampleNodes(run: KnownFacts): readonly string[] {
-  return run.snapshot.nodes.length === 1 ? [] : otherNodes(run, "");
+  return run.snapshot.nodes.length === 1 ? [] : otherNodes(run, []);
 }
 
 /** Probes a sample of the selected pods from other nodes, for a change that affects all nodes. Throws PortError. */
@@ -138,7 +128,8 @@ export function probeNewPods(run: RunState, nodes: readonly string[]): Promise<r
   return withProbePods(run, nodes, (pods) => probeFromOtherNodes(run, pods));
 }
 
-async function probeFromOtherNodes(
+/** Throws PortError. */
+export async function probeFromOtherNodes(
   run: RunState,
   pods: readonly PodFacts[],
 ): Promise<readonly Probe[]> {
@@ -235,7 +226,7 @@ export async function probeControls(
     (pod) => unchanged.has(pod.node),
     (pod) => failing.has(templateKey(pod)),
   ]);
-  const hosts = failing.has(probeWorkload) || servers.includes("") ? otherNodes(run, node) : [];
+  const hosts = failing.has(probeWorkload) || servers.includes("") ? otherNodes(run, [node]) : [];
   return withProbePods(run, hosts, (started) => {
     const pods = started.filter(({ ready }) => ready);
     // Of two nodes, at most one is behind the endpoint.
@@ -307,22 +298,6 @@ function isRemote(run: Pick<RunState, "snapshot">, { server, pod }: NetworkPath)
   return controlPlaneOf(run.snapshot).every(({ name }) => name !== pod.node);
 }
 
-/** A node that is down for its upgrade, has failed or awaits its repair says nothing about the other end of a path. */
-function isUsable(
-  {
-    progress: { nodes, upgraded },
-    hopRecord: { current: hop },
-    snapshot,
-  }: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
-  node: string,
-): boolean {
-  if (nodes.statusOf(node) !== "in-service") return false;
-  if (hop?.replaces === undefined || upgraded.has(node)) return true;
-  return !snapshot.nodes.some(
-    ({ name, talosVersion }) => name === node && talosVersion === hop.replaces,
-  );
-}
-
 function otherServers(run: KnownFacts, excluded: readonly string[]): readonly string[] {
   const unchanged = unchangedNodes(run);
   const names = controlPlaneOf(run.snapshot)
@@ -376,18 +351,6 @@ function choosePods(
   return [...groupBy(ranked, keyOf).values()]
     .slice(0, maxPods)
     .flatMap((group) => group.slice(0, 1));
-}
-
-/** Sorts by the first preference in which two items differ. */
-function byPreference<Item>(
-  items: readonly Item[],
-  preferences: readonly ((item: Item) => boolean)[],
-): readonly Item[] {
-  return items.toSorted((left, right) => {
-    const decisive = preferences.find((prefers) => prefers(left) !== prefers(right));
-    if (decisive === undefined) return 0;
-    return decisive(left) ? -1 : 1;
-  });
 }
 
 /** Such as `cp-1 cannot reach the ready pod apps/web-1 on worker-1`. */

@@ -1,7 +1,16 @@
 import { reasonOf } from "../../../errors/upgrade-error";
 import { unlessPortError } from "../../../ports";
 import { hasFinished, type PodFacts } from "../../../workloads/pod";
-import { findPauseImage, probeLabel, probeNamespace } from "../../../model/probe-pod";
+import {
+  chooseKubeletImage,
+  findPauseImage,
+  probeLabel,
+  probeNamespace,
+  type ProbePod,
+} from "../../../model/probe-pod";
+import { type CheckOutcome, parseOutcomes, type ProbeCheck } from "../../../model/probe-script";
+import type { ProbePods } from "../../../ports/pod-proxy";
+import type { UntestedPath } from "../../../verify/pod-paths";
 import { findNode } from "../cordon/cordon";
 import type { RunState } from "../../job/run-state";
 
@@ -33,17 +42,19 @@ export async function withProbePods<Result>(
 
 async function startProbePod(run: RunState, node: string): Promise<PodFacts | undefined> {
   const { kubernetes, clock } = run.ports;
-  const name = run.inFlight.takeProbePod(node) ?? (await createProbePod(run, node));
+  const name = run.inFlight.takeProbePod(node) ?? (await createTarget(run, node));
   if (name === undefined) return undefined;
   const until = clock.now() + startMs;
   for (;;) {
     const pod = (await kubernetes.listProbePods()).find((each) => each.name === name);
     if (pod === undefined || pod.ready) return pod;
     const isOverdue = clock.now() >= until;
+    const pullFailure = findPullFailure(pod);
+    if (pullFailure !== undefined) giveUp(run, pullFailure);
     // A full node, a missing image or a node that is down says nothing about the network.
     const showsNothing =
       hasFinished(pod) ||
-      lacksImage(pod) ||
+      pullFailure !== undefined ||
       (isOverdue && (await findNode(kubernetes, node))?.ready !== true);
     if (showsNothing) return kubernetes.deletePod(pod).then(() => undefined);
     if (isOverdue) return pod;
@@ -51,18 +62,67 @@ async function startProbePod(run: RunState, node: string): Promise<PodFacts | un
   }
 }
 
-async function createProbePod(run: RunState, node: string): Promise<string | undefined> {
-  const { talos, kubernetes } = run.ports;
-  const known = run.snapshot.nodes.find(({ name }) => name === node);
-  const images = known && (await unlessPortError(talos.podImages(run.addresses.of(known))));
-  const image = findPauseImage(images ?? []);
-  if (image === undefined) return undefined;
-  run.inFlight.noteProbePod();
-  return kubernetes.createProbePod(node, image);
+async function createTarget(run: RunState, node: string): Promise<string | undefined> {
+  const image = findPauseImage(await listImages(run, node));
+  if (image === undefined) return giveUp(run, "the node has no pause image");
+  const created = await createPod(run, { node, image });
+  return "name" in created ? created.name : giveUp(run, created.reason);
 }
 
-function lacksImage({ containers }: PodFacts): boolean {
-  return containers.some(({ state }) => state.kind === "waiting" && /Image/.test(state.reason));
+function giveUp(run: RunState, reason: string): undefined {
+  run.comparisons.probeObstacle = reason;
+}
+
+function createPod(run: RunState, pod: ProbePod): ReturnType<ProbePods["createProbePod"]> {
+  run.inFlight.noteProbePod();
+  return run.ports.kubernetes.createProbePod(pod);
+}
+
+async function listImages(run: RunState, node: string): Promise<readonly string[]> {
+  const known = run.snapshot.nodes.find(({ name }) => name === node);
+  return (
+    (known && (await unlessPortError(run.ports.talos.podImages(run.addresses.of(known))))) ?? []
+  );
+}
+
+/** A clause, if the pod waits for an image that it cannot get. */
+function findPullFailure({ containers }: PodFacts): string | undefined {
+  const failed = containers.find(
+    ({ state }) => state.kind === "waiting" && /Image/.test(state.reason),
+  );
+  return failed && `the image ${failed.image} of the temporary pod cannot be pulled`;
+}
+
+/** Runs the checks in a temporary pod on the node. Returns their outcomes, or why there are none. Throws PortError. */
+export async function runChecks(
+  run: RunState,
+  node: string,
+  checks: readonly ProbeCheck[],
+): Promise<readonly CheckOutcome[] | UntestedPath> {
+  const { kubernetes, clock } = run.ports;
+  const notRun = (reason: string): UntestedPath => ({ kind: "not-run", reason });
+  const known = run.snapshot.nodes.find(({ name }) => name === node);
+  if (known === undefined || (await findNode(kubernetes, node))?.ready !== true)
+    return notRun("the node is not Ready");
+  const image = chooseKubeletImage(known, await listImages(run, node));
+  const created = await createPod(run, { node, image, checks });
+  if ("reason" in created) return notRun(created.reason);
+  const until = clock.now() + startMs;
+  for (;;) {
+    await clock.sleep(intervalMs);
+    const pod = (await kubernetes.listProbePods()).find(({ name }) => name === created.name);
+    if (pod === undefined) return notRun("someone else has deleted the temporary pod");
+    const output = pod.probeOutput;
+    const reason =
+      findPullFailure(pod) ??
+      (hasFinished(pod) ? "the kubelet has rejected the temporary pod" : undefined) ??
+      (clock.now() >= until ? "the temporary pod did not finish in time" : undefined);
+    const result =
+      output === undefined ? reason && notRun(reason) : parseOutcomes(output, checks.length);
+    if (!result) continue;
+    await unlessPortError(kubernetes.deletePod(pod));
+    return result;
+  }
 }
 
 /** Removes the pods of this run, and those that a killed one has left. Never throws: it prints the command instead. */

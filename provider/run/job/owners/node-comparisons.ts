@@ -1,6 +1,7 @@
 import { getOrCreate } from "../../../model/memoize";
 import type { NodeBaseline } from "../../../model/unresolved";
 import type { Probe } from "../../../verify/pod-network";
+import { PathTests } from "./path-tests";
 
 type Baseline = Pick<NodeBaseline, "bootId">;
 
@@ -15,6 +16,9 @@ export class NodeComparisons {
   latestProbes: readonly Probe[] = [];
   /** The nodes on which a probe pod responded just before their kubelet changed. */
   readonly probedKubelets = new Set<string>();
+  /** A clause: why the last temporary pod that was to be a target did not start. */
+  probeObstacle: string | undefined;
+  readonly paths = new PathTests();
   readonly #comparedAt = new Map<string, number>();
   readonly #firstComparedAt = new Map<string, number>();
   readonly #intact = { network: new Set<string>(), inventory: new Set<string>() };

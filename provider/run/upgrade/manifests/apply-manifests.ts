@@ -29,6 +29,7 @@ import {
   waitForExit,
 } from "../../job/connection/talosctl-command";
 import { restartForNewSettings, saveAddOnSettings } from "./add-on-settings";
+import { requirePaths } from "./data-path";
 import { findUndone, holdFailedTemplates } from "./held-templates";
 import { tryNewProxy } from "./proxy-canary";
 import {
@@ -89,7 +90,7 @@ export async function prepareManifests(
 /**
  * Applies Talos' manifests, and verifies what they roll out.
  *
- * @throws UpgradeError KUBERNETES_NOT_UPGRADED, ROLLOUT_FAILED, RUN_STOPPED, and those of `keepingEdits`.
+ * @throws UpgradeError KUBERNETES_NOT_UPGRADED, ROLLOUT_FAILED, RUN_STOPPED, and those of `keepingEdits` and `requirePaths`.
  */
 export async function applyManifests(
   run: RunState,
@@ -114,6 +115,8 @@ export async function applyManifests(
   const rollouts = begunRollouts(run.hopRecord.current?.kubernetes);
   run.hopRecord.amendKubernetes({ rollouts });
   await requireRollouts(run, rollouts);
+  run.comparisons.paths.expire();
+  await requirePaths(run);
 }
 
 /** A scheduled job must not install again what an operator has rolled back. */

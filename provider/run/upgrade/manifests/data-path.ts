@@ -1,7 +1,7 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
-import { isKubeProxy } from "../../../model/changes/kubernetes-change";
+import { clusterWideChange, isKubeProxy } from "../../../model/changes/kubernetes-change";
 import { groupBy } from "../../../model/text";
-import type { DataPathBaseline } from "../../../model/unresolved";
+import { changedKubelets, type DataPathBaseline } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { type Probe, requireAnswer, summarizeProbes } from "../../../verify/pod-network";
 import { waitFor, withRetry } from "../../../verify/wait-for";
@@ -10,7 +10,7 @@ import { workloadName, workloadOf } from "../../../workloads/workload";
 import { overruleCommand, isLossAllowed } from "../../job/allow/overruling";
 import { checksFailedError } from "../../cluster/checks/checks";
 import { concludeRegression } from "../../job/regressions";
-import { hasChangedKubernetes } from "../../job/hop/begun-hop";
+import { continuesRecentJob, hasChangedKubernetes } from "../../job/hop/begun-hop";
 import { nodesAwaitingRepair } from "../../job/hop/damage";
 import { hopPolicy } from "../../job/hop/hop-policy";
 import type { KnownFacts, RunState } from "../../job/run-state";
@@ -20,8 +20,9 @@ import {
   sampleNodes,
   describeProbe,
 } from "../../cluster/network/network-paths";
+import { awaitPaths, findSuspectKubelet, measureClusterPaths, recoveryMs } from "./cluster-paths";
 import { hasLostHealthPort, measureHealthPort } from "./proxy-health-port";
-import { readUnsyncedFamilies } from "./proxy-sync";
+import { readUnsyncedFamilies } from "../../cluster/network/proxy-sync";
 import { newestPods } from "./rollout-status";
 import { probeWorkload } from "../../../model/probe-pod";
 import { requireCheckableNetwork } from "../../cluster/network/checkable-network";
@@ -47,9 +48,12 @@ export async function measureDataPath(run: RunState): Promise<DataPathBaseline> 
     const reachedNodes = [...new Set(reached.map(({ pod }) => pod.node))];
     return { unsynced, hasHealthPort, workloads, isolatedNodes, reachedNodes };
   };
-  const baseline = await withRetry(run.ports, { what: "the pod network to be measured", request });
-  if (baseline.workloads?.length === 0) await requireCheckableNetwork(run);
-  return baseline;
+  await requireCheckableNetwork(run);
+  const [baseline, fromPods] = await Promise.all([
+    withRetry(run.ports, { what: "the pod network to be measured", request }),
+    measureClusterPaths(run),
+  ]);
+  return { ...baseline, fromPods };
 }
 
 /** Throws PortError. */
@@ -154,15 +158,24 @@ export async function isNodeUp({ ports, snapshot }: RunState, node: string): Pro
   );
 }
 
-/** Time for a network agent that has lost its API server or its kubelet to restart. */
-const recoveryMs = 90_000;
+const what = "the pod network to work as before";
+
+function networkError(run: RunState, reason: string): UpgradeError {
+  return checksFailedError({ what }, reason, "", overruleCommand(run, ["pod-network"]));
+}
 
 /** Waits until the pod network works as before the hop. Returns the error if it does not. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export async function awaitPodNetwork(
   run: RunState,
   node?: string,
 ): Promise<UpgradeError | undefined> {
-  const what = "the pod network to work as before";
+  const error = await awaitHostPaths(run, node);
+  if (error !== undefined) return error;
+  const [failure] = await awaitPaths(run, node);
+  return failure && networkError(run, failure.symptom);
+}
+
+async function awaitHostPaths(run: RunState, node?: string): Promise<UpgradeError | undefined> {
   const result = await waitFor(run.ports, {
     what,
     deadlineMs: recoveryMs,
@@ -174,27 +187,52 @@ export async function awaitPodNetwork(
         : { kind: "waiting", reason };
     },
   });
-  if (result.kind === "passed") return undefined;
-  return checksFailedError({ what }, result.lastReason, "", overruleCommand(run, ["pod-network"]));
+  return result.kind === "passed" ? undefined : networkError(run, result.lastReason);
 }
 
 /** In a Kubernetes hop, requires the pod network of all nodes, or of one with a new kubelet. Throws UpgradeError CHECKS_FAILED. */
 export async function requirePodNetwork(run: RunState, node?: string): Promise<void> {
   if (run.hopRecord.current?.kind !== "kubernetes") return;
-  const error = await awaitPodNetwork(run, node);
-  if (error === undefined) return;
+  const error = await awaitHostPaths(run, node);
+  if (error !== undefined) {
+    const symptom = "pods cannot be reached from other nodes";
+    concludeDataPath(run, symptom, node ?? (await findIsolatedKubelet(run)));
+    throw error;
+  }
+  if (node !== undefined) await requirePaths(run, node);
+  await requirePaths(run);
+}
+
+/**
+ * Requires that the pods of this node, or else of those that are due, have the paths that they had before the Kubernetes hop.
+ *
+ * @throws UpgradeError CHECKS_FAILED, CLUSTER_CALL_FAILED.
+ */
+export async function requirePaths(run: RunState, node?: string): Promise<void> {
+  const failures = await awaitPaths(run, node);
+  const [first] = failures;
+  if (first === undefined) return;
+  const hop = run.hopRecord.current;
+  const blamed = await findSuspectKubelet(run, failures);
+  const changed = changedKubelets(hop).map((each) => each.node);
+  const dependsOnChange =
+    clusterWideChange(hop) !== undefined || first.hosts.every((host) => changed.includes(host));
+  if (blamed !== undefined || dependsOnChange) concludeDataPath(run, first.symptom, blamed);
+  throw networkError(run, first.symptom);
+}
+
+/** Without `blamed`, it points at what all nodes share. */
+function concludeDataPath(run: RunState, symptom: string, blamed: string | undefined): void {
   // What an earlier run has verified may have worked for days.
-  if (!hasChangedKubernetes(run) && !wasInterrupted(run)) throw error;
-  const blamed = node ?? (await findIsolatedKubelet(run));
+  if (!hasChangedKubernetes(run) && !wasInterrupted(run) && !continuesRecentJob(run)) return;
   concludeRegression(run, {
     signal: "data-path",
     subject: blamed ?? "cluster",
     nodes: blamed === undefined ? [] : [blamed],
-    symptom: "pods cannot be reached from other nodes",
+    symptom,
     impact: blamed === undefined ? "cluster" : "workload",
     evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
   });
-  throw error;
 }
 
 /** Whether an earlier run has ended without a verdict on a part of the Kubernetes hop. */

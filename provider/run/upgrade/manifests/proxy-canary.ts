@@ -23,10 +23,11 @@ import type { KnownFacts, RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
 import { whyPatchStays } from "../kubernetes/patch-images";
 import { workingMs } from "../../cluster/workloads/pod-history";
+import { awaitPaths } from "./cluster-paths";
 import { pauseNote } from "./paused-rollout";
 import { requireNoPodDown } from "./pods-down";
 import { probeHealthPort } from "./proxy-health-port";
-import { expectsHealthPort } from "./proxy-sync";
+import { expectsHealthPort } from "../../cluster/network/proxy-sync";
 import { noteRollouts, readObject, recordedRollouts } from "./record-rollouts";
 import { resumeKubeProxy } from "./restore-add-ons";
 import { hasSettled, isUnobserved } from "./rollout-status";
@@ -70,7 +71,7 @@ export async function tryNewProxy(
   const node = await startTrial(run, change, { version: change.to, isHeld });
   if (node === undefined) return undoUnfinishedTrial(run);
   run.progress.notes.add(pauseNote);
-  const failure = await findFailure(run, node);
+  const failure = (await findFailure(run, node)) ?? (await findLostPath(run, node));
   if (failure !== undefined) throw concludeRollout(run, failure);
   await requireNoPodDown(run);
   await requireChecksOfChange(run, `with the new kube-proxy on ${node}`);
@@ -126,6 +127,14 @@ async function startTrial(
 async function findFailure(run: RunState, node: string): Promise<RolloutFailure | undefined> {
   const first = await replacePod(run, node, (failures) => failures[0]);
   return first?.kind === "failing" ? replacePod(run, node, lastingFailureFinder(run)) : first;
+}
+
+async function findLostPath(run: RunState, node: string): Promise<RolloutFailure | undefined> {
+  const [lost] = await awaitPaths(run, node);
+  const suspects = recordedRollouts(run).filter(isKubeProxy);
+  return (
+    lost && { kind: "failing", reason: lost.symptom, missing: 0, suspects, affects: "pod-network" }
+  );
 }
 
 /**

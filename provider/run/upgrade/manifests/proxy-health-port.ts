@@ -2,7 +2,7 @@ import { pacedMs } from "../../../ports";
 import type { PodResponse } from "../../../ports/pod-proxy";
 import type { RunState } from "../../job/run-state";
 import { type PodFacts, restartCount } from "../../../workloads/pod";
-import { queryLivez, sampleProxies, expectsHealthPort } from "./proxy-sync";
+import { queryLivez, sampleProxies, expectsHealthPort } from "../../cluster/network/proxy-sync";
 import { workingMs } from "../../cluster/workloads/pod-history";
 import { minSteadyMs } from "../../../workloads/pod-symptoms";
 

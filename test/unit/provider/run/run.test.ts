@@ -477,7 +477,7 @@ describe("a run with a soak period", () => {
       message,
       /Still missing: demo-worker-1: Pod a\/x: pod x is not ready[^]*SOAK_FAILED$/,
     );
-    assert.ok(lines.some(({ text }) => /^demo-worker-1: .*soak.*: 10 min left$/.test(text)));
+    assert.ok(lines.some(({ text }) => /^demo-worker-1: .*soak.*: \d+ min left$/.test(text)));
   });
 
   it("warns about restarts during the soak, but not before it", async () => {

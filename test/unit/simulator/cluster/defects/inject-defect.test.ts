@@ -59,6 +59,7 @@ const seenElsewhere = [
   "pods-crash",
   "private-api-servers",
   "image-cuts-pod-network",
+  "image-lacks-tools",
   "proxy-cannot-sync",
   "proxy-opens-no-port",
   "stale-proxy-manifest",

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import {
   type ProxyReport,
   unsyncedFamilies,
-} from "../../../../../../provider/run/upgrade/manifests/proxy-sync";
+} from "../../../../../../provider/run/cluster/network/proxy-sync";
 
 const [start, failedAt, later] = ["13:04:49.046692098", "13:04:49.213935001", "13:05:19.5"];
 

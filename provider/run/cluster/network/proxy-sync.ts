@@ -24,6 +24,20 @@ export async function readUnsyncedFamilies(
   return unsyncedFamilies(await Promise.all(sample.map((pod) => readReport(run, pod))));
 }
 
+/** The same for one pod. Undefined without its health port, which alone shows that a failed sync has been repeated. */
+export async function readNodeSync(
+  run: RunState,
+  pod: PodFacts,
+): Promise<readonly IpFamily[] | undefined> {
+  const report = await readReport(run, pod);
+  return hasReport(report.livez) ? unsyncedFamilies([report]) : undefined;
+}
+
+/** The API server and a load balancer in front of it respond too. */
+function hasReport(livez: PodResponse | undefined): livez is PodResponse {
+  return livez?.body.includes('"lastUpdated"') === true;
+}
+
 export function sampleProxies(pods: readonly PodFacts[]): readonly PodFacts[] {
   return pods.filter(({ ready }) => ready).slice(0, maxPods);
 }
@@ -78,8 +92,7 @@ function statusOf(livez: PodResponse | undefined, family: IpFamily): Record<stri
 }
 
 function isUnhealthy(livez: PodResponse | undefined, family: IpFamily): boolean {
-  // The API server and a load balancer in front of it also respond with 503.
-  if (livez?.status !== 503 || !livez.body.includes('"lastUpdated"')) return false;
+  if (!hasReport(livez) || livez.status !== 503) return false;
   const { healthy = family !== "IPv4" } = statusOf(livez, family);
   return healthy === false;
 }
