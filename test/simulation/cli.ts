@@ -14,13 +14,13 @@ import { rowNamed } from "./interrupts/rows";
 import { runRow, tableLines } from "./interrupts/table";
 import { tallySeeds } from "./reference-clusters/tally";
 import { runUntidy } from "./reference-clusters/untidy/run-untidy";
-import { drawUntidyScenario } from "./reference-clusters/untidy/scenario";
+import { drawUntidyScenario, type UntidyOption, untidyOptions } from "./reference-clusters/untidy/scenario";
 import { scoreUntidySeeds } from "./reference-clusters/untidy/score";
 import { runScenario, tryScenario } from "./runner/run-scenario";
 import { timelineOf, type TraceEvent } from "./runner/timeline";
 import { generateScenario } from "./scenario/generate-scenario";
 import type { Scenario } from "./scenario/scenario";
-import { parseOptions, type SharedOption, sharedOptions } from "./scores/options";
+import { parseOptions } from "./scores/options";
 import { describeOutage } from "./scores/outages";
 import { groupFailures } from "./search/group-failures";
 import { searchSeeds, type SeedResult } from "./search/search";
@@ -46,7 +46,7 @@ const usage = `Simulates cluster upgrades, generated from seeds.
                                                the same for a written row; omitted dimensions have their default
   npm run simulate -- --promises N --with NAME also draw an option, here or for --promise-seed and --cut; can be repeated:
                                                ${rowOptions.join(", ")}
-  npm run simulate -- --untidy N --with NAME   the same, here or for --untidy-seed and --cut: ${sharedOptions.join(", ")}
+  npm run simulate -- --untidy N --with NAME   the same, here or for --untidy-seed and --cut: ${untidyOptions.join(", ")}
   npm run simulate -- --promises N --cut       run each seed whole and cut into jobs, here or for --untidy, and compare the outcomes
   npm run simulate -- --promises N --results FILE
                                                append the figures of each seed as a line of JSON, here or for --untidy and --cut
@@ -111,7 +111,7 @@ async function main(): Promise<number> {
   const names = values.with ?? [];
   if (values.untidy !== undefined) return scoreUntidy(Number(values.untidy), values);
   if (values["untidy-seed"] !== undefined)
-    return replayUntidy(Number(values["untidy-seed"]), parseOptions(names, sharedOptions));
+    return replayUntidy(Number(values["untidy-seed"]), parseOptions(names, untidyOptions));
   if (values.fleet !== undefined) return fleet(Number(values.from), Number(values.fleet));
   if (values["fleet-seed"] !== undefined) return replayFleet(Number(values["fleet-seed"]));
   if (values["late-faults"] !== undefined)
@@ -232,7 +232,7 @@ async function reference(first: number, count: number): Promise<number> {
   return tally.stoppedHalfWay.length + tally.otherFailures.length === 0 ? 0 : 1;
 }
 
-async function replayUntidy(seed: number, names: readonly SharedOption[]): Promise<number> {
+async function replayUntidy(seed: number, names: readonly UntidyOption[]): Promise<number> {
   const scenario = drawUntidyScenario(seed, names);
   print(`Scenario: ${JSON.stringify(scenario)}\n`);
   const { errors, outage } = await runUntidy(scenario, print);
@@ -288,7 +288,7 @@ async function scorePromises(count: number, values: ScoreArguments): Promise<num
 }
 
 async function scoreUntidy(count: number, values: ScoreArguments): Promise<number> {
-  const { seeds, ...settings } = readScoreArguments(count, values, sharedOptions);
+  const { seeds, ...settings } = readScoreArguments(count, values, untidyOptions);
   if (values.cut === true) return (await compareUntidy(seeds, print, settings)) ? 0 : 1;
   const failing = await scoreUntidySeeds(Number(values.from), count, print, settings);
   return failing.length === 0 ? 0 : 1;

@@ -31,13 +31,14 @@ export const shapes = {
   "1+2": { controlPlanes: 1, workers: 2, parallel: 1 },
   "3+3": { controlPlanes: 3, workers: 3, parallel: 1 },
   "1+5, two at once": { controlPlanes: 1, workers: 5, parallel: 2 },
+  "3+1": { controlPlanes: 3, workers: 1, parallel: 1 },
   "3+12": { controlPlanes: 3, workers: 12, parallel: undefined },
 };
 
 export type Shape = keyof typeof shapes;
 
-/** Those that seeds draw. The large one is slow to simulate. */
-export const smallShapes = (Object.keys(shapes) as Shape[]).filter((shape) => shape !== "3+12");
+/** Those that every series of seeds draws. Another entry would change the meaning of all seeds. */
+export const smallShapes: readonly Shape[] = ["1+0", "3+0", "1+2", "3+3", "1+5, two at once"];
 
 /** A container with a readiness probe that exits at once. */
 export const crash = { exitsAfter: 2, readyAfter: Infinity };

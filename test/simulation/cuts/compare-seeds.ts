@@ -1,8 +1,8 @@
 import type { Log } from "../bad-changes/promises/open-row";
 import { drawRow, isCoincidence, type Row, type RowOption } from "../bad-changes/promises/row";
 import { runUntidy, type UntidyResult } from "../reference-clusters/untidy/run-untidy";
-import { drawUntidyScenario } from "../reference-clusters/untidy/scenario";
-import type { ScoreOptions, SharedOption } from "../scores/options";
+import { drawUntidyScenario, type UntidyOption } from "../reference-clusters/untidy/scenario";
+import type { ScoreOptions } from "../scores/options";
 import { describeOutage, type Outage, sumOutages } from "../scores/outages";
 import { findDifference, type Outcome, runHourly } from "./compare-row";
 import { EndlessUpgrade } from "./cutter";
@@ -71,7 +71,7 @@ export async function compareRows(
 export async function compareUntidy(
   seeds: readonly number[],
   print: Log,
-  { options = [], onSeed }: ScoreOptions<SharedOption> = {},
+  { options = [], onSeed }: ScoreOptions<UntidyOption> = {},
 ): Promise<boolean> {
   const totals = newTotals();
   const isHeld = ({ codes }: UntidyResult): boolean => codes.includes("NODE_FELL_BACK_BEFORE");

@@ -4,8 +4,6 @@ import { createHash } from "node:crypto";
 /** What `--with` can add to the seeds of both scores. */
 export const sharedOptions = ["condition", "lag", "large"] as const;
 
-export type SharedOption = (typeof sharedOptions)[number];
-
 /** For how many seconds Deployments and StatefulSets do nothing after one of their pods is deleted. */
 export const lagSeconds = [0, 15, 60, 180] as const;
 

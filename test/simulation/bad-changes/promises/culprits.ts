@@ -25,12 +25,21 @@ type Process =
       readonly kind: "component";
       readonly name: ControlPlaneComponentName | "kubelet";
       readonly isFaultyOn: (node: SimulatedNode) => boolean;
+      /** The time until it fails on such a node. Default: 0. */
+      readonly worksForMs?: (node: SimulatedNode) => number;
     }
-  | { readonly kind: "pods"; readonly selects: (pod: KubernetesObject) => boolean };
+  | {
+      readonly kind: "pods";
+      readonly selects: (pod: KubernetesObject) => boolean;
+      /** Default: on every node. */
+      readonly failsOn?: (node: SimulatedNode) => boolean;
+    };
 
 export interface Culprit {
   /** Whether the pods of this node are exposed to the fault now. */
   readonly affects: (node: SimulatedNode) => boolean;
+  /** The same, now or after the row's delay. Default: `affects`. */
+  readonly willAffect?: (node: SimulatedNode) => boolean;
   readonly process: Process;
   /** Whether the node runs the guilty version, if that does not fail on every node. */
   readonly isInstalledOn?: (node: SimulatedNode) => boolean;

@@ -6,7 +6,7 @@ import { type Image, readImages, tagOf } from "./images";
 import type { Job, OpenRow } from "./open-row";
 import { falseSuccess, type Verdict } from "./verdicts";
 import { brokenVersion, requestedVersions } from "./requests";
-import { isBooted, isCoincidence, type Row } from "./row";
+import { isBooted, isCoincidence, isPrompt, type Row } from "./row";
 import { shapes } from "../applications";
 
 interface Exception {
@@ -21,7 +21,7 @@ const exceptions: readonly Exception[] = [
   {
     promise: "true success",
     reason: "A job with nothing to install only warns of a node that has failed since the upgrade.",
-    applies: ({ row, jobs }) => row.faultyFrom !== "first node" && failsAfterUpgrade(jobs),
+    applies: ({ row, jobs }) => (row.faultyFrom !== "first node" || !isPrompt(row)) && failsAfterUpgrade(jobs),
   },
   {
     promise: "way out",
@@ -73,12 +73,6 @@ const exceptions: readonly Exception[] = [
     promise: "true culprit",
     reason: "A fault that needs a reboot first shows with the new Talos, and only on its nodes.",
     applies: ({ row }) => row.symptom === "shows after a reboot" && !isBooted(row),
-  },
-  {
-    promise: "held",
-    reason:
-      "A kubelet that fails only after a reboot does not show in its second try, which reboots no node.",
-    applies: ({ row }) => row.symptom === "shows after a reboot" && row.culprit === "kubelet",
   },
   {
     promise: "no false hold",

@@ -3,7 +3,7 @@ import { isNodeCordoned } from "../../../../simulator/cluster/add-ons/stateful-o
 import { controlPlanesOf } from "../../../../simulator/cluster/nodes";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { hasCulprit } from "./culprits";
-import { isBooted } from "./row";
+import { isBooted, needsProbe } from "./row";
 import { isOfWorkload } from "./only-stops";
 import { shapes } from "../applications";
 
@@ -30,17 +30,19 @@ const underWayMs = { patch: 30_000, boot: 60_000 };
 
 export function trackExposure(scene: Scene, wasShowing: boolean): ExposureTracker {
   const nodes = [...scene.stack.sim.nodes.values()];
-  const isPresent = (): boolean =>
-    nodes.some((node) => canShowOn(scene, node) && scene.culprit.affects(node));
+  const { affects, willAffect = affects } = scene.culprit;
+  const isPresent = (): boolean => nodes.some((node) => canShowOn(scene, node) && willAffect(node));
   const wasPresent = isPresent();
   const reached = new Set(nodes.filter((node) => isInstalledOn(scene, node)));
   const turns = trackTurns(scene);
   const lateNodes: string[] = [];
   let isInstalled = false;
   let hasShown = false;
+  let beforeProbe = 0;
   const sample = (showingMs: number): void => {
     isInstalled ||= !wasPresent && isPresent();
     hasShown ||= !wasShowing && showingMs > 0;
+    if (showingMs === 0) beforeProbe = nodesUntilProbe(scene, reached.size);
     for (const node of nodes.filter((each) => !reached.has(each))) {
       if (!isInstalledOn(scene, node)) {
         turns.sample(node, showingMs);
@@ -51,10 +53,22 @@ export function trackExposure(scene: Scene, wasShowing: boolean): ExposureTracke
       const isLate = isOfTurn
         ? turns.showingMsAtShutdown(node) > underWayMs.boot
         : showingMs > underWayMs.patch;
-      if (isLate) lateNodes.push(node.name);
+      if (!isLate) continue;
+      if (beforeProbe > 0) beforeProbe -= 1;
+      else lateNodes.push(node.name);
     }
   };
   return { sample, result: () => ({ isInstalled, hasShown, remains: isPresent(), lateNodes }) };
+}
+
+/** Between two turns, a run probes this many of the changed nodes, in rotation. */
+const probedPerTurn = 3;
+
+/** How many nodes may get the culprit until the probe that can see a late fault is due. */
+function nodesUntilProbe({ row }: Scene, changedNodes: number): number {
+  if (!needsProbe(row) || row.delayMinutes === 0) return 0;
+  const { parallel = Math.max(1, changedNodes) } = shapes[row.shape];
+  return parallel * Math.ceil(changedNodes / probedPerTurn);
 }
 
 /** Follows each node from its shutdown until it is schedulable again. A kubelet that it gets meanwhile was under way. */
@@ -86,5 +100,5 @@ function canShowOn({ row, stack, culprit }: Scene, { role }: SimulatedNode): boo
 /** Kubernetes rolls out an add-on at its own pace. A run holds back only kube-proxy, and only if it may restore it. */
 function isInstalledOn({ row, culprit }: Scene, node: SimulatedNode): boolean {
   if (culprit.process.kind === "component") return hasCulprit(culprit, node);
-  return row.culprit === "kube-proxy" && row.rollbackOnFailure && culprit.affects(node);
+  return row.culprit === "kube-proxy" && row.rollbackOnFailure && hasCulprit(culprit, node);
 }

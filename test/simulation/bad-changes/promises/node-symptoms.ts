@@ -1,16 +1,48 @@
-// Faults of a Talos release with which every pod stays ready. Each needs a signal of its own.
+// Faults of a node with which every pod stays ready. Each needs a signal of its own.
 import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
 import { setPressure } from "../../../../simulator/cluster/defects/node-pressure";
 import { controlPlanesOf } from "../../../../simulator/cluster/nodes";
 import { addOperator } from "../../../../simulator/cluster/reconcile";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { connectionOf } from "../../../../simulator/in-process/connection";
-import { hourMs } from "../applications";
+import { internalsOf } from "../../../../simulator/cluster/internals";
+import { nodeNameOf } from "../../../../simulator/cluster/kubernetes/read-objects";
+import { goDown } from "../../../../simulator/cluster/sequences/shutdown";
+import { hourMs, minuteMs } from "../applications";
+import { byHand } from "../operator";
+import { countDown } from "./delay-and-extent";
 import { requestedVersions } from "./requests";
 import type { IsShowing, Scene } from "./scene";
 
 function runningWithCulprit({ stack, culprit }: Scene): readonly SimulatedNode[] {
   return [...stack.sim.nodes.values()].filter((node) => node.isUp && culprit.affects(node));
+}
+
+/** The kernel of a node that runs the culprit panics some time after each boot. */
+export function keepRebooting({ stack, row, culprit }: Scene): IsShowing {
+  const { sim } = stack;
+  const { process, willAffect = culprit.affects } = culprit;
+  const runsCulprit = (node: SimulatedNode): boolean => {
+    if (process.kind === "component") return process.isFaultyOn(node);
+    const pods = internalsOf(sim).store.peekAll("Pod", "kube-system");
+    return willAffect(node) && pods.some((pod) => nodeNameOf(pod) === node.name && process.selects(pod));
+  };
+  const uptimeMs = Math.max(1, row.delayMinutes) * minuteMs + row.seconds * 1_000;
+  const leftMs = countDown(sim, uptimeMs, (node) => node.isUp && runsCulprit(node));
+  const panicked = new Set<SimulatedNode>();
+  const panic = (node: SimulatedNode): void => {
+    if (leftMs(node) > 0) return;
+    panicked.add(node);
+    byHand(stack, () => goDown(sim, node, "power"));
+    leftMs(node);
+  };
+  addOperator(sim, () => {
+    for (const node of sim.nodes.values()) {
+      if (node.isUp && !runsCulprit(node)) panicked.delete(node);
+      if (leftMs(node) === 0) sim.clock.after(1, () => panic(node));
+    }
+  });
+  return () => [...panicked].some(runsCulprit);
 }
 
 export function loseResolvers(scene: Scene): IsShowing {

@@ -20,6 +20,7 @@ import { cordonedNodes } from "../breakages";
 import { type Blame, readBlame } from "./blame";
 import { breakRunningVersion } from "./broken-versions";
 import { culprits } from "./culprits";
+import { withDelayAndExtent } from "./delay-and-extent";
 import { type Exposure, trackExposure } from "./exposure";
 import { changedImages, type Image, readImages } from "./images";
 import { initialVersions, settingsOf } from "./requests";
@@ -78,7 +79,8 @@ export async function openRow(row: Row, log?: Log, { isCut = false } = {}): Prom
   if (!row.hasKubeProxy && row.culprit !== "kube-proxy") disableKubeProxy(stack.sim);
   addApplication(stack, row);
   if (row.shape === largeShape) addBystanders(stack.sim);
-  const scene = { stack, row, culprit: culprits[row.culprit](stack, row) };
+  const culprit = withDelayAndExtent(stack.sim, row, culprits[row.culprit](stack, row));
+  const scene = { stack, row, culprit };
   await breakRunningVersion(stack, row);
   const isShowing = symptoms[row.symptom](scene);
   failsCheck = () => isShowing() && (row.symptom === "fails a health check" || stack.ready() === 0);
@@ -102,8 +104,10 @@ export async function openRow(row: Row, log?: Log, { isCut = false } = {}): Prom
 }
 
 /** Later dimensions are left out, so that a seed keeps its dropped calls and the times of its outages. */
-function conditionSeed({ lag: _lag, faultyFrom: _faultyFrom, ...row }: Row): number {
-  return createHash("sha256").update(JSON.stringify(row)).digest().readUInt16BE();
+function conditionSeed(row: Row): number {
+  const later = ["lag", "faultyFrom", "delayMinutes", "extent", "offset"];
+  const keys = Object.keys(row).filter((key) => !later.includes(key));
+  return createHash("sha256").update(JSON.stringify(row, keys)).digest().readUInt16BE();
 }
 
 function addApplication(stack: ApplicationStack, { workload }: Row): void {
@@ -170,8 +174,8 @@ async function observeJob(
 }
 
 /** Why the cluster is not healthy, once backoffs have ended and a late symptom has had time to show. */
-export async function remainingDamage({ stack, isShowing }: OpenRow): Promise<string | undefined> {
-  await stack.wait(10 * minuteMs);
+export async function remainingDamage({ stack, row, isShowing }: OpenRow): Promise<string | undefined> {
+  await stack.wait((10 + row.delayMinutes) * minuteMs);
   if (isShowing()) return "the symptom remains";
   if ([...stack.sim.nodes.values()].some(({ isUp, ready }) => !isUp || !ready))
     return "a node is not ready";

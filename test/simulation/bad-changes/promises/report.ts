@@ -15,11 +15,13 @@ export async function scoreSeeds(
 ): Promise<boolean> {
   const all: SeedVerdict[] = [];
   const outages: Outage[] = [];
+  let afterRun = 0;
   for (const [index, seed] of seeds.entries()) {
     const row = drawRow(seed, options);
     const result = await runRow(row).catch(asCrash);
     all.push(...result.verdicts.map((verdict) => ({ ...verdict, seed, row })));
     outages.push(result.outage);
+    afterRun += Number(result.showsAfterRun);
     onSeed?.({ seed, row: describeRow(row), ...figuresOf(result) });
     if (result.verdicts.some(isBroken))
       print(`Seed ${seed} (${describeRow(row)}): ${describeResult(result)}`);
@@ -27,19 +29,21 @@ export async function scoreSeeds(
   }
   for (const [name, title] of Object.entries(promises))
     print(["", title, ...scoreLines(all.filter(({ promise }) => promise === name))].join("\n"));
-  print(`\nWorkloads without a ready pod: ${describeOutage(sumOutages(outages))}.`);
+  print(`\nFaults that first showed after the run: ${afterRun}.`);
+  print(`Workloads without a ready pod: ${describeOutage(sumOutages(outages))}.`);
   const failed = new Set(all.filter(isBroken).map(({ seed }) => seed));
   print(`${failed.size} of ${seeds.length} seeds failed.`);
   return seeds.length > 0 && failed.size === 0;
 }
 
-function figuresOf({ jobs, verdicts, outage, reach }: RowResult): object {
+function figuresOf({ jobs, verdicts, outage, showsAfterRun, reach }: RowResult): object {
   return {
     codes: jobs.map(({ code }) => code),
     errors: verdicts.filter(isBroken).map(describeBreach),
     kept: verdicts.filter(({ breach }) => breach === undefined).map(({ promise }) => promise),
     excepted: verdicts.filter(({ exception }) => exception).map(({ promise }) => promise),
     ...outage,
+    showsAfterRun,
     reach,
   };
 }
@@ -64,6 +68,7 @@ function asCrash(error: unknown): RowResult {
     jobs: [],
     verdicts: [{ promise: "safety", breach: String(error), exception: undefined }],
     outage: sumOutages([]),
+    showsAfterRun: false,
     reach: { nodes: 0, nodesWithWorkloads: 0 },
   };
 }
@@ -71,6 +76,8 @@ function asCrash(error: unknown): RowResult {
 function describeRow(row: Row): string {
   const steps = row.otherStep === "none" ? row.step : `${row.step}+${row.otherStep}`;
   const options = [
+    row.delayMinutes > 0 && `after ${row.delayMinutes} min`,
+    row.extent !== "all nodes" && `on ${row.extent}`,
     row.rollbackOnFailure && "rollback",
     row.healthChecks && "checks",
     !row.hasKubeProxy && "no kube-proxy",

@@ -68,6 +68,20 @@ const dimensions = {
   obstacleMinutes: [2, 1, 3, 4, 5, 6, 8, 12],
 } as const;
 
+/** When and where a guilty release fails. Each is drawn from a sequence of its own, like the symptoms below. */
+const faultDimensions = {
+  /** The time for which a node works with the culprit. */
+  delayMinutes: [0, 0, 0, 1, 2, 4, 8, 15],
+  extent: ["all nodes", "all nodes", "all nodes", "a third", "workers", "control plane", "one node"],
+  /** Selects the third, or the node. */
+  offset: [0, 1, 2, 3, 4, 5],
+} as const;
+
+const lostPaths = ["loses DNS", "loses Services", "loses traffic between pods"] as const;
+
+/** Each replaces the drawn symptom of a guilty release as often as any other occurs. */
+const furtherSymptoms = ["keeps rebooting", ...lostPaths] as const;
+
 /**
  * A seed draws one of these only on request, from a sequence of its own, so that it keeps its meaning in all other
  * dimensions. The first value turns the dimension off, and is never drawn.
@@ -96,9 +110,10 @@ const nodeSymptoms = [
 
 const allDimensions = {
   ...dimensions,
+  ...faultDimensions,
   ...optionalDimensions,
-  shape: [...dimensions.shape, largeShape],
-  symptom: [...dimensions.symptom, ...nodeSymptoms],
+  shape: [...dimensions.shape, "3+1", largeShape],
+  symptom: [...dimensions.symptom, ...furtherSymptoms, ...nodeSymptoms],
 } as const;
 
 type Dimensions = typeof allDimensions;
@@ -116,8 +131,9 @@ const variants = {
   lag: (_, draw) => ({ lag: draw("lag", lagSeconds.slice(1)) }),
   "even-guilt": (row, draw) => {
     const otherStep = drawOtherStep(row, draw);
+    const symptoms = [...dimensions.symptom, ...nodeSymptoms];
     if (draw("guilt", ["Talos", "Kubernetes"]) === "Talos")
-      return { culprit: "Talos", symptom: draw("symptom", allDimensions.symptom), otherStep };
+      return { culprit: "Talos", symptom: draw("symptom", symptoms), otherStep };
     const isOfKubernetes = !isCoincidence(row) && !isBooted(row);
     return { culprit: isOfKubernetes ? row.culprit : "kubelet", otherStep };
   },
@@ -146,6 +162,28 @@ function defaultRow(): Row {
 }
 
 export function drawRow(seed: number, options: readonly RowOption[] = []): Row {
+  const prompt = drawPromptRow(seed, options);
+  const draw: Draw = (name, values) => drawApart(seed, name, values);
+  const isSmall = prompt.shape !== largeShape && prompt.faultyFrom === "first node";
+  const shapes = [...smallShapes.map(() => prompt.shape), "3+1"] as const;
+  const row = { ...prompt, shape: isSmall ? draw("3+1", shapes) : prompt.shape };
+  // A coincidence has its own onset. The untidy clusters have those that hit one node.
+  if (isCoincidence(row)) return row;
+  const kept = dimensions.symptom.map(() => row.symptom);
+  const symptom = draw("further symptom", [...kept, ...furtherSymptoms]);
+  // The simulator ties these to a version.
+  if (symptom === "loses the name servers" || symptom === "leaves the endpoint") return row;
+  return {
+    ...row,
+    symptom,
+    delayMinutes: draw("delayMinutes", faultDimensions.delayMinutes),
+    extent: row.faultyFrom === "first node" ? draw("extent", faultDimensions.extent) : row.extent,
+    offset: draw("offset", faultDimensions.offset),
+  };
+}
+
+/** The seed's row with a fault that shows at once and on every node. Specs use it to keep the meaning of a seed. */
+export function drawPromptRow(seed: number, options: readonly RowOption[] = []): Row {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
   const drawn = Object.entries(dimensions).map(([name, values]) => [
     name,
@@ -188,5 +226,16 @@ export function isBooted({ culprit }: Row): boolean {
 
 /** Whether a node, its network, a component or an add-on fails, as opposed to a user's workload or check. */
 export function isFailureOfSystem({ symptom }: Row): boolean {
-  return ["never starts", "crashes later", "breaks the network", ...nodeSymptoms].includes(symptom);
+  const ofProcess = ["never starts", "crashes later"];
+  return [...ofProcess, "breaks the network", ...furtherSymptoms, ...nodeSymptoms].includes(symptom);
+}
+
+/** Whether every pod and node stays ready, so that only a request of the run can find the fault. */
+export function needsProbe({ symptom }: Row): boolean {
+  return ["breaks the network", ...lostPaths].includes(symptom);
+}
+
+/** Whether the fault shows as soon as any node has the culprit. */
+export function isPrompt({ delayMinutes, extent }: Row): boolean {
+  return delayMinutes === 0 && extent === "all nodes";
 }

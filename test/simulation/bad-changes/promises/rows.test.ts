@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { sample } from "../../../support/sample";
 import { minuteMs } from "../applications";
 import type { Job } from "./open-row";
-import { drawRow, type Row, writeRow } from "./row";
+import { drawPromptRow, drawRow, type Row, writeRow } from "./row";
 import { runRow } from "./run-row";
 import { isBroken } from "./verdicts";
 
@@ -28,7 +28,7 @@ function endsWithin(minutes: number): Expectation {
 }
 
 function unhindered(seed: number): Row {
-  return { ...drawRow(seed), hasKubeProxy: true, obstacle: "none" };
+  return { ...drawPromptRow(seed), hasKubeProxy: true, obstacle: "none" };
 }
 
 const beforeKubelets = installs("kubelet", 0);
@@ -128,10 +128,10 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     rollsBack,
     endsWithin(10),
   ],
-  "a crash loop that begins after a window has closed fails the next job": [drawRow(7023)],
-  "a crash from before a rollback does not count against it": [drawRow(115), fails],
+  "a crash loop that begins after a window has closed fails the next job": [drawPromptRow(7023)],
+  "a crash from before a rollback does not count against it": [drawPromptRow(115), fails],
   "API servers that all crash during a pause are restored by the printed remedy": [
-    { ...drawRow(195), next: "printed remedy" },
+    { ...drawPromptRow(195), next: "printed remedy" },
     fails,
   ],
   "a sibling's uptime does not vouch for a pod that crashes every minute under a new kubelet": [
@@ -200,7 +200,7 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     },
     fails,
   ],
-  "a scheduler stays held although every kubelet has its version": [drawRow(74)],
+  "a scheduler stays held although every kubelet has its version": [drawPromptRow(74)],
   "the only API server is restored by the printed remedy": [
     { culprit: "kube-apiserver", shape: "1+0", ...manual, next: "printed remedy" },
     fails,

@@ -28,6 +28,8 @@ export interface RowResult {
   /** One for each promise that the row has put to the test. */
   readonly verdicts: readonly Verdict[];
   readonly outage: Outage;
+  /** The upgrade had succeeded when the fault first showed. */
+  readonly showsAfterRun: boolean;
   /** Until the first job has ended, or with an obstacle the next one. */
   readonly reach: Reach;
 }
@@ -62,12 +64,13 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
     verdicts.push({ promise: "rolled back", breach, exception: breach && whyOnlyStops(row) });
   }
   await stack.wait(hourMs);
+  const showsAfterRun = first.hasSucceeded && first.showingMs === 0 && open.isShowing();
   if (row.next === "hourly job") {
     if (!first.hasSucceeded && !isCoincidence(row)) await runHourlyJobs(open, request);
     if (isRollbackDue && !first.exposure.remains)
       record(
         "held",
-        missingHold(jobs.slice(jobs.indexOf(first) + 1), isFailureOfSystem(row) ? 0 : 1),
+        missingHold(jobs.slice(jobs.indexOf(first) + 1), allowedTries(row)),
       );
   } else if (!first.hasSucceeded || (open.isShowing() && row.next !== "printed remedy")) {
     record("way out", await takeWayOut(open, first, request));
@@ -90,7 +93,13 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
     "safety",
     checker.finish()[0]?.invariant ?? jobs.find(({ code }) => code === "RUN_BROKE")?.code,
   );
-  return { jobs, verdicts, outage: open.outage(), reach };
+  return { jobs, verdicts, outage: open.outage(), showsAfterRun, reach };
+}
+
+/** One node that reboots or fills its disk may have a fault of its own. */
+function allowedTries(row: Row): number {
+  const mayBeOfMachine = row.symptom === "keeps rebooting" || row.symptom === "fills the disk";
+  return isFailureOfSystem(row) && !mayBeOfMachine ? 0 : 1;
 }
 
 /** The operator has moved on to another version, or has rejected this one with talosctl or kubectl. */

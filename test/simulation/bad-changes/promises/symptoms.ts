@@ -1,6 +1,8 @@
+import type { PodPath } from "../../../../simulator/cluster/defects/defect";
 import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
 import { programContainers } from "../../../../simulator/cluster/kubernetes/container-programs";
 import { proxySyncOf } from "../../../../simulator/cluster/kubernetes/kube-proxy";
+import { losePath, nodesShowingLoss } from "../../../../simulator/cluster/kubernetes/lost-paths";
 import { cutPodNetwork } from "../../../../simulator/cluster/kubernetes/pod-network";
 import {
   isActive,
@@ -13,9 +15,9 @@ import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { crash } from "../applications";
 import { isBrokenScheduler } from "./broken-versions";
 import type { Culprit } from "./culprits";
-import { closeApiServerPort, fillDisk, leaveEndpoint, loseResolvers } from "./node-symptoms";
+import { closeApiServerPort, fillDisk, keepRebooting, leaveEndpoint, loseResolvers } from "./node-symptoms";
 import { requestedVersions } from "./requests";
-import type { Row } from "./row";
+import { isPrompt, type Row } from "./row";
 import type { IsShowing, Scene } from "./scene";
 
 function someNode({ stack }: Scene, holds: Culprit["affects"]): boolean {
@@ -43,6 +45,8 @@ function failPods(
     failsProbe: ({ node }) => how === "fails its probe" && affects(node),
     exitsIn: ({ pod, node, crashes }) => {
       if (crashes > 0) crashed.add(pod.metadata.uid);
+      // After a delay, the container is already running.
+      if (how === "never starts" && row.delayMinutes > 0) return affects(node) && crash.exitsAfter;
       return how === "crashes" && affects(node) && row.seconds;
     },
   });
@@ -58,20 +62,23 @@ function failPods(
 
 function failProcess(scene: Scene, how: "never starts" | "crashes"): IsShowing {
   const { process } = scene.culprit;
-  if (process.kind === "pods")
-    return failPods(scene, { selects: process.selects, affects: () => true, how });
-  const { name, isFaultyOn } = process;
+  if (process.kind === "pods") {
+    const { selects, failsOn = () => true } = process;
+    return failPods(scene, { selects, affects: failsOn, how });
+  }
+  const { name, isFaultyOn, worksForMs = () => 0 } = process;
   const seconds = how === "crashes" ? scene.row.seconds : 0;
   programComponents(scene.stack.sim, (start) => {
     if (isBrokenScheduler(scene.row, start)) return 0;
-    return start.component === name && isFaultyOn(start.node) ? seconds : Infinity;
+    if (start.component !== name || !isFaultyOn(start.node)) return Infinity;
+    return worksForMs(start.node) / 1_000 + seconds;
   });
   const hasFailed = ({ services, staticPods }: SimulatedNode): boolean => {
     if (name === "kubelet") return services.get(name)?.state === "Failed";
     const pod = staticPods.get(name);
     return pod?.isReady === false || pod?.runs?.lastRun !== undefined;
   };
-  return () => someNode(scene, (node) => isFaultyOn(node) && hasFailed(node));
+  return () => someNode(scene, (node) => isFaultyOn(node) && worksForMs(node) === 0 && hasFailed(node));
 }
 
 /** The old rules keep working until an endpoint changes. The application then loses the Services that it needs. */
@@ -103,6 +110,13 @@ function cutNetwork({ stack, culprit: { affects } }: Scene): IsShowing {
       });
 }
 
+function losePodPath(path: PodPath): (scene: Scene) => IsShowing {
+  return ({ stack: { sim }, culprit: { affects } }) => {
+    losePath(sim, { path, affects });
+    return () => nodesShowingLoss(sim, path).length > 0;
+  };
+}
+
 /** Each entry gives the culprit its symptom. */
 export const symptoms: Readonly<Record<Row["symptom"], (scene: Scene) => IsShowing>> = {
   "never starts": (scene) => failProcess(scene, "never starts"),
@@ -112,7 +126,7 @@ export const symptoms: Readonly<Record<Row["symptom"], (scene: Scene) => IsShowi
   "fails a workload's probe": (scene) =>
     failPods(scene, { affects: scene.culprit.affects, how: "fails its probe" }),
   "breaks the network": (scene) =>
-    scene.row.culprit === "kube-proxy" ? failProxySync(scene) : cutNetwork(scene),
+    scene.row.culprit === "kube-proxy" && isPrompt(scene.row) ? failProxySync(scene) : cutNetwork(scene),
   "fails a health check": (scene) => () =>
     scene.row.healthChecks && someNode(scene, scene.culprit.affects),
   "shows after a reboot": (scene) => {
@@ -121,6 +135,10 @@ export const symptoms: Readonly<Record<Row["symptom"], (scene: Scene) => IsShowi
       !firstBoots.has(node.bootId) && scene.culprit.affects(node);
     return failPods(scene, { affects, how: "never starts" });
   },
+  "keeps rebooting": keepRebooting,
+  "loses DNS": losePodPath("dns"),
+  "loses Services": losePodPath("services"),
+  "loses traffic between pods": losePodPath("pod-traffic"),
   "loses the name servers": loseResolvers,
   "fills the disk": fillDisk,
   "leaves the endpoint": leaveEndpoint,

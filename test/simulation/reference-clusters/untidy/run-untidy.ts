@@ -11,6 +11,7 @@ import { addBystanders, largeShape } from "../../scores/large-cluster";
 import { type Outage, trackOutage } from "../../scores/outages";
 import { referenceClusters } from "../clusters";
 import { disturbCluster, healthChecksFor, isDisturbed } from "./disturb-cluster";
+import { breakNode } from "./faulty-node";
 import { leadMs, longAgoMs } from "./schedule";
 
 export const templateSettings = {
@@ -42,6 +43,7 @@ export async function runUntidy(
   const beforeMs = Math.max(minuteMs, ...disturbances.map(leadMs));
   const firstJobAt = clock.now() + beforeMs + (cancelled ? longAgoMs : 0);
   const schedules = disturbCluster(sim, scenario, firstJobAt);
+  const fault = scenario.faultyNode && breakNode(sim, scenario.faultyNode);
   const wanted = requests[scenario.request];
   const request = { ...templateSettings, ...wanted, healthChecks: healthChecksFor(sim, scenario) };
   const reverts = countReverts(sim);
@@ -71,7 +73,7 @@ export async function runUntidy(
     isHeld = code === "NODE_FELL_BACK_BEFORE";
     isDone = code === "done" || code === "same";
     if (isHeld || isDone) break;
-    if (!schedules.some(({ wasOnSince }) => wasOnSince(at))) undisturbedJobs += 1;
+    if (![...schedules, fault].some((each) => each?.wasOnSince(at))) undisturbedJobs += 1;
   }
 
   const isUpgraded = [...sim.nodes.values()]
@@ -79,10 +81,12 @@ export async function runUntidy(
     .every(
       ({ talos, kubelet }) => talos === wanted.talosVersion && kubelet === wanted.kubernetesVersion,
     );
+  // No test can distinguish that from a guilty release.
+  const hasFailedTwice = fault?.hasReturned() === true;
   const errors = Object.entries({
-    "the release is held": isHeld,
+    "the release is held": isHeld && !hasFailedTwice,
     "the control plane went back": reverts.apiServer > 0,
-    "more than one reboot for a rollback": reverts.talos > 1,
+    "more than one reboot for a rollback": reverts.talos > 1 && !hasFailedTwice,
     "the upgrade did not finish": !isHeld && !(isDone && isUpgraded),
   }).flatMap(([error, hasOccurred]) => (hasOccurred ? error : []));
   return { codes, reverts, errors, outage: outage() };

@@ -2,7 +2,7 @@ import { type Random, seededRandom } from "../../../../simulator/cluster/seeded-
 import { choose, happens, oneOf } from "../../scenario/choose";
 import { type Condition, conditions } from "../../connection/conditions";
 import { largeShape } from "../../scores/large-cluster";
-import { drawApart, lagSeconds, type SharedOption } from "../../scores/options";
+import { drawApart, lagSeconds, sharedOptions } from "../../scores/options";
 
 export const [secondMs, minuteMs, hourMs] = [1_000, 60_000, 3_600_000];
 
@@ -56,6 +56,23 @@ const pinnedWorkloads = [
 
 export type Pinned = (typeof pinnedWorkloads)[number];
 
+/** A machine that begins to fail by itself, some time after its first change. */
+export interface FaultyNode {
+  readonly fault: (typeof nodeFaults)[number];
+  /** Selects the node. */
+  readonly index: number;
+  readonly afterMs: number;
+  readonly lengthMs: number;
+  /** The time from each boot until it fails again. */
+  readonly uptimeMs: number;
+}
+
+const nodeFaults = ["bad power supply", "full disk"] as const;
+
+export const untidyOptions = [...sharedOptions, "faulty-node"] as const;
+
+export type UntidyOption = (typeof untidyOptions)[number];
+
 /** An upgrade to healthy releases. */
 export interface UntidyScenario {
   /** The name of a reference cluster, or a shape such as `3+0` for one without add-ons. */
@@ -69,6 +86,7 @@ export interface UntidyScenario {
   readonly connection?: { readonly condition: Condition; readonly seed: number };
   /** For how long controllers do nothing after a pod is deleted. Default: 0. */
   readonly lagSeconds?: number;
+  readonly faultyNode?: FaultyNode;
 }
 
 const largeHopMinutes = 25;
@@ -76,7 +94,7 @@ const largeHopMinutes = 25;
 /** New choices are drawn last, so that a seed keeps its meaning. The options apply only on request. */
 export function drawUntidyScenario(
   seed: number,
-  options: readonly SharedOption[] = [],
+  options: readonly UntidyOption[] = [],
 ): UntidyScenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) >>> 0);
   // With the minutes that one hop takes. Large clusters are drawn less often, because they are slow to simulate.
@@ -105,6 +123,17 @@ export function drawUntidyScenario(
     ...{ request, healthChecks, disturbances, pinned },
     ...(options.includes("condition") && { connection: { condition, seed } }),
     ...(options.includes("lag") && { lagSeconds: drawApart(seed, "lag", lagSeconds.slice(1)) }),
+    ...(options.includes("faulty-node") && { faultyNode: drawFaultyNode(random) }),
+  };
+}
+
+function drawFaultyNode(random: Random): FaultyNode {
+  return {
+    fault: oneOf(random, nodeFaults),
+    index: random.integer(60),
+    afterMs: between(random, minuteMs, 10 * minuteMs),
+    lengthMs: between(random, 10 * minuteMs, 3 * hourMs),
+    uptimeMs: between(random, 3 * minuteMs, 30 * minuteMs),
   };
 }
 
