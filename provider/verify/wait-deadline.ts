@@ -26,9 +26,11 @@ export class WaitDeadline {
     this.fewestMissing = Math.min(fewest, missing);
   }
 
-  /** No more than the timeout itself. */
-  leaveAtLeast(ms: number): void {
-    this.endsAt = Math.max(this.endsAt, this.clock.now() + Math.min(ms, this.options.deadlineMs));
+  /** No more than the timeout itself. Returns whether that has moved the deadline. */
+  leaveAtLeast(ms: number): boolean {
+    const earlier = this.endsAt;
+    this.endsAt = Math.max(earlier, this.clock.now() + Math.min(ms, this.options.deadlineMs));
+    return this.endsAt > earlier;
   }
 
   hasPassed(at: number): boolean {

@@ -85,6 +85,8 @@ type WaitPorts = Pick<Ports, "clock" | "reporter" | "connection">;
 
 /** What a wait gets at least after an outage, in which its polls may have failed for that reason alone. */
 const afterOutageMs = 60_000;
+/** Control-plane nodes that keep rebooting would otherwise extend a wait forever. */
+const maxOutageExtensions = 10;
 
 async function pollUntilDone<T>(ports: WaitPorts, wait: Wait<T>): Promise<WaitResult<T>> {
   const { clock, connection } = ports;
@@ -93,10 +95,13 @@ async function pollUntilDone<T>(ports: WaitPorts, wait: Wait<T>): Promise<WaitRe
   const confirmation = new Confirmation(wait);
   const pacing = new Pacing(clock, wait);
   let outages = connection?.outages();
+  let extensions = 0;
   const isOver = async (polledAt: number): Promise<boolean> => {
     // A poll can fail without a request to the cluster, as the user's health checks do while this machine is offline.
     if (deadline.hasPassed(polledAt)) await connection?.confirm();
-    if (connection?.outages() !== outages) deadline.leaveAtLeast(afterOutageMs);
+    if (connection?.outages() !== outages && deadline.leaveAtLeast(afterOutageMs)) extensions += 1;
+    if (extensions > maxOutageExtensions)
+      throw unansweredError(wait, "the cluster stops responding again and again");
     outages = connection?.outages();
     return deadline.hasPassed(polledAt) && !deadline.tryExtend();
   };
