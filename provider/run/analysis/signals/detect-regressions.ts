@@ -21,6 +21,7 @@ import { acceptPods } from "./pod-faults";
 import { toReports } from "./pod-regressions";
 import { findKnownFaults, podSignal } from "./pod-signal";
 import { pressureSignal } from "./pressure-signal";
+import { retestLoss } from "./retest-loss";
 import type { Signal, SignalReport } from "./signal";
 import { type Selection } from "../../job/analysis";
 
@@ -131,7 +132,7 @@ export async function retestRegression(
     const report = await retest?.(run, regression);
     if (report !== undefined) return report;
   }
-  return undefined;
+  return retestLoss(run, regression);
 }
 
 export function hasMetRegression(run: Pick<RunState, "regressions">): boolean {

@@ -20,6 +20,8 @@ export interface LossControl extends Omit<Evidence, "withChange"> {
 }
 
 const untested: LossControl = { withoutChange: "untested" };
+/** No unchanged node is left. */
+const needsRollback: LossControl = { withoutChange: "needs-rollback" };
 
 export async function readLossControl(
   run: RunState,
@@ -44,7 +46,7 @@ export async function readLossControl(
 async function readOtherService(run: RunState, id: string): Promise<LossControl> {
   const [name] = unchangedNodes(run).slice(-1);
   const other = run.snapshot.nodes.find((node) => node.name === name);
-  if (other === undefined) return untested;
+  if (other === undefined) return needsRollback;
   const { services = [] } = (await unlessPortError(readInventory(run, other))) ?? {};
   if (!services.some((service) => service.id === id && service.state === "running"))
     return untested;
@@ -72,7 +74,7 @@ async function probeOtherPaths(
     controls = earlierControls(run, node, failed);
   const verdict = evaluateNetwork({ direction, failed, controls, policies, unchanged });
   if (verdict.kind === "innocent") return { ...untested, isWaived: true };
-  if (verdict.kind !== "guilty") return untested;
+  if (verdict.kind !== "guilty") return unchanged?.length === 0 ? needsRollback : untested;
   const detail = verdict.witness
     ? describeProbe(verdict.witness)
     : "it reaches the pods of no other node, and no NetworkPolicy has changed";

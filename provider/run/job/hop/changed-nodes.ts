@@ -181,6 +181,18 @@ export function nodesWithChange(
   return new Set([...(changed ?? []).map(({ node }) => node), ...nodesWithOnlyKubelet(run)]);
 }
 
+/** Those of the `failing` nodes that still have the change, and all that got it later, and so have had less time to fail. */
+export function changesSince(
+  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+  failing: readonly string[],
+): readonly string[] {
+  const all = run.hopRecord.current?.nodes ?? [];
+  const first = all.findIndex(({ node }) => failing.includes(node));
+  return (first < 0 ? [] : all.slice(first))
+    .filter((each) => runsChange(run, each))
+    .map(({ node }) => node);
+}
+
 /** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
 export function unobservedNodes(
   run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,

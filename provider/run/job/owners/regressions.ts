@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { UpgradeError } from "../../../errors/upgrade-error";
 import { getOrCreate } from "../../../model/memoize";
-import { isSameRegression, type Regression, type RegressionKey } from "../../../model/regression";
+import { isSameRegression, lossSignals, type Regression, type RegressionKey } from "../../../model/regression";
 import type { PodFacts } from "../../../workloads/pod";
 import { templateKey } from "../../../workloads/workload";
 import type { HopRecord } from "./hop-record";
@@ -108,11 +108,16 @@ export class Regressions {
   /** The nodes on which any concluded regression has this effect. */
   judgedNodes(effect: Exclude<keyof Judgement, "state">): readonly string[] {
     const all = this.concluded();
+    const tests = all.filter(needsRollbackTest);
     // However many workloads fail, one node reboots to test them.
-    const [, ...furtherTests] = all.filter(
-      (each) => needsRollbackTest(each) && originOf(each) === "workload",
-    );
-    const due = all.filter((each) => effect !== "reverted" || !furtherTests.includes(each));
+    const [, ...ofWorkloads] = tests.filter((each) => originOf(each) === "workload");
+    // The same goes for a loss, for which the other nodes are not cordoned either.
+    const [, ...ofLosses] = tests.filter(({ signal }) => lossSignals.some((each) => each === signal));
+    const skipped = [
+      ...(effect === "reverted" ? ofWorkloads : []),
+      ...(effect === "suspected" ? [] : ofLosses),
+    ];
+    const due = all.filter((each) => !skipped.includes(each));
     return [...new Set(due.flatMap((each) => judge(each)[effect]))];
   }
 

@@ -1,0 +1,27 @@
+import { lossSignals, type Regression, updateEvidence } from "../../../model/regression";
+import { changesSince } from "../../job/hop/changed-nodes";
+import type { RunState } from "../../job/run-state";
+import { lossError } from "./loss-error";
+import { observeLoss } from "./loss-signal";
+import type { SignalReport } from "./signal";
+
+/** Compares a node with its baseline again, after a rollback. Undefined for a regression of another signal. */
+export async function retestLoss(
+  run: RunState,
+  regression: Regression,
+): Promise<SignalReport | undefined> {
+  const signal = lossSignals.find((each) => each === regression.signal);
+  const changed = run.hopRecord.current?.nodes.find(({ node }) => node === regression.subject);
+  if (signal === undefined || changed === undefined) return undefined;
+  const failing = run.regressions.concluded().filter((each) => each.signal === signal);
+  const persists = (await observeLoss(run, changed.node)).some((each) => each.signal === signal);
+  const loss = { changed, signal, symptom: regression.symptom, detail: "it has ended" };
+  return {
+    ...updateEvidence(regression, { withoutChange: persists ? "keeps-failing" : "works" }),
+    exposed: changesSince(
+      run,
+      failing.flatMap(({ nodes }) => nodes),
+    ),
+    toError: (state) => lossError(run, loss, state),
+  };
+}
