@@ -254,7 +254,8 @@ export interface WorkersArgs {
   /**
    * How long to monitor the cluster after the first worker of a group, and after each group, before continuing. In a
    * cluster without workers, it applies to the first control-plane node. If no changed node ran an application, one
-   * more period follows once one does. In seconds. Default 0.
+   * more period follows once one does. A workload that first meets a release on the last nodes is watched there for this
+   * long, and at least for two minutes. In seconds. Default 0.
    */
   soakSeconds?: pulumi.Input<number | string>;
 }

@@ -132,7 +132,9 @@ async function review(
   const { planAsMarkdown } = await import("../plan/plan-markdown.js");
   const { snapshot, matrix } = preview;
   const location = clusterDirectoryOf(request, snapshot.clusterUid);
-  const pace = paceOf({ snapshot, request, durations: await readDurations(location, systemFiles) });
+  const durations = await readDurations(location, systemFiles);
+  const lastHop = preview.state.unresolved.hopAtStart;
+  const pace = paceOf({ snapshot, request, durations, lastHop });
   const advisories = matrix?.advisories ?? [];
   return planAsMarkdown(view, { stack, target, nodes: snapshot.nodes, pace, advisories });
 }

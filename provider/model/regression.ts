@@ -7,8 +7,6 @@ export interface Evidence {
    * `recovers-late`: it works, but only after a revert or a long wait, during which another cause may have ended.
    */
   readonly withoutChange: (typeof resultsWithoutChange)[number];
-  /** It works on at least as many changed nodes as it fails on. */
-  readonly worksElsewhere?: boolean | undefined;
   /** The user has changed or removed it, or has accepted its loss. */
   readonly isWaived?: boolean | undefined;
 }

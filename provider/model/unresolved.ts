@@ -36,6 +36,8 @@ export interface UpgradeFacts {
   /** The `templateKey` of all pods that did not work without the change. Absent if they are unknown, or too many. */
   readonly failingTemplates?: readonly string[] | undefined;
   readonly unsteadyTemplates?: readonly UnsteadyTemplate[] | undefined;
+  /** What the next try must repeat of the last failure that was rolled back. Removed once that try has passed. */
+  readonly secondTry?: SecondTry | undefined;
   /** The control-plane nodes whose own API server responded to a run before their change. */
   readonly respondingServers?: readonly string[] | undefined;
   /** Present from the first hop of a repair that `repair-from` has declared. */
@@ -44,6 +46,18 @@ export interface UpgradeFacts {
   readonly excusedPdbs?: readonly string[] | undefined;
   /** Even compressed, the record had no room for all of its lists. */
   readonly isIncomplete?: true | undefined;
+}
+
+/** Where and how late a change has failed. */
+export interface SecondTry {
+  /** The node that failed first. Absent if the failure was one of the whole cluster. */
+  readonly node?: string | undefined;
+  /** How long it is observed. */
+  readonly watchMs: number;
+  /** The hop that repeats the change. Absent until the rollback has shown that the change gets another try. */
+  readonly hop?: Pick<Hop, "kind" | "to"> | undefined;
+  /** The cluster's time at which the watch began. */
+  readonly since?: number | undefined;
 }
 
 /** What lasts for one hop, and starts again with the next. */
@@ -330,6 +344,11 @@ export function withKubelet(
   return { ...hop, nodes, kubernetes: kubernetes && { ...kubernetes, kubelets } };
 }
 
+/** The cluster's time at which the node's change began, if known. */
+export function changedAt({ before, verified }: ChangedNode): number | undefined {
+  return before?.at ?? verified?.at;
+}
+
 /** The node of a record, unless another machine has taken its name. */
 export function findMachine(
   { node, systemUuid = "", nodeId }: ChangedNode,
@@ -392,6 +411,8 @@ export interface NetworkBaseline {
 
 /** What a changed node is compared with until its hop ends. */
 export interface Verified {
+  /** The cluster's time when the node returned to service, or just before its kubelet was patched, if known. */
+  readonly at?: number | undefined;
   readonly bootId: string;
   readonly systemUuid: string;
   /** The `templateKey` of pods that were failing without the change, unless another node's entry lists them. */

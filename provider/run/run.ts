@@ -43,7 +43,7 @@ import {
 import { withUnevictedPods } from "./cluster/drain/pods";
 import { hasKind } from "./job/error-kinds";
 import { continuedHop, recordSuspectRollouts } from "./job/hop/begun-hop";
-import { announceLostFacts } from "./job/hop/changed-nodes";
+import { announceLostFacts, spreadingHop } from "./job/hop/changed-nodes";
 import { hopPolicy } from "./job/hop/hop-policy";
 import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./job/hop/other-writers";
 import { measureClusterTime } from "./job/cluster-time";
@@ -58,6 +58,7 @@ import { restoreEdits } from "./upgrade/kubernetes/keep-edits";
 import { completeManualUndo } from "./upgrade/manifests/restore-add-ons";
 import { containmentAdvice } from "./upgrade/node/containment";
 import { withEvidence } from "./upgrade/node/evidence";
+import { finishWatches } from "./upgrade/node/last-watch";
 import { removeCopies } from "./upgrade/node/node-copies";
 import { resumeKubeletWatches } from "./upgrade/node/watch-kubelet";
 import { recordHooks, factsOfEnd, runCommandHooks, runHooks } from "./job/notify/hooks";
@@ -210,7 +211,7 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   const { plan } = run.planned;
   const name = describeMove({ ...hop, from: hop.to });
   throwIfStopped(run, `before the ${hop.kind === "reboot" ? name : `hop to ${name}`}`);
-  if (completed === 0) await endEarlierObservation(run);
+  if (completed === 0) await finishEarlierHop(run);
   if (completed === 0 && hop.kind !== "kubernetes") await requireEarlierDataPath(run);
   run.plannedHop = hop;
   run.progress.patched.startHop();
@@ -221,6 +222,13 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   rememberRollouts(run);
   for (const step of verifiesEarlierRunsFirst ? [] : steps.afterRepair) await runStep(run, step);
   requireProgress("hop", plan, run.planned.plan);
+}
+
+/** An earlier run may have stopped while it watched the last nodes of its hop. */
+async function finishEarlierHop(run: RunState): Promise<void> {
+  if (spreadingHop(run) === undefined && hopPolicy(run).verifiesEarlierRunsFirst)
+    await finishWatches(run);
+  await endEarlierObservation(run);
 }
 
 /**

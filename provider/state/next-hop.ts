@@ -68,6 +68,7 @@ function upgradeFacts(
     kubernetes,
     regressions: last?.regressions?.flatMap((each) => remainingRegression(each, others) ?? []),
     rescuedTemplates: last?.rescuedTemplates,
+    secondTry: last?.secondTry,
     // What the record has lost does not return with the next change.
     isIncomplete: last?.isIncomplete,
     upgradeBeganAt: owned.upgradeBeganAt,

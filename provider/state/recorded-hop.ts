@@ -2,6 +2,7 @@ import { z } from "zod";
 import { components } from "../model/gate";
 import { origins } from "../model/regression";
 import { type BegunHop, ipFamilies, pathNames } from "../model/unresolved";
+import { maxSecondTryMs } from "../model/watches";
 import { unpackHop } from "./fit-hop";
 import { flag, names, orAbsent, template, validItems, version, word } from "./lenient-schemas";
 import { entrySchema, patchedNodeSchema } from "./recorded-nodes";
@@ -60,8 +61,17 @@ const declaredRepair = z.object({
   workloads: validItems(template),
 });
 
+const hopKind = z.enum([...components, "reboot"]);
+
+const secondTry = z.object({
+  node: orAbsent(word),
+  watchMs: z.number().min(0).max(maxSecondTryMs),
+  hop: orAbsent(z.object({ kind: hopKind, to: version })),
+  since: orAbsent(z.int()),
+});
+
 const unpackedHop = z.object({
-  kind: z.enum([...components, "reboot"]),
+  kind: hopKind,
   to: version,
   from: orAbsent(version),
   stack: orAbsent(z.string().max(512)),
@@ -97,6 +107,7 @@ const unpackedHop = z.object({
   ).optional(),
   futileTests: validItems(z.enum(origins)).optional(),
   rescuedTemplates: orAbsent(z.array(template)),
+  secondTry: orAbsent(secondTry),
   needsSoakWithPods: orAbsent(z.literal(true)),
   areRolloutsUnknown: orAbsent(z.literal(true)),
   wasCleared: orAbsent(z.literal(true)),

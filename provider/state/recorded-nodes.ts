@@ -44,7 +44,12 @@ const changedNodeSchema = z.object({
   hasFailed: orAbsent(z.literal(true)),
   isSuspect: orAbsent(z.literal(true)),
   verified: orAbsent(
-    z.object({ bootId: word, systemUuid: z.string().max(256), unhealthy: validItems(template) }),
+    z.object({
+      at: orAbsent(z.int()),
+      bootId: word,
+      systemUuid: z.string().max(256),
+      unhealthy: validItems(template),
+    }),
   ),
   before: orAbsent(baseline),
   copy: orAbsent(z.string().max(64)),

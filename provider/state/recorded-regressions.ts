@@ -28,7 +28,6 @@ export const regressionsSchema = validItems(
     evidence: z.object({
       withChange: z.enum(resultsWithChange),
       withoutChange: z.enum(resultsWithoutChange),
-      worksElsewhere: orAbsent(z.boolean()),
     }),
     steadyMs: orAbsent(z.number().min(0).max(maxSteadyMs)),
   }),

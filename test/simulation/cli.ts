@@ -14,7 +14,11 @@ import { rowNamed } from "./interrupts/rows";
 import { runRow, tableLines } from "./interrupts/table";
 import { tallySeeds } from "./reference-clusters/tally";
 import { runUntidy } from "./reference-clusters/untidy/run-untidy";
-import { drawUntidyScenario, type UntidyOption, untidyOptions } from "./reference-clusters/untidy/scenario";
+import {
+  drawUntidyScenario,
+  type UntidyOption,
+  untidyOptions,
+} from "./reference-clusters/untidy/scenario";
 import { scoreUntidySeeds } from "./reference-clusters/untidy/score";
 import { runScenario, tryScenario } from "./runner/run-scenario";
 import { timelineOf, type TraceEvent } from "./runner/timeline";

@@ -220,7 +220,7 @@ async function checkCluster(
     },
     goAsTalosctl: cluster.endpointForTalosctl,
     lacksFallback: cluster.lacksFallback?.(),
-    estimatedMs: planDuration(plan, { snapshot, request }),
+    estimatedMs: planDuration(plan, { snapshot, request, lastHop: unresolved?.hopAtStart }),
     unresolved,
     repair,
     ownPod,

@@ -116,7 +116,8 @@ async function openDisplay(upgrade: LeasedUpgrade, dependencies: Dependencies): 
     if (event.kind === "node-upgraded") show(line.onUpgraded(event));
   };
   const recorder = await openReport(upgrade, onEvent, dependencies);
-  const pace = paceDuring(plan, { snapshot, request, durations });
+  const lastHop = leased.state.unresolved.hopAtStart;
+  const pace = paceDuring(plan, { snapshot, request, durations, lastHop });
   const line = progressLine({
     plan,
     snapshot,

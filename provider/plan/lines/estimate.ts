@@ -10,7 +10,9 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import type { StepDurations } from "../../model/state";
 import type { NodePatch } from "../../model/changes/parts";
 import { ownKubelets } from "../../model/changes/node-patches";
-import { minorDistance } from "../../model/version";
+import type { BegunHop } from "../../model/unresolved";
+import { isOlder, minorDistance } from "../../model/version";
+import { lastWatchMs, secondTryOf } from "../../model/watches";
 import { waveSizes, workerLimit } from "../../model/waves";
 
 const minute = 60_000;
@@ -53,6 +55,8 @@ export interface Pace {
   readonly shareWith?: (kubelets: readonly NodePatch[]) => number;
   /** How many workers have had the hop's change, so that its next wave is wider. Default: none. */
   readonly passedIn?: (hop: Hop) => number;
+  /** The watch of a second try, and that of the last node. Default: none. */
+  readonly watchesOf?: (hop: Hop) => number;
   /** Soaks between nodes of one kind: the maximum number and the duration of each. */
   readonly soaks?: {
     readonly kind: UpgradeNode["kind"];
@@ -77,9 +81,7 @@ export function hopDuration(hop: Hop, pace: Pace): number {
   const turns = [...nodes, ...kubelets];
   const drained = kubelets.filter(({ isDrained }) => isDrained);
   const { kind, most, ms } = pace.soaks ?? { kind: undefined, most: 0, ms: 0 };
-  const defers = hop.changes.some(
-    (change) => change.kind === "upgrade-kubernetes" && change.deferred !== undefined,
-  );
+  const defers = defersKubelets(hop);
   // A soak follows a node only if another one does, which may be in a later hop.
   const soaked = turns.filter((change) => change.kind === kind).length - (defers ? 0 : 1);
   const share = defers ? (pace.shareWith?.(kubelets) ?? 1) : 1;
@@ -92,8 +94,20 @@ export function hopDuration(hop: Hop, pace: Pace): number {
     nodesDuration(nodes, pace, passed) +
     nodesDuration(drained, pace) * drainShare +
     Math.max(0, turns.length - 1) * (pace.nodePauseMs ?? 0) +
-    Math.min(Math.max(0, soaked), most) * ms
+    Math.min(Math.max(0, soaked), most) * ms +
+    (pace.watchesOf?.(hop) ?? 0)
   );
+}
+
+function defersKubelets({ changes }: Hop): boolean {
+  return changes.some((each) => each.kind === "upgrade-kubernetes" && each.deferred !== undefined);
+}
+
+/** If only one node runs applications, they all meet an upgrade there. Elsewhere most have moved to a changed node before. */
+function watchesDuration(hop: Hop, { snapshot: { nodes }, request, lastHop }: PaceContext): number {
+  const hosts = nodes.filter(({ role }) => role === "worker").length || nodes.length;
+  const isWatched = hosts === 1 && isOlder(hop.from, hop.to) && !defersKubelets(hop);
+  return (isWatched ? lastWatchMs(request) : 0) + (secondTryOf(lastHop, hop)?.watchMs ?? 0);
 }
 
 /** The names of the workers that the hop changes, by a boot or by their kubelets. */
@@ -146,6 +160,8 @@ interface PaceContext {
   >;
   /** What the last run measured. Missing values fall back to `assumedPace`. */
   readonly durations?: StepDurations;
+  /** That of an unfinished upgrade. */
+  readonly lastHop?: Pick<BegunHop, "secondTry"> | undefined;
 }
 
 /** The pace of a cluster of this size that no run has measured. */
@@ -167,7 +183,8 @@ export function assumedPace(size: Size, workerConcurrency = 1): Pace {
   };
 }
 
-export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
+export function paceOf(context: PaceContext): Pace {
+  const { snapshot, request, durations } = context;
   const workers = snapshot.nodes.filter(({ role }) => role === "worker").length;
   const hasWorkers = workers > 0;
   const size = { controlPlaneNodes: snapshot.nodes.length - workers, workers };
@@ -186,6 +203,7 @@ export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
       changes.flatMap((change) =>
         change.kind === "upgrade-kubernetes" ? ownKubelets(change, { snapshot, request }) : [],
       ),
+    watchesOf: (hop) => watchesDuration(hop, context),
     // One after the first node of each group and one between groups. Workers that match no selector form a group too.
     soaks: {
       kind: hasWorkers ? "upgrade-worker" : "upgrade-control-plane-node",

@@ -198,10 +198,10 @@ describe("a release that takes something from a node whose pods stay ready", () 
       );
     });
 
-  it("blames nobody if the first node fails while the others work, and starts no further hop", async () => {
+  it("starts no further hop if the first node fails while the others work", async () => {
     const { stack, request } = await arrange(addAgent, {
       nodes: undefined,
-      rollbackOnFailure: true,
+      rollbackOnFailure: false,
     });
     const defect = {
       kind: "pod-network-down",

@@ -116,8 +116,8 @@ describe("pressure on a node", () => {
   it("stops every job while it lasts on a changed node", async () => {
     const stack = await threeWorkers();
     stack.at("down", 2, () => press(stack, first));
-    assert.match(await assertEnds(stack, onlyWorkers, "CHANGE_BREAKS_NODE"), /DiskPressure/);
-    await assertEnds(stack, onlyWorkers, "CHANGE_BREAKS_NODE");
+    assert.match(await assertEnds(stack, onlyWorkers, "CHANGED_NODE_DEGRADED"), /DiskPressure/);
+    await assertEnds(stack, onlyWorkers, "CHANGED_NODE_DEGRADED");
     assert.deepEqual(changedNodes(stack), [first, second]);
     setPressure(stack.sim, first, "Disk", "False");
     await assertEnds(stack, onlyWorkers, "done");
@@ -126,15 +126,15 @@ describe("pressure on a node", () => {
   it("is not excused on the next patch by the release that caused it", async () => {
     const stack = await threeWorkers();
     stack.at("ready", 1, () => press(stack, first));
-    await assertEnds(stack, onlyWorkers, "CHANGE_BREAKS_NODE");
-    await assertEnds(stack, { ...onlyWorkers, talosVersion: "1.13.10" }, "CHANGE_BREAKS_NODE");
+    await assertEnds(stack, onlyWorkers, "CHANGED_NODE_DEGRADED");
+    await assertEnds(stack, { ...onlyWorkers, talosVersion: "1.13.10" }, "CHANGED_NODE_DEGRADED");
     assert.deepEqual(stack.boots().filter(Boolean), [2]);
   });
 
   it("can be accepted", async () => {
     const stack = await threeWorkers();
     stack.at("down", 2, () => press(stack, first));
-    await assertEnds(stack, onlyWorkers, "CHANGE_BREAKS_NODE");
+    await assertEnds(stack, onlyWorkers, "CHANGED_NODE_DEGRADED");
     await assertEnds(
       stack,
       { ...onlyWorkers, allow: [`accept-loss:node-pressure@${talosVersion}`] },
@@ -155,16 +155,32 @@ describe("pressure on a node", () => {
       assert.deepEqual(changedNodes(stack), []);
     });
 
-  it("fails the run without blame if the nodes that were changed earlier have none", async () => {
+  it("rolls back only the node that has it, and gives the release a second try", async () => {
     const stack = await threeWorkers();
     stack.at("ready", 3, () => press(stack, third));
-    await assertEnds(stack, withRollback, "CHANGED_NODE_DEGRADED");
+    stack.at("down", 4, () =>
+      stack.clock.after(1, () => setPressure(stack.sim, third, "Disk", "False")),
+    );
+    await assertEnds(stack, withRollback, "ROLLED_BACK");
+    assert.deepEqual(changedNodes(stack), [first, second]);
+    await assertEnds(stack, withRollback, "done");
+  });
+
+  it("holds the release at once if two nodes have it", async () => {
+    const stack = await threeWorkers();
+    for (const node of [first, second]) stack.at("ready", 2, () => press(stack, node));
+    for (const node of [first, second])
+      stack.at("down", 3, () =>
+        stack.clock.after(1, () => setPressure(stack.sim, node, "Disk", "False")),
+      );
+    await assertEnds(stack, withRollback, "ROLLED_BACK");
+    await assertEnds(stack, withRollback, "NODE_FELL_BACK_BEFORE");
   });
 
   it("counts as lasting if it keeps returning", async () => {
     const stack = await threeWorkers();
     for (const turn of [2, 3]) stack.at("down", turn, () => press(stack, first, 12));
-    await assertEnds(stack, onlyWorkers, "CHANGE_BREAKS_NODE");
+    await assertEnds(stack, onlyWorkers, "CHANGED_NODE_DEGRADED");
   });
 
   it("blames no change if an unchanged node has it too", async () => {

@@ -236,10 +236,10 @@ describe("a pod that fails for another reason than the release", () => {
       assert.equal(attachments, 2);
     });
 
-  for (const [minutes, code] of [
-    [0.3, "done"],
-    [10, "done"],
-    [50, "CHANGED_NODE_UNHEALTHY"],
+  for (const [minutes, code, rollbacks] of [
+    [0.3, "done", 0],
+    [10, "done", 0],
+    [50, "ROLLBACK_DID_NOT_HELP", 1],
   ] as const)
     it(`ends with ${code} if it crashes for ${minutes} minutes while its siblings work`, async () => {
       const stack = await stackWithApplications("3+3", rollback);
@@ -254,7 +254,7 @@ describe("a pod that fails for another reason than the release", () => {
         kill();
       });
       await assertJob(stack, code);
-      assert.deepEqual([stack.logged("rollback"), cordonedNodes(stack)], [[], []]);
+      assert.deepEqual([stack.logged("rollback").length, cordonedNodes(stack)], [rollbacks, []]);
     });
 
   it("is cleared by a sibling that fails on an unchanged node", async () => {

@@ -3,10 +3,12 @@ import { scoreSeeds } from "../bad-changes/promises/report";
 import { scoreUntidySeeds } from "../reference-clusters/untidy/score";
 
 describe("seeds with an imperfect connection or clock", () => {
-  it("keep the promises: npm run simulate -- --promises 75 --with condition", async () => {
+  it("keep the promises: npm run simulate -- --promises 75 --with condition --with prompt", async () => {
     const lines: string[] = [];
     const seeds = Array.from({ length: 75 }, (_, index) => index + 1);
-    const areKept = await scoreSeeds(seeds, (line) => lines.push(line), { options: ["condition"] });
+    const areKept = await scoreSeeds(seeds, (line) => lines.push(line), {
+      options: ["condition", "prompt"],
+    });
     assert.ok(areKept, lines.join("\n"));
   });
 

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { compareRows, compareUntidy } from "./compare-seeds";
 
 describe("an upgrade that is cut into jobs, in more seeds", () => {
+  const comparePromptRows: typeof compareRows = (seeds, print) =>
+    compareRows(seeds, print, { options: ["prompt"] });
   for (const [name, compare, count] of [
-    ["promises", compareRows, 150],
+    ["with prompt --promises", comparePromptRows, 150],
     ["untidy", compareUntidy, 200],
   ] as const)
     it(`ends as the whole one does: npm run simulate -- --${name} ${count} --cut`, async () => {

@@ -19,7 +19,10 @@ describe("an upgrade that is cut into jobs", () => {
   ] as const)
     it(`seed ${seed}: ${title}`, async () => {
       const lines: string[] = [];
-      assert.ok(await compareRows([seed], (line) => lines.push(line)), lines.join("\n"));
+      assert.ok(
+        await compareRows([seed], (line) => lines.push(line), { options: ["prompt"] }),
+        lines.join("\n"),
+      );
     });
 
   const rows: readonly LargeRow[] = [

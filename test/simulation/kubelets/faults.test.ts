@@ -356,8 +356,8 @@ describe("a bad control plane", () => {
     stack.onApplied("kube-apiserver", minor, 1, () =>
       injectDefect(stack.sim, { kind: "pods-crash", app: "shop" }),
     );
-    for (const code of ["CHANGED_NODE_UNHEALTHY", "LAST_REPLICA_NOT_BACK"])
-      await assertEnds(stack, { ...guarded, kubernetesVersion: minor }, code);
+    for (let job = 0; job < 2; job += 1)
+      await assertEnds(stack, { ...guarded, kubernetesVersion: minor }, "CHANGED_NODE_UNHEALTHY");
     assert.deepEqual(stack.kubelets(), [old]);
     assert.deepEqual(stack.applied("kube-apiserver", old), []);
   });
@@ -379,14 +379,18 @@ describe("a bad control plane", () => {
 });
 
 describe("a kubelet that puts its node under pressure", () => {
-  it("reaches one node, and is undone", async () => {
+  it("reaches one node, and is held after its second try", async () => {
     const stack = await kubeletStack();
-    stack.onApplied("kubelet", patch, 1, (node) => {
-      setPressure(stack.sim, node, "Memory", "True");
-      stack.onApplied("kubelet", old, 1, () => setPressure(stack.sim, node, "Memory", "False"));
-    });
-    await assertEnds(stack, guarded, "ROLLED_BACK");
-    assert.equal(stack.applied("kubelet", patch).length, 1);
+    for (const tries of [1, 2]) {
+      stack.onApplied("kubelet", patch, tries, (node) => {
+        setPressure(stack.sim, node, "Memory", "True");
+        stack.onApplied("kubelet", old, tries, () =>
+          setPressure(stack.sim, node, "Memory", "False"),
+        );
+      });
+      await assertEnds(stack, guarded, "ROLLED_BACK");
+      assert.equal(stack.applied("kubelet", patch).length, tries);
+    }
     await assertUndoneAndHeld(stack, guarded);
   });
 

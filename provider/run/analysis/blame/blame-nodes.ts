@@ -1,5 +1,5 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
-import type { Evidence } from "../../../model/regression";
+import type { Evidence, SignalName } from "../../../model/regression";
 import type { ChangedNode } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { minSteadyMs } from "../../../workloads/pod-symptoms";
@@ -47,6 +47,14 @@ function ofNode(
   };
 }
 
+function ofFault(
+  node: string,
+  signal: SignalName,
+  state: { readonly isBroken: boolean },
+): ObservedRegression {
+  return { ...ofNode(node, definite, state), signal, mayBeTransient: signal === "node-pressure" };
+}
+
 /** What a turn that has failed shows of its own node. The cause can also be another node or a workload. */
 export async function blameFailedTurn(
   turn: NodeTurn,
@@ -62,7 +70,7 @@ export async function blameFailedTurn(
   const isBroken = !(await isHealthyNow(turn)) || (await hasFailedVerification(turn, error));
   if (!isOfHealth(error)) return ofNode(name, unknown, { isBroken });
   const signal = await findFault(turn);
-  if (signal !== undefined) return { ...ofNode(name, definite, { isBroken }), signal };
+  if (signal !== undefined) return ofFault(name, signal, { isBroken });
   return ofNode(name, isBroken ? failing : unknown, { isBroken });
 }
 
@@ -138,7 +146,7 @@ async function blameEarlierNode(
   if (turn === undefined || signal === undefined) return undefined;
   // A fault that all nodes have would otherwise leave none in service.
   const isBroken = outcome !== "followed" && !isFollowed && !(await isHealthyNow(turn));
-  return { ...ofNode(changed.node, definite, { isBroken }), signal };
+  return ofFault(changed.node, signal, { isBroken });
 }
 
 /** After a rollback that was a test: confirms the failures that persist on changed nodes, while the restored ones work. */

@@ -30,18 +30,21 @@ import type { NodeTurn } from "../../upgrade/node/node-turn";
 import { awaitNodeReady, checkReady } from "../../upgrade/node/verify-node";
 
 /** What was seen to fail on the node itself, as the name of a signal. A request that fails counts for nothing. */
-export async function findFault(turn: NodeTurn): Promise<"node" | "workloads" | undefined> {
+export async function findFault(
+  turn: NodeTurn,
+): Promise<"node" | "node-pressure" | "workloads" | undefined> {
   if (hasFailedOn(turn.run, turn.node.name, ["kubelet", ...controlPlaneNames])) return "node";
-  for (const probe of [
-    isUnready,
-    lacksSystemParts,
-    failsOwnChecks,
-    lacksApiServer,
-    hasNewPressure,
-    hasFailingPods,
-  ]) {
+  for (const [probe, signal] of [
+    [isUnready, "node"],
+    [lacksApiServer, "node"],
+    // It also keeps the node's own pods from starting.
+    [hasNewPressure, "node-pressure"],
+    [lacksSystemParts, "node"],
+    [failsOwnChecks, "node"],
+    [hasFailingPods, "workloads"],
+  ] as const) {
     const hasFault = await probe(turn).catch((error: unknown) => void asWaiting(error));
-    if (hasFault === true) return probe === hasFailingPods ? "workloads" : "node";
+    if (hasFault === true) return signal;
   }
   return undefined;
 }

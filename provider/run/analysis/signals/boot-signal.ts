@@ -1,18 +1,21 @@
 import { UpgradeError } from "../../../errors/upgrade-error";
 import { isSameMachine } from "../../../model/node";
-import type { Evidence, Regression } from "../../../model/regression";
+import { type Evidence, type Regression, updateEvidence } from "../../../model/regression";
 import { describeDuration } from "../../../model/text";
+import { changedAt, type ChangedNode } from "../../../model/unresolved";
 import type { KubernetesNodeFacts } from "../../../ports";
 import { type PollResult, waitFor } from "../../../verify/wait-for";
 import { isOverruled, overruleCommand, warnOverruled } from "../../job/allow/overruling";
 import { readNodesWithRetry } from "../../job/connection/retried-reads";
 import { findNode } from "../../cluster/cordon/cordon";
-import { reportRegression, reportWorking } from "../../job/regressions";
+import { recoveryAfterRevert, reportRegression, reportWorking } from "../../job/regressions";
+import type { ObservedRegression } from "../../job/owners/judge";
 import {
   changingNodes,
   describeChange,
   type ObservedNode,
   observedNodes,
+  runsChange,
   unchangedNodes,
 } from "../../job/hop/changed-nodes";
 import { clusterNow } from "../../job/cluster-time";
@@ -22,11 +25,12 @@ import type { Signal, SignalReport } from "./signal";
 import { type Selection } from "../../job/analysis";
 
 /** A changed node must not reboot by itself. */
-export const bootSignal: Signal = { observe };
+export const bootSignal: Signal = { observe, retest };
 
 const signal = "boots";
 /** The kernel panics in public reports came within 20 minutes of a boot. */
 const maxStableMs = 30 * 60_000;
+const intervalMs = 10_000;
 
 type Nodes = ReadonlyMap<string, KubernetesNodeFacts>;
 
@@ -53,19 +57,89 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
     reportRegression(run, regression);
     if (regression.evidence.withChange === "works") continue;
     const after = await readNodesWithRetry(run, { source: "live" });
-    const comparison = compareNodes(run, changed, { node: observed.node, before, after });
-    const evidence = { ...regression.evidence, ...comparison };
-    const values = {
-      node: observed.node,
-      change: describeChange(run, observed),
-      accept: overruleCommand(run, [signal]),
-    };
-    const toError = (): UpgradeError => new UpgradeError("CHANGED_NODE_REBOOTED", { values });
-    // The nodes that were changed later have had less time to fail. A parallel worker may have finished during the wait.
-    const exposed = [...observedNodes(run, stage).map(({ node }) => node), ...changingNodes(run)];
-    return [{ ...regression, evidence, exposed, toError }];
+    const isAlone = !hasAnotherRebooted(run, observed.node, { before, after });
+    const withoutChange = controlResult(run, { before, after }, isAlone);
+    const tested = { ...updateEvidence(regression, { withoutChange }), mayBeTransient: isAlone };
+    return [toReport(run, observed, tested)];
   }
   return [];
+}
+
+function toReport(
+  run: RunState,
+  changed: ChangedNode,
+  regression: ObservedRegression,
+): SignalReport {
+  const values = {
+    node: changed.node,
+    change: describeChange(run, changed),
+    accept: overruleCommand(run, [signal]),
+  };
+  const toError = (): UpgradeError => new UpgradeError("CHANGED_NODE_REBOOTED", { values });
+  // The nodes that were changed later have had less time to fail. A parallel worker may have finished during the wait.
+  const exposed = [
+    ...observedNodes(run, "ending").map(({ node }) => node),
+    ...changingNodes(run),
+    ...failedNodes(run),
+  ];
+  return { ...regression, exposed, toError };
+}
+
+/** The nodes that have booted the change, and then failed in their turn. They are not under observation. */
+function failedNodes(run: KnownFacts): readonly string[] {
+  const hop = run.hopRecord.current;
+  return (hop?.nodes ?? [])
+    .filter((each) => each.verified === undefined && runsChange(run, each))
+    .map(({ node }) => node)
+    .filter((node) => run.turns.find(node, hop) !== undefined);
+}
+
+function hasAnotherRebooted(run: KnownFacts, failing: string, wait: Wait): boolean {
+  const observed = observedNodes(run, "ending").filter(
+    (each) => hasRebooted(each, wait.after) || run.regressions.find({ signal, subject: each.node }),
+  );
+  return [
+    ...observed.map(({ node }) => node),
+    ...failedNodes(run).filter((node) => hasNewBoot(node, wait)),
+  ].some((node) => node !== failing);
+}
+
+function hasNewBoot(node: string, { before, after }: Wait): boolean {
+  return after.get(node)?.bootId !== before.get(node)?.bootId;
+}
+
+/** The node must stay up without the change. Meanwhile the other changed nodes get the time to show the same fault. */
+async function retest(
+  run: RunState,
+  regression: ObservedRegression,
+): Promise<SignalReport | undefined> {
+  const { subject: node, steadyMs = maxStableMs } = regression;
+  const changed = run.hopRecord.current?.nodes.find((each) => each.node === node);
+  if (regression.signal !== signal || changed === undefined) return undefined;
+  const { clock, kubernetes } = run.ports;
+  const before = await readNodesWithRetry(run, { source: "live" });
+  const until = clock.now() + steadyMs;
+  const result = await waitFor<boolean>(run.ports, {
+    node,
+    what: `it to stay up for ${describeDuration(steadyMs)}`,
+    deadlineMs: steadyMs + run.request.timeouts.verifyMs,
+    intervalMs,
+    interruption: () => abortError(run, `while ${node} was observed after its rollback`),
+    poll: async () => {
+      const live = await findNode(kubernetes, node);
+      if (live?.bootId !== before.get(node)?.bootId) return { kind: "passed", value: false };
+      if (live?.ready && clock.now() >= until) return { kind: "passed", value: true };
+      return { kind: "waiting", reason: "it kept rebooting before its rollback" };
+    },
+  });
+  const after = await readNodesWithRetry(run, { source: "live" });
+  const tested = {
+    ...regression,
+    mayBeTransient: regression.mayBeTransient && !hasAnotherRebooted(run, node, { before, after }),
+  };
+  const hasStayedUp = result.kind === "passed" && result.value;
+  const withoutChange = hasStayedUp ? recoveryAfterRevert(run, tested) : "keeps-failing";
+  return toReport(run, changed, updateEvidence(tested, { withoutChange }));
 }
 
 /** A new machine may have taken the name. */
@@ -85,12 +159,13 @@ function recordUnrequestedBoot(
 }
 
 /** The first boot has lasted at most since the node's change. A fault that repeats shows again within twice that time. */
-function requiredUptimeMs(run: KnownFacts, { node, before }: ObservedNode): number {
-  const recorded = run.regressions.find({ signal, subject: node })?.steadyMs;
+function requiredUptimeMs(run: KnownFacts, observed: ObservedNode): number {
+  const recorded = run.regressions.find({ signal, subject: observed.node })?.steadyMs;
   if (recorded !== undefined) return recorded;
-  if (before === undefined) return maxStableMs;
+  const at = changedAt(observed);
+  if (at === undefined) return maxStableMs;
   // The clock of the machine that recorded the change may be ahead.
-  const sinceChangeMs = Math.abs(clusterNow(run) - before.at);
+  const sinceChangeMs = Math.abs(clusterNow(run) - at);
   return Math.round(Math.min(maxStableMs, 2 * sinceChangeMs));
 }
 
@@ -133,38 +208,22 @@ async function awaitStableBoot(
     what: `it to stay up for ${describeDuration(steadyMs)}`,
     awaitsResponse: true,
     deadlineMs: steadyMs + run.request.timeouts.verifyMs,
-    intervalMs: 10_000,
+    intervalMs,
     interruption: () => abortError(run, `after ${node} had rebooted by itself`),
     poll,
   });
   return result.kind === "passed" ? result.value : seen("fails");
 }
 
-/** The nodes at the start and at the end of the wait for `node`. */
+/** The nodes at the start and at the end of a wait. */
 interface Wait {
-  readonly node: string;
   readonly before: Nodes;
   readonly after: Nodes;
 }
 
-/** What the other nodes did during the wait. If unchanged ones reboot too, the upgrade must not go on either. */
-function compareNodes(
-  run: KnownFacts,
-  changed: readonly ObservedNode[],
-  { node: failing, before, after }: Wait,
-): Omit<Evidence, "withChange"> {
-  const stable = changed.filter((each) => !hasRebooted(each, after) && after.get(each.node)?.ready);
-  const failures = changed.length - stable.length;
-  // Once a second node has failed, only one that has outlasted the failed boot speaks for the change.
-  const bootedAt = before.get(failing)?.times?.readyChanged ?? Infinity;
-  const proven = stable.filter(
-    ({ node }) => failures < 2 || (after.get(node)?.times?.readyChanged ?? 0) <= bootedAt,
-  );
-  const worksElsewhere = proven.length >= failures;
+/** A single machine may have a bad power supply. If unchanged nodes reboot too, the upgrade must not go on either. */
+function controlResult(run: KnownFacts, wait: Wait, isAlone: boolean): Evidence["withoutChange"] {
   const controls = unchangedNodes(run);
-  if (controls.length === 0) return { worksElsewhere, withoutChange: "needs-rollback" };
-  const haveStayedUp = controls.every(
-    (node) => after.get(node)?.bootId === before.get(node)?.bootId,
-  );
-  return { worksElsewhere, withoutChange: haveStayedUp ? "works" : "untested" };
+  if (controls.some((node) => hasNewBoot(node, wait))) return "untested";
+  return isAlone || controls.length === 0 ? "needs-rollback" : "works";
 }

@@ -1,12 +1,12 @@
-import type { Regression } from "../../../model/regression";
 import { changedNodes } from "../../../model/unresolved";
 import { createQueue } from "../../../ports/waiting";
 import { withRetry } from "../../../verify/wait-for";
+import { clusterNow } from "../../job/cluster-time";
 import { continuedHop } from "../../job/hop/begun-hop";
 import { findNode } from "../../cluster/cordon/cordon";
 import { concludeRegression, reportRegression } from "../../job/regressions";
 import { hopPolicy } from "../../job/hop/hop-policy";
-import { isCleared, isConfirmed, judge } from "../../job/owners/judge";
+import { isCleared, isConfirmed, judge, type ObservedRegression } from "../../job/owners/judge";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { isReverting, jobCache, type RunState } from "../../job/run-state";
 import { apiServerSignal, observeApiServer } from "./api-server-signal";
@@ -47,7 +47,7 @@ export async function startObservation(run: RunState, node: string): Promise<voi
     const { bootId = "", systemUuid = "" } = (await findNode(run.ports.kubernetes, node)) ?? {};
     const unhealthy = await acceptPods(run, node, recorded ?? []);
     run.hopRecord.amendNode(node, {
-      verified: { bootId, systemUuid, unhealthy },
+      verified: { at: Math.round(clusterNow(run)), bootId, systemUuid, unhealthy },
     });
   };
   await withRetry(run.ports, { node, what: "its pods to be listed", request });
@@ -78,6 +78,11 @@ export function requireChangedNodesHealthy(
 /** The same for the selected pods alone. */
 export function requirePodsHealthy(run: RunState, selection: Selection): Promise<void> {
   return observeSignals(run, selection, (signal) => signal === podSignal);
+}
+
+/** The same for reboots alone. */
+export function requireStableBoots(run: RunState): Promise<void> {
+  return observeSignals(run, { stage: "ending" }, (signal) => signal === bootSignal);
 }
 
 /** An earlier run may have ended before its hop's last comparison passed. The next hop would overwrite the way back. */
@@ -126,7 +131,7 @@ export async function requireNoKnownFault(run: RunState): Promise<void> {
 /** Undefined if the regression's signal cannot observe it after a rollback. */
 export async function retestRegression(
   run: RunState,
-  regression: Regression,
+  regression: ObservedRegression,
 ): Promise<SignalReport | undefined> {
   for (const { retest } of signals) {
     const report = await retest?.(run, regression);
@@ -149,12 +154,13 @@ function observeSignals(
     if (error !== undefined) throw error;
     if (isReverting(run)) return;
     for (const node of unobservedNodes(run)) await startObservation(run, node);
-    // A kubelet changes neither the boot nor the devices of its node.
+    // A kubelet does not change the devices of its node.
     const relevant =
       run.hopRecord.current?.kind === "kubernetes"
-        ? [apiServerSignal, pressureSignal, podSignal]
+        ? [bootSignal, apiServerSignal, pressureSignal, podSignal]
         : signals;
-    for (const signal of relevant)
+    // What another signal has waited for may have been a reboot.
+    for (const signal of [...relevant, bootSignal])
       if (isDue(signal)) await requireCleared(run, await signal.observe(run, selection));
     if (run.hopRecord.current?.kind === "kubernetes" && isDue(lossSignal)) await requirePaths(run);
   });

@@ -81,12 +81,25 @@ function reportRecoveries(run: RunState, { pods, faults, hosts, observed }: PodO
     // A pod under an old kubelet does not show that it works under a new one.
     const needsHost = regression.nodes.some((node) => hosts.has(node));
     const isWitness = witnessesFor(run, regression.nodes);
+    const witnesses = witnessesOf(regression, hosts);
     const counts = ({ node }: PodFacts): boolean =>
       regression.nodes.length === 0 ||
-      (needsHost ? hosts.has(node) && isWitness(node) : observed.has(node));
+      (needsHost ? witnesses.has(node) && isWitness(node) : observed.has(node));
     if (working.get(regression.subject)?.some(counts)) reportWorking(run, regression);
     else if (!isConfirmed(regression)) reportRegression(run, withoutEvidence(regression));
   }
+}
+
+/**
+ * The changed nodes on which a working pod shows that the regression has ended. After a lasting failure, those are the nodes
+ * that had it, because the others may have other hardware.
+ */
+export function witnessesOf(
+  { nodes, evidence }: Regression,
+  hosts: ReadonlySet<string>,
+): ReadonlySet<string> {
+  const own = nodes.filter((node) => hosts.has(node));
+  return evidence.withChange === "keeps-failing" && own.length > 0 ? new Set(own) : hosts;
 }
 
 /** The kubelet's backoff no longer counts a run of this length as a part of a crash loop. */

@@ -26,7 +26,6 @@ import {
   isClusterObserved,
   nodesWithChange,
   spreadingHop,
-  witnessesFor,
 } from "../../job/hop/changed-nodes";
 import { isRolledBack, type KnownFacts, type RunState } from "../../job/run-state";
 import { exemptionOf } from "../../job/owners/excuse";
@@ -65,6 +64,7 @@ import {
   podRegressions,
   toRegression,
   toReports,
+  witnessesOf,
 } from "./pod-regressions";
 import { chooseTest, decideVerdict, type FaultFacts, type TestFacts } from "./pod-verdict";
 import type { Signal, SignalReport } from "./signal";
@@ -157,7 +157,6 @@ async function testAndDecide(
   const { fault, siblingFaults, notBefore, test } = suspect;
   const { pod } = fault;
   const template = templateKey(pod);
-  const worksElsewhere = worksOnOtherHosts(run, suspect);
   // After a kill, the next run must know how long to watch this template.
   if (kind === "move") reportRegression(run, suspect.regression);
   const { outcome, detail } =
@@ -165,7 +164,6 @@ async function testAndDecide(
   const { evidence, next } = decideVerdict({
     test: kind,
     outcome,
-    worksElsewhere,
     wasRescued: run.regressions.wasRescued(template),
     mayNeedOnlyRestart: mayNeedOnlyRestart(run, siblingFaults),
     isQuicklyReverted: isQuicklyReverted(run, fault),
@@ -207,7 +205,6 @@ function explainEvidence(
   run: Pick<RunState, "workloads">,
   { regression, pod, detail }: PodFinding,
 ): string {
-  if (regression.evidence.worksElsewhere) return "the same template works on other changed nodes";
   if (!run.workloads.hasFailedLate(pod) || isConfirmed(regression)) return detail;
   return `${detail}, and no rollback tests a failure that began hours after the change`;
 }
@@ -310,17 +307,6 @@ function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding)
   run.ports.reporter.warn(`${workloadName(pod)}: ${detail}, so the change is not the cause`);
 }
 
-function worksOnOtherHosts(run: KnownFacts, { test, regression: { nodes } }: Suspect): boolean {
-  const hop = run.hopRecord.current;
-  // A failure has ended with a revert of these kubelets before, which outweighs the nodes that work.
-  if (hop?.kind === "kubernetes" && hop.kubernetes?.wasRetried) return false;
-  const others = test.exposed.filter(witnessesFor(run, nodes));
-  const working = test.siblings
-    .filter(({ node }) => others.includes(node) && !nodes.includes(node))
-    .filter((pod) => isActive(pod) && workingMs(run, pod) >= test.steadyMs);
-  return new Set(working.map(({ node }) => node)).size >= nodes.length;
-}
-
 function podsOf(faults: readonly PodFault[]): readonly PodFacts[] {
   return faults.map(({ pod }) => pod);
 }
@@ -397,7 +383,8 @@ export async function findKnownFaults(run: RunState): Promise<readonly PodFindin
       continue;
     }
     // A pod that has stayed shows by itself whether the cause is gone.
-    const hasStayed = pods.some((each) => isActive(each) && hosts.has(each.node));
+    const witnesses = witnessesOf(regression, hosts);
+    const hasStayed = pods.some((each) => isActive(each) && witnesses.has(each.node));
     if (!isPending || hasStayed || !isConfirmed(regression)) continue;
     const { exposed } = await readPlacement(run, pod, hosts);
     findings.push({ regression, pod, exposed, detail: earlierResult });

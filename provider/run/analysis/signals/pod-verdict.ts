@@ -38,8 +38,6 @@ export interface TestFacts {
   readonly wasRescued: boolean;
   /** Any restart might have cured it, and a later start on a changed node can still show otherwise. */
   readonly mayNeedOnlyRestart: boolean;
-  /** It works on at least as many changed nodes as it fails on. */
-  readonly worksElsewhere: boolean;
   /** The revert that would follow takes seconds, so it need not be put off. */
   readonly isQuicklyReverted: boolean;
   readonly hasWaited: boolean;
@@ -57,20 +55,18 @@ export interface PodVerdict {
 }
 
 export function decideVerdict(facts: TestFacts): PodVerdict {
-  const { test, outcome, worksElsewhere } = facts;
+  const { test, outcome } = facts;
   const isFirstRescue = test === "move" && !facts.wasRescued;
   const hasRecovered = outcome === "works" || outcome === "recovers-late";
   const evidence: Evidence = {
     withChange: isFirstRescue && facts.mayNeedOnlyRestart ? "fails" : "keeps-failing",
     // A second recovery is no coincidence.
     withoutChange: hasRecovered && !isFirstRescue ? "works" : outcome,
-    worksElsewhere,
   };
   const state = stateOf(evidence);
   if (state === "cleared") return { evidence, next: "clear" };
   const hasStayed = test === "compare" || outcome === "needs-rollback";
-  const isQuick = facts.isQuicklyReverted && !worksElsewhere;
-  if (hasStayed && !isQuick && !facts.hasWaited) return { evidence, next: "wait" };
+  if (hasStayed && !facts.isQuicklyReverted && !facts.hasWaited) return { evidence, next: "wait" };
   const isInconclusiveRescue = isFirstRescue && hasRecovered && state !== "confirmed";
   return { evidence, next: isInconclusiveRescue ? "observe" : "report" };
 }

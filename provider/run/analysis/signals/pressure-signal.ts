@@ -4,10 +4,16 @@ import type { ChangedNode } from "../../../model/unresolved";
 import { type KubernetesNodeFacts, unlessPortError } from "../../../ports";
 import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
 import { pressureLimitMs } from "../../cluster/conditions/node-pressure";
-import { reportRegression, reportWorking } from "../../job/regressions";
+import { recoveryAfterRevert, reportRegression, reportWorking } from "../../job/regressions";
+import type { ObservedRegression } from "../../job/owners/judge";
 import type { RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
-import { type ObservedNode, observedNodes, unchangedNodes } from "../../job/hop/changed-nodes";
+import {
+  changesSince,
+  type ObservedNode,
+  observedNodes,
+  unchangedNodes,
+} from "../../job/hop/changed-nodes";
 import { lossError } from "./loss-error";
 import type { Signal, SignalReport } from "./signal";
 import { isLossAllowed } from "../../job/allow/overruling";
@@ -37,12 +43,13 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   const pressed = await withRetry(run.ports, { what: "the conditions of the nodes", request });
   if (pressed.length === 0) return [];
   const lasting = await awaitRelief(run, observed, pressed);
-  return Promise.all(
-    lasting.map((each) => toReport(run, each, isException(each, observed, lasting))),
-  );
+  return Promise.all(lasting.map((each) => toReport(run, each, { isAlone: lasting.length === 1 })));
 }
 
-async function retest(run: RunState, regression: Regression): Promise<SignalReport | undefined> {
+async function retest(
+  run: RunState,
+  regression: ObservedRegression,
+): Promise<SignalReport | undefined> {
   const changed = run.hopRecord.current?.nodes.find(({ node }) => node === regression.subject);
   if (regression.signal !== signal || changed === undefined) return undefined;
   const { clock, kubernetes } = run.ports;
@@ -62,10 +69,22 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
       return { kind: "waiting", reason: `it ${reason}` };
     },
   });
-  const withoutChange = result.kind === "passed" ? "works" : "keeps-failing";
+  // Other changed nodes may have come under pressure during the rollback.
+  const others = (await unlessPortError(readPressed(run, observedNodes(run, "ending")))) ?? [];
+  const exposed = changesSince(
+    run,
+    others.map((each) => each.changed.node),
+  );
+  const tested = {
+    ...regression,
+    mayBeTransient: regression.mayBeTransient && exposed.length === 0,
+  };
+  const withoutChange =
+    result.kind === "passed" ? recoveryAfterRevert(run, tested) : "keeps-failing";
   const loss = { changed, signal, symptom: regression.symptom, detail: "it has ended" } as const;
   return {
-    ...updateEvidence(regression, { withoutChange }),
+    ...updateEvidence(tested, { withoutChange }),
+    exposed,
     toError: (state) => lossError(run, loss, state),
   };
 }
@@ -127,19 +146,6 @@ async function awaitRelief(
   return pressed;
 }
 
-/** Only nodes of the same role that have run the change for longer count for it. */
-function isException(
-  { changed }: PressedNode,
-  observed: readonly ObservedNode[],
-  pressed: readonly PressedNode[],
-): boolean {
-  const healthy = observed
-    .slice(0, observed.indexOf(changed))
-    .filter(({ isControlPlane }) => isControlPlane === changed.isControlPlane)
-    .filter((earlier) => !pressed.some((each) => each.changed === earlier));
-  return healthy.length >= pressed.length;
-}
-
 function hasLasted(
   run: Pick<RunState, "comparisons" | "regressions" | "request">,
   pressed: PressedNode,
@@ -159,17 +165,18 @@ function toRegression(
   return { signal, subject: node, nodes: [node], symptom, impact: "node", evidence };
 }
 
+/** The disk of a single node may have filled up by itself, so only its own rollback is a test. */
 async function toReport(
   run: RunState,
   pressed: PressedNode,
-  worksElsewhere: boolean,
+  { isAlone }: { readonly isAlone: boolean },
 ): Promise<SignalReport> {
   const { changed, conditions, isShared } = pressed;
+  const control = isAlone ? "needs-rollback" : "works";
   const regression = toRegression(pressed, {
     withChange: hasLasted(run, pressed) ? "keeps-failing" : "fails",
     withoutChange:
-      (changed.patched ?? changed.before) === undefined || isShared ? "untested" : "works",
-    worksElsewhere,
+      (changed.patched ?? changed.before) === undefined || isShared ? "untested" : control,
   });
   const pods = await unlessPortError(run.ports.kubernetes.podsOnNode(changed.node));
   const symptom = `it ${describePressure(conditions, pods)}`;
@@ -177,6 +184,7 @@ async function toReport(
   return {
     ...regression,
     symptom,
+    mayBeTransient: isAlone,
     toError: (state) => lossError(run, { changed, signal, symptom, detail }, state),
   };
 }

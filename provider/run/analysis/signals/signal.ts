@@ -1,5 +1,4 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
-import type { Regression } from "../../../model/regression";
 import type { ObservedRegression } from "../../job/owners/judge";
 import type { RunState } from "../../job/run-state";
 import { type Selection } from "../../job/analysis";
@@ -18,5 +17,8 @@ export interface Signal {
    */
   readonly observe: (run: RunState, selection: Selection) => Promise<readonly SignalReport[]>;
   /** Observes a regression again after a rollback that was its counter-test. Undefined for those of other signals. */
-  readonly retest?: (run: RunState, regression: Regression) => Promise<SignalReport | undefined>;
+  readonly retest?: (
+    run: RunState,
+    regression: ObservedRegression,
+  ) => Promise<SignalReport | undefined>;
 }

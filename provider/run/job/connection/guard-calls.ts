@@ -159,6 +159,8 @@ const repeatable: ReadonlySet<string> = new Set<keyof Talosctl>([
   "etcdSnapshot",
   "pullImage",
 ]);
+/** Control-plane nodes that keep rebooting would otherwise have a command repeated forever. */
+const maxAttempts = 10;
 /** One that has to wait for the connection must not be sent afterwards, when the last check of quorum is old. */
 const rebooting: ReadonlySet<string> = new Set<keyof Talosctl>(["reboot", "upgrade"]);
 
@@ -168,7 +170,7 @@ export function guardTalosctl(monitor: ConnectionMonitor, talosctl: Talosctl): T
   return wrapMethods(talosctl, local, (name, call) => async (...args) => {
     const options = args.at(-1) as CommandOptions;
     const isRepeatable = repeatable.has(name);
-    for (let retries = 0; ;) {
+    for (let retries = 0, attempts = 1; ; attempts += 1) {
       const outages = monitor.outages();
       const own = monitor.abortedBy(rebooting.has(name) ? "outage" : "loss");
       const signal = options.signal ? AbortSignal.any([options.signal, own]) : own;
@@ -180,7 +182,7 @@ export function guardTalosctl(monitor: ConnectionMonitor, talosctl: Talosctl): T
       for (const api of bothApis) await monitor.confirm(api);
       const isCutOff = monitor.outages() !== outages;
       const mayPass = isCutOff || (hasLostConnection(result) && retries++ < maxRetries);
-      if (!isRepeatable || !mayPass) return { ...result, isCutOff };
+      if (!isRepeatable || !mayPass || attempts === maxAttempts) return { ...result, isCutOff };
     }
   });
 }

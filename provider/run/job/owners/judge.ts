@@ -75,6 +75,11 @@ export function originOf({ signal, subject }: RegressionKey): Origin {
   return signal === "workloads" || signal === "recovery" ? "workload" : "system";
 }
 
+/** Whether it is the reboots or the pressure of a single node, which a power supply or a full disk explains too. */
+export function mayBeOfMachine({ signal, mayBeTransient }: ObservedRegression): boolean {
+  return mayBeTransient === true && (signal === "boots" || signal === "node-pressure");
+}
+
 export function isConfirmed(regression: Regression): boolean {
   return judge(regression).state === "confirmed";
 }
@@ -91,7 +96,7 @@ export function isCleared(regression: Regression): boolean {
 export function needsRollbackTest({ evidence }: Regression): boolean {
   return (
     stateOf(evidence) === "open" &&
-    pointsAtChange(evidence) &&
+    evidence.withChange === "keeps-failing" &&
     evidence.withoutChange === "needs-rollback"
   );
 }
@@ -100,12 +105,13 @@ export function isRollbackDue(regression: Regression): boolean {
   return isConfirmed(regression) || needsRollbackTest(regression);
 }
 
+/** Whether it has worked without the change, if only after a revert or a long wait. */
+export function hasRecovered({ withoutChange }: Evidence): boolean {
+  return withoutChange === "works" || withoutChange === "recovers-late";
+}
+
 export function stateOf(evidence: Evidence): RegressionState {
   const { withChange, withoutChange, isWaived } = evidence;
   if (isWaived || withChange === "works" || withoutChange === "keeps-failing") return "cleared";
-  return pointsAtChange(evidence) && withoutChange === "works" ? "confirmed" : "open";
-}
-
-function pointsAtChange({ withChange, worksElsewhere }: Evidence): boolean {
-  return withChange === "keeps-failing" && worksElsewhere !== true;
+  return withChange === "keeps-failing" && withoutChange === "works" ? "confirmed" : "open";
 }

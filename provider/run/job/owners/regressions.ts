@@ -1,7 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import type { UpgradeError } from "../../../errors/upgrade-error";
 import { getOrCreate } from "../../../model/memoize";
-import { isSameRegression, lossSignals, type Regression, type RegressionKey } from "../../../model/regression";
+import {
+  isSameRegression,
+  lossSignals,
+  type Regression,
+  type RegressionKey,
+} from "../../../model/regression";
 import type { PodFacts } from "../../../workloads/pod";
 import { templateKey } from "../../../workloads/workload";
 import type { HopRecord } from "./hop-record";
@@ -112,7 +117,9 @@ export class Regressions {
     // However many workloads fail, one node reboots to test them.
     const [, ...ofWorkloads] = tests.filter((each) => originOf(each) === "workload");
     // The same goes for a loss, for which the other nodes are not cordoned either.
-    const [, ...ofLosses] = tests.filter(({ signal }) => lossSignals.some((each) => each === signal));
+    const [, ...ofLosses] = tests.filter(({ signal }) =>
+      lossSignals.some((each) => each === signal),
+    );
     const skipped = [
       ...(effect === "reverted" ? ofWorkloads : []),
       ...(effect === "suspected" ? [] : ofLosses),

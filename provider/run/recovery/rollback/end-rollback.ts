@@ -1,5 +1,6 @@
 import type { Message } from "../../../errors/message";
 import { UpgradeError } from "../../../errors/upgrade-error";
+import type { Hop } from "../../../model/plan";
 import { type Regression, withoutEvidence } from "../../../model/regression";
 import { listed } from "../../../model/text";
 import { recordFutileTests } from "../../job/hop/begun-hop";
@@ -44,12 +45,23 @@ export function decideHold(facts: HoldFacts): Verdict {
   return remaining.length > 0 ? "suspected" : "cleared";
 }
 
+/** A test that did not run says nothing, but is repeated only once. */
+export function wasFutile(
+  regression: Regression,
+  { wasRetried }: Pick<HoldFacts, "wasRetried">,
+): boolean {
+  const isUntested = regression.evidence.withoutChange === "untested";
+  return !hasRecovered(regression) && (wasRetried || !isUntested);
+}
+
 function hasRecovered(regression: Regression): boolean {
   return isConfirmed(regression) || regression.evidence.withoutChange === "recovers-late";
 }
 
 /** The rollback of one hop. */
 export interface UndoneChange extends HoldFacts {
+  /** The hop that would make the change again. */
+  readonly hop?: Pick<Hop, "kind" | "to"> | undefined;
   /** Such as `w-1 to Talos 1.13.0`. */
   readonly undone: readonly string[];
   readonly withdrawHold: (verdict: Verdict) => Promise<void>;
@@ -71,9 +83,10 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
   const { failure, changes, problem, untested = [] } = result;
   const verdicts: Verdict[] = [];
   for (const change of changes) verdicts.push(await applyVerdict(change));
-  const futile = changes
-    .flatMap(({ regressions }) => regressions)
-    .filter((each) => !hasRecovered(each));
+  recordSecondTry(run, changes[verdicts.lastIndexOf("retried")]?.hop);
+  const futile = changes.flatMap(({ regressions, wasRetried }) =>
+    regressions.filter((each) => wasFutile(each, { wasRetried })),
+  );
   const isHeld = verdicts.includes("held");
   if (!isHeld) recordFutileTests(run, futile.map(originOf));
   const remaining = changes.flatMap((change) => change.remaining);
@@ -98,6 +111,13 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
       ...(remaining.length > 0 && { remaining: listed(remaining) }),
     },
     cause: problem,
+  });
+}
+
+function recordSecondTry({ hopRecord }: RunState, hop: UndoneChange["hop"]): void {
+  const { secondTry } = hopRecord.current ?? {};
+  hopRecord.amend({
+    secondTry: secondTry && hop && { ...secondTry, hop: { kind: hop.kind, to: hop.to } },
   });
 }
 

@@ -335,6 +335,7 @@ export async function closeRollbacks(
   const upgraded = [...nodesWithChange(run)];
   const isOnlySystem = turns.every(({ parts }) => parts.length === 1 && hasPart(parts, "system"));
   return {
+    hop,
     regressions,
     undone: [listed(all.map(({ open }) => `${open.node} to ${describeTarget(open)}`))],
     remaining: upgraded.length === 0 ? [] : [`the change on ${listed(upgraded)}`],

@@ -15,7 +15,7 @@ import { containOrWarn, settleService } from "../../upgrade/node/containment";
 import { evacuateIsolatedNodes } from "../../upgrade/node/evacuate";
 import { saveEvidence } from "../../upgrade/node/evidence";
 import { clearAfterUpgrade } from "../../upgrade/node/fallback";
-import { endRollback, unfinishedError, type Verdict } from "./end-rollback";
+import { endRollback, type UndoneChange, unfinishedError } from "./end-rollback";
 import { reversible } from "./kubernetes-suspects";
 import { type PatchedNode, revertPatch, describeReverted } from "./revert-patch";
 import { withdrawRejections } from "./roll-back-kubernetes";
@@ -130,8 +130,7 @@ async function clearKubelets(
   { outcome, problem, patches }: Tested<"keeps-failing" | "untested">,
 ): Promise<UpgradeError | undefined> {
   forgetKubelets(run, patches);
-  const withdrawHold = (): Promise<void> => Promise.resolve(withdrawKubeletHold(run));
-  await withdrawHold();
+  withdrawKubeletHold(run);
   if (outcome === "keeps-failing") run.regressions.kubelets = undefined;
   const upgraded = nodesWithChange(run);
   const remaining = regressions.map((each) => ({
@@ -146,9 +145,14 @@ async function clearKubelets(
   }
   await releaseSuspects(run, patches);
   run.regressions.kubelets = "reverted";
-  const cleared = conclude(run, regressions, () => "keeps-failing");
-  const undone = describeReverted(patches);
-  const change = { regressions: cleared, remaining: [], wasRetried: false, undone, withdrawHold };
+  const tested = conclude(run, regressions, () => outcome);
+  if (outcome === "untested") holdKubelet(run, patches);
+  const change = {
+    ...secondTryOfKubelets(run),
+    regressions: tested,
+    remaining: [],
+    undone: describeReverted(patches),
+  };
   return endRollback(run, { failure, changes: [change], problem });
 }
 
@@ -157,9 +161,8 @@ async function revertOthers(
   { code, failure, regressions }: KubeletFailure,
   { patches, hasRestartedPods }: Tested<"works">,
 ): Promise<UpgradeError> {
-  const wasRetried = run.hopRecord.current?.kubernetes?.wasRetried === true;
-  for (const { node, part } of patches.slice(0, 1))
-    run.record.note({ kind: "rejected", rejection: patchRejection(node.name, part) });
+  const secondTry = secondTryOfKubelets(run);
+  holdKubelet(run, patches);
   const isTested = ({ node }: ChangedNode): boolean =>
     patches.some((each) => each.node.name === node);
   const left = kubeletsOfTalosHop(run.hopRecord.current).filter((each) => !isTested(each));
@@ -172,19 +175,34 @@ async function revertOthers(
   run.hopRecord.amendKubernetes({ isVerified: undefined });
   run.regressions.kubelets = "reverted";
   const recovered = conclude(run, regressions, (each) =>
-    wasRetried || isBeyondRestart(each, { hasRestartedPods }) ? "works" : "recovers-late",
+    secondTry.wasRetried || isBeyondRestart(each, { hasRestartedPods }) ? "works" : "recovers-late",
   );
   for (const each of regressions) reportRegression(run, withoutEvidence(each));
-  const withdrawHold = (verdict: Verdict): Promise<void> => {
-    withdrawKubeletHold(run);
-    if (verdict === "retried") run.hopRecord.amendKubernetes({ wasRetried: true });
-    return Promise.resolve();
-  };
   const kept = kubeletsOfTalosHop(run.hopRecord.current).map(({ node }) => node);
   const remaining = kept.length === 0 ? [] : [`the kubelet on ${listed(kept)}`];
   const undone = describeReverted([...patches, ...others]);
-  const change = { regressions: recovered, remaining, wasRetried, undone, withdrawHold };
+  const change = { ...secondTry, regressions: recovered, remaining, undone };
   return endRollback(run, { failure, changes: [change], problem });
+}
+
+function holdKubelet(run: RunState, [first]: readonly PatchedNode[]): void {
+  if (first === undefined) return;
+  run.record.note({ kind: "rejected", rejection: patchRejection(first.node.name, first.part) });
+}
+
+function secondTryOfKubelets(
+  run: RunState,
+): Pick<UndoneChange, "hop" | "wasRetried" | "withdrawHold"> {
+  const change = run.hopRecord.current?.kubernetes;
+  return {
+    hop: change && { kind: "kubernetes", to: change.to },
+    wasRetried: change?.wasRetried === true,
+    withdrawHold: (verdict) => {
+      withdrawKubeletHold(run);
+      if (verdict === "retried") run.hopRecord.amendKubernetes({ wasRetried: true });
+      return Promise.resolve();
+    },
+  };
 }
 
 /**

@@ -118,6 +118,7 @@ export async function rollBackKubernetes(
   };
   return {
     ...result,
+    hop: { kind: "kubernetes", to: change.to },
     regressions,
     remaining,
     undone: done.flatMap(describeRound),

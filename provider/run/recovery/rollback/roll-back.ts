@@ -19,15 +19,15 @@ import { recordSuspectRollouts, updateControlPlane } from "../../job/hop/begun-h
 import type { RunState } from "../../job/run-state";
 import { ignoringGracefulStops } from "../../job/stopping";
 import { noteRollouts } from "../../upgrade/manifests/record-rollouts";
-import { blameHealthChecks } from "../../analysis/blame/blame-health-checks";
-import { blameChangedNodes } from "../../analysis/blame/blame-nodes";
-import { blameKubernetesParts, regressionOfCode } from "../../analysis/blame/blame-patches";
+import { regressionOfCode } from "../../analysis/blame/blame-patches";
+import { examineFailure } from "../../analysis/blame/examine-failure";
 import { saveEvidence } from "../../upgrade/node/evidence";
 import { readPreviousConfigurations } from "../../upgrade/node/resumed-turn";
 import { awaitNodeReady } from "../../upgrade/node/verify-node";
 import {
   isConfirmed,
   isRollbackDue,
+  mayBeOfMachine,
   type ObservedRegression,
   originOf,
   judge,
@@ -36,6 +36,7 @@ import { backUpEtcd } from "../../upgrade/steps/back-up";
 import { recordBaseline } from "../../cluster/workloads/workload-baseline";
 import { endRollback, unfinishedError } from "./end-rollback";
 import { assignBlame, planRounds, type Round, suspectRollouts } from "./kubernetes-suspects";
+import { noteFirstFailure } from "./note-first-failure";
 import { problemOf, summarize } from "./outcomes";
 import {
   abandonRollbacks,
@@ -60,26 +61,26 @@ import { rollBackKubelets } from "./roll-back-kubelets";
 const maxSavedLogs = 3;
 
 /** Applies what the judge has decided for the change. Returns the error with which the run ends. */
-export async function rollBackAfter(failed: RunState, error: UpgradeError): Promise<UpgradeError> {
-  const result = await undoFailedChange(withoutDeadlines(failed), error);
+export async function rollBackAfter(failed: RunState, thrown: UpgradeError): Promise<UpgradeError> {
+  const run = withoutDeadlines(failed);
+  // `finishRollbacks` has done all of this.
+  if (run.planned.plan.changes.some(({ kind }) => kind === "roll-back")) return thrown;
+  // talosctl may have applied the manifests just before it was interrupted.
+  if (
+    run.hopRecord.current?.kind === "kubernetes" &&
+    !run.hopRecord.current.isControlPlaneVerified &&
+    thrown.code !== "LEASE_LOST"
+  )
+    await unlessPortError(noteRollouts(run));
+  const error = await examineFailure(run, thrown);
+  noteFirstFailure(run);
+  const result = await undoFailedChange(run, error);
   // The advice on a boot is outdated after another one, and may include a second `talosctl rollback`.
   if (result === error || result.code !== "ROLLBACK_DID_NOT_HELP" || isOfBoot(error)) return result;
   return result.withFirstAdvice(remedyOf(error.code, error.values));
 }
 
 async function undoFailedChange(run: RunState, error: UpgradeError): Promise<UpgradeError> {
-  // `finishRollbacks` has done all of this.
-  if (run.planned.plan.changes.some(({ kind }) => kind === "roll-back")) return error;
-  // talosctl may have applied the manifests just before it was interrupted.
-  if (
-    run.hopRecord.current?.kind === "kubernetes" &&
-    !run.hopRecord.current.isControlPlaneVerified &&
-    error.code !== "LEASE_LOST"
-  )
-    await unlessPortError(noteRollouts(run));
-  await blameChangedNodes(run, error);
-  await blameKubernetesParts(run, error);
-  await blameHealthChecks(run, error);
   const cause = { code: error.code, failure: summarize(error) };
   if (run.hopRecord.current?.kind === "kubernetes") {
     for (const node of run.regressions.judgedNodes("suspected").slice(0, maxSavedLogs))
@@ -234,12 +235,12 @@ function planKubernetesRollback(
   );
   recordSuspectRollouts(run, suspectRollouts(change, regressions));
   let rounds = run.request.rollbackOnFailure ? planRounds(run, blame) : [];
-  if (regressions.every((each) => originOf(each) === "workload"))
+  if (regressions.every((each) => originOf(each) === "workload" || mayBeOfMachine(each)))
     rounds = roundsForWorkloads(run, rounds);
   return rounds.length === 0 ? undefined : { change, rounds, code, regressions };
 }
 
-/** A user's workload undoes neither the control plane nor a finished hop. A revert that has begun is completed. */
+/** A user's workload or a single machine undoes neither the control plane nor a finished hop. A revert that has begun is completed. */
 function roundsForWorkloads(
   run: Pick<RunState, "hopRecord">,
   rounds: readonly Round[],
@@ -325,7 +326,9 @@ async function undoEarlierHop(
   { all, unhealthy, ...cause }: Rollbacks,
 ): Promise<KubernetesResult | undefined> {
   // Workloads and health checks may fail after any reboot, including that of the rollback.
-  const ofSystem = regressions.filter((each) => originOf(each) === "system");
+  const ofSystem = regressions.filter(
+    (each) => originOf(each) === "system" && !mayBeOfMachine(each),
+  );
   const persists = ofSystem.some(({ evidence, signal }) =>
     signal === "node" || signal === "pods"
       ? evidence.withoutChange === "keeps-failing"

@@ -13,7 +13,12 @@ import { failsHealthCheck } from "../../analysis/blame/blame-health-checks";
 import { retestRegression } from "../../analysis/signals/detect-regressions";
 import { moveFailingPods } from "../../cluster/drain/move-pods";
 import { workingMs } from "../../cluster/workloads/pod-history";
-import { isConfirmed, needsRollbackTest, type ObservedRegression } from "../../job/owners/judge";
+import {
+  hasRecovered,
+  isConfirmed,
+  needsRollbackTest,
+  type ObservedRegression,
+} from "../../job/owners/judge";
 import type { RunState } from "../../job/run-state";
 import { excuseOf } from "../../cluster/workloads/excuses";
 import { problemOf } from "./outcomes";
@@ -81,7 +86,7 @@ export async function requireEnded(
 ): Promise<void> {
   for (const regression of regressions.filter(({ signal }) => signal !== "pods")) {
     const report = await retestRegression(run, regression);
-    if (report !== undefined && report.evidence.withoutChange !== "works")
+    if (report !== undefined && !hasRecovered(report.evidence))
       throw checksFailedError({ what: "the failure to end" }, report.symptom, "");
   }
 }

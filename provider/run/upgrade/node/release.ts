@@ -1,4 +1,3 @@
-import { UpgradeError } from "../../../errors/upgrade-error";
 import { runsWrongSystem } from "../../../model/containment";
 import type { Node } from "../../../model/node";
 import { restoreCordon } from "../../cluster/cordon/cordon";
@@ -24,23 +23,26 @@ import { successOutcome } from "./return-to-service";
  * @throws UpgradeError NODE_HAS_LESS, CORDON_NOT_RESTORED, and those of `requireNoLoss`.
  */
 export async function releaseNodes(run: RunState, nodes: readonly Node[]): Promise<void> {
-  let failure: UpgradeError | undefined;
-  for (const node of nodes) {
-    const restoreBaseline = saveBaseline(run, node.name);
-    // The other waits of a run do not expect what a node had before its fallback.
-    if (node.fallback !== undefined) await recordBaseline(run, [node.name], { isRetry: true });
-    try {
-      if (awaitsRepair(run, node)) await releaseUnlessBroken(run, node);
-      else await releaseOnceHealthy(run, node);
-    } catch (error) {
-      // One broken node must not keep the others out of service.
-      if (!(error instanceof UpgradeError) || !hasKind(error, "workloads", "regression"))
-        throw error;
-      failure ??= error;
-    }
+  // The nodes of a wave wait together, so that they share one deadline.
+  const results = await Promise.allSettled(nodes.map((node) => releaseNode(run, node)));
+  const errors = results.flatMap((each): unknown[] =>
+    each.status === "rejected" ? [each.reason] : [],
+  );
+  // A stop or a failed request matters more than the nodes that it has left broken.
+  const urgent = errors.filter((error) => !hasKind(error, "workloads", "regression"));
+  if (errors.length > 0) throw urgent[0] ?? errors[0];
+}
+
+async function releaseNode(run: RunState, node: Node): Promise<void> {
+  const restoreBaseline = saveBaseline(run, node.name);
+  // The other waits of a run do not expect what a node had before its fallback.
+  if (node.fallback !== undefined) await recordBaseline(run, [node.name], { isRetry: true });
+  try {
+    if (awaitsRepair(run, node)) await releaseUnlessBroken(run, node);
+    else await releaseOnceHealthy(run, node);
+  } finally {
     restoreBaseline();
   }
-  if (failure !== undefined) throw failure;
 }
 
 function awaitsRepair(run: KnownFacts, { name, fallback }: Node): boolean {

@@ -1,4 +1,5 @@
 import { isRebootOnly } from "../../../model/plan";
+import { isFailing } from "../../../model/regression";
 import { changedNodes } from "../../../model/unresolved";
 import { isOlder } from "../../../model/version";
 import { hasUnverifiedAttempt } from "../../../state/fallbacks";
@@ -35,10 +36,14 @@ async function requireAll(run: RunState): Promise<void> {
   if (needsBaselines(run)) await recordBaseline(run, names);
   const nodes = unverifiedNodes(run);
   if (nodes.length === 0) return;
-  // The pods that an interrupted run has moved may fail on a changed node, where waiting does not help them.
-  const wasInterrupted =
-    run.unresolved.failure === undefined && hopPolicy(run).verifiesEarlierRunsFirst;
-  const observesPods = wasInterrupted && changedNodes(run.hopRecord.current).length > 0;
+  // The pods that an earlier run has moved may fail on a changed node, where waiting does not help them.
+  const mayFail =
+    run.unresolved.failure === undefined ||
+    run.regressions.recorded().some((each) => each.signal === "pods" && isFailing(each));
+  const observesPods =
+    mayFail &&
+    hopPolicy(run).verifiesEarlierRunsFirst &&
+    changedNodes(run.hopRecord.current).length > 0;
   if (observesPods) await run.analysis.requirePodsHealthy(run, { stage: "ending" });
   const code = run.unresolved.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
   await requireRecovery(run, nodes, code);

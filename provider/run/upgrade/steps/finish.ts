@@ -37,6 +37,8 @@ import { requireBackup, type RunState, type Step } from "../../job/run-state";
 import { ignoringGracefulStops, throwIfStopped } from "../../job/stopping";
 import { clearBaselines } from "../../cluster/workloads/stored-baselines";
 import { probeRecovery, requireRecovery } from "../../cluster/workloads/workload-baseline";
+import { finishWatches } from "../node/last-watch";
+import { watchSecondTry } from "../node/second-try";
 import { finishKubeletWatches } from "../node/watch-kubelet";
 
 export const verifyCluster: Step = {
@@ -53,6 +55,7 @@ export const verifyCluster: Step = {
 };
 
 async function passAll(run: RunState, deadlineMs: number): Promise<void> {
+  await finishWatches(run);
   const what = "the whole cluster to pass every check";
   const all = await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
   const results = all.filter(({ result }) => result.kind !== "skipped" || !result.isInapplicable);
@@ -128,6 +131,8 @@ export const verifyKubernetes: Step = {
     const isReached = !leavesKubelets && pending.every(({ to }) => to !== hop?.to);
     const defersKubelets = pendingKubernetes(run)?.deferred !== undefined;
     if (isReached || defersKubelets) progress.verification.expectKubernetes(hop?.to);
+    // The hop that takes the kubelets over watches them.
+    await (defersKubelets ? watchSecondTry(run) : finishWatches(run));
     await run.analysis.endObservation(run);
     const nodes = [...progress.workloadBaselines.keys()];
     // Probed early, so that the workloads are confirmed in the same period as the checks.
@@ -182,6 +187,7 @@ export const verifyTalos: Step = {
 };
 
 async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise<void> {
+  await finishWatches(run);
   const what = "the whole cluster to pass every check before the next hop";
   await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
   await finishKubeletWatches(run);

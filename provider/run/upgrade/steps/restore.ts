@@ -63,9 +63,19 @@ async function restoreAll(run: RunState): Promise<void> {
     // The error must name every node that is still broken, or its rollback commands would miss some.
     const mayHaveOthers = contained.length > 1 || run.unresolved.failure === "SOAK_FAILED";
     if (mayHaveOthers && hasCode(error, "NODE_HAS_LESS"))
-      await awaitRecovery.action(run, run.request.timeouts.recoveryMs);
+      await awaitRecovery.action(afterRecoveryTime(run), confirmationMs);
     throw error;
   }
+}
+
+/** Enough to confirm that a workload is ready. */
+const confirmationMs = 30_000;
+
+/** A wait that has timed out has given every other pod as much time. */
+function afterRecoveryTime(run: RunState): RunState {
+  const { request } = run;
+  const recoveryMs = Math.min(request.timeouts.recoveryMs, confirmationMs);
+  return { ...run, request: { ...request, timeouts: { ...request.timeouts, recoveryMs } } };
 }
 
 /** Also if this run will taint the same nodes again: its plan or its settings may differ. */

@@ -24,6 +24,7 @@ import { apiServerVersionsOf } from "../../../model/snapshot";
 import { minorDistance } from "../../../model/version";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { hopPolicy } from "../../job/hop/hop-policy";
+import { findFirstFailed, watchSecondTry } from "../node/second-try";
 import { attractNewPods } from "../node/try-new-pods";
 
 /** One node first, then the workers by their settings, and then the control-plane nodes one at a time. */
@@ -42,23 +43,27 @@ export const upgradeKubelets: Step = {
 
 async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
   const started = run.ports.clock.now();
+  const isSecondTry = run.hopRecord.current?.secondTry !== undefined;
   const isDrained = pendingKubelets(run).some((change) => change.isDrained);
+  await watchSecondTry(run);
   await startWithCanary(run, deadlineMs);
   for (;;) {
+    await watchSecondTry(run);
     const pending = pendingKubelets(run);
     const [next] = pending;
     if (next === undefined) break;
     if (pending.some(isWorker)) {
       await upgradeAllWorkers(run, deadlineMs);
     } else {
-      await upgradeAlone(run, next, deadlineMs);
+      await upgradeAlone(run, findFirstFailed(run, pending) ?? next, deadlineMs);
       recordSoak(run, undefined);
     }
   }
   await finishKubeletWatches(run);
-  // The estimate adds drains, pauses and soaks by itself.
+  // The estimate adds drains, pauses, soaks and a second try's watch by itself.
   const { soakMs, nodePauseMs } = run.request;
-  if (!isDrained && soakMs === 0 && nodePauseMs === undefined) addToHopTiming(run, started);
+  if (!isDrained && !isSecondTry && soakMs === 0 && nodePauseMs === undefined)
+    addToHopTiming(run, started);
 }
 
 /** Whether the hop has changed a kubelet, and leaves others to the Talos hop. */
@@ -134,7 +139,8 @@ async function findCanary(run: RunState): Promise<NodePatch | undefined> {
   const pending = pendingKubelets(run);
   // A repair starts where the version that it replaces does harm.
   const broken = pending.find(({ from }) => from === hopRecord.current?.replaces);
-  if (broken !== undefined) return broken;
+  const preferred = broken ?? findFirstFailed(run, pending);
+  if (preferred !== undefined) return preferred;
   const groupOf = groupReader(request.workerGroups);
   const groups = new Map(snapshot.nodes.map((node) => [node.name, groupOf(node)]));
   const workers = pending.filter(isWorker);

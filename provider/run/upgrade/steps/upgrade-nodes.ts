@@ -12,6 +12,7 @@ import { dueSoak, hasUnsoakedPods, soak } from "../workers/soak";
 import { isStop } from "../../job/stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
 import { recordSoak } from "../../job/hop/begun-hop";
+import { findFirstFailed, watchSecondTry } from "../node/second-try";
 import { rankFirstNodes } from "../node/first-node";
 import type { Version } from "../../../model/version";
 import { isHealthyNode } from "../../../model/damage";
@@ -39,6 +40,7 @@ async function upgradeNextControlPlaneNode(run: RunState, deadlineMs: number): P
   const unfinishedSoak = needsSoak ? dueSoak(run) : undefined;
   if (unfinishedSoak !== undefined) await soak(run, unfinishedSoak.node, unfinishedSoak.since);
 
+  await watchSecondTry(run);
   const change = await chooseNext(run, [first, ...others]);
   await upgradeNodeAlone(run, change, deadlineMs);
 
@@ -59,7 +61,8 @@ async function chooseNext(
   );
   if (first.hasFailedMember ?? (isBroken && hopPolicy(run).startsWithFailedParts)) return first;
   const contained = changes.find(({ node }) => run.progress.nodes.outOfService.has(node));
-  if (contained !== undefined) return contained;
+  const preferred = contained ?? findFirstFailed(run, changes);
+  if (preferred !== undefined) return preferred;
   const [failed, ...others] = changes.filter((change) => leavesFailedVersion(run, change));
   const candidates = await rankFirstNodes(run, failed ? [failed, ...others] : changes);
   return chooseControlPlaneNode(run.ports.talos, candidates, await locatePrimaries(run));

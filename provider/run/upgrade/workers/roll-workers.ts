@@ -10,6 +10,7 @@ import { changeKey, containedFirst, pendingTurns, requireAllowed } from "../../j
 import { recordAdded, replan } from "../../job/replan";
 import type { RunState } from "../../job/run-state";
 import { isGracefulStop, throwIfStopped } from "../../job/stopping";
+import { findFirstFailed, watchSecondTry } from "../node/second-try";
 import { upgradeAndAwaitReplicas } from "../node/upgrade-node";
 import { locatePrimaries } from "../../cluster/workloads/primaries";
 import { joinWave, startAlone, type WorkerTurn } from "./join-wave";
@@ -133,6 +134,7 @@ async function unlessFailed<T>(roll: Roll, action: () => Promise<T>): Promise<T 
 async function startAll(roll: Roll): Promise<boolean> {
   const { run } = roll;
   const waiting: UpgradeNode[] = [];
+  if (roll.lanes.length === 0) await watchSecondTry(run);
   const primaries = await locatePrimaries(run);
   if (roll.lanes.length === 0) roll.limit = await readWorkerLimit(run);
   const choose = (): UpgradeNode | undefined => chooseNext(roll, waiting, primaries);
@@ -221,6 +223,12 @@ function chooseNext(
 ): UpgradeNode | undefined {
   const { run, lanes, booted, soaked } = roll;
   const { request, snapshot } = run;
+  const pending = containedFirst(run, pendingTurns(run, "upgrade-worker"));
+  const firstFailed = findFirstFailed(run, pending);
+  // A second try starts with that worker alone, which stays in its lane until it has left the plan.
+  const hasContained = pending.some(({ node }) => run.progress.nodes.outOfService.has(node));
+  if (firstFailed !== undefined && lanes.length > 0) return undefined;
+  if (firstFailed !== undefined && !hasContained) return firstFailed;
   const [first] = pendingTurns(run, "upgrade-worker");
   // With a soak, the first worker of a group is upgraded alone.
   const isAlone =
@@ -231,7 +239,7 @@ function chooseNext(
   // Do not evaluate more candidates than may run in parallel.
   if (waiting.length >= limit) return undefined;
   return nextWorker({
-    pending: containedFirst(run, pendingTurns(run, "upgrade-worker")),
+    pending,
     running: lanes.map(({ change }) => change),
     waiting,
     limit,

@@ -4,7 +4,7 @@ import { drawRow } from "./row";
 import { runRow } from "./run-row";
 import { isBroken } from "./verdicts";
 
-/** Seeds of `--with even-guilt` that have failed. */
+/** Seeds of `--with even-guilt --with prompt` that have failed. */
 const titles: Readonly<Record<number, string>> = {
   5: "holds no Kubernetes once the operator's revert of a kubelet is followed by that of Talos",
   31: "rolls back a member whose kubelet keeps exiting before the worker that has failed with it",
@@ -25,8 +25,11 @@ describe("the table of promises, with both versions", () => {
     (seed) => !known.includes(seed),
   );
   for (const seed of [...known, ...sample(4, others)])
-    it(titles[seed] ?? `npm run simulate -- --promise-seed ${seed} --with even-guilt`, async () => {
-      const { verdicts } = await runRow(drawRow(seed, ["even-guilt"]));
-      assert.deepEqual(verdicts.filter(isBroken), []);
-    });
+    it(
+      titles[seed] ?? `npm run simulate -- --promise-seed ${seed} --with even-guilt --with prompt`,
+      async () => {
+        const { verdicts } = await runRow(drawRow(seed, ["even-guilt", "prompt"]));
+        assert.deepEqual(verdicts.filter(isBroken), []);
+      },
+    );
 });

@@ -21,7 +21,8 @@ const exceptions: readonly Exception[] = [
   {
     promise: "true success",
     reason: "A job with nothing to install only warns of a node that has failed since the upgrade.",
-    applies: ({ row, jobs }) => (row.faultyFrom !== "first node" || !isPrompt(row)) && failsAfterUpgrade(jobs),
+    applies: ({ row, jobs }) =>
+      (row.faultyFrom !== "first node" || !isPrompt(row)) && failsAfterUpgrade(jobs),
   },
   {
     promise: "way out",

@@ -25,7 +25,9 @@ export function keepRebooting({ stack, row, culprit }: Scene): IsShowing {
   const runsCulprit = (node: SimulatedNode): boolean => {
     if (process.kind === "component") return process.isFaultyOn(node);
     const pods = internalsOf(sim).store.peekAll("Pod", "kube-system");
-    return willAffect(node) && pods.some((pod) => nodeNameOf(pod) === node.name && process.selects(pod));
+    return (
+      willAffect(node) && pods.some((pod) => nodeNameOf(pod) === node.name && process.selects(pod))
+    );
   };
   const uptimeMs = Math.max(1, row.delayMinutes) * minuteMs + row.seconds * 1_000;
   const leftMs = countDown(sim, uptimeMs, (node) => node.isUp && runsCulprit(node));

@@ -174,7 +174,11 @@ async function observeJob(
 }
 
 /** Why the cluster is not healthy, once backoffs have ended and a late symptom has had time to show. */
-export async function remainingDamage({ stack, row, isShowing }: OpenRow): Promise<string | undefined> {
+export async function remainingDamage({
+  stack,
+  row,
+  isShowing,
+}: OpenRow): Promise<string | undefined> {
   await stack.wait((10 + row.delayMinutes) * minuteMs);
   if (isShowing()) return "the symptom remains";
   if ([...stack.sim.nodes.values()].some(({ isUp, ready }) => !isUp || !ready))

@@ -65,6 +65,8 @@ async function runTalosctl(stack: Stack, command: string): Promise<void> {
   const { sim } = stack;
   const address = /(?:-n|--nodes) ([\w.-]*\w)/.exec(command)?.[1] ?? "";
   const node = findNode(sim, address) ?? assert.fail(`No node in: ${command}`);
+  // The operator repeats a command until a node that keeps rebooting accepts it.
+  for (let tries = 0; tries < 60 && !node.isUp; tries += 1) await stack.wait(5_000);
   const file = /--file '?([^\s']+)/.exec(command)?.[1];
   const yaml = file === undefined ? "" : String(await decryptInMemory(sim, stack.files, file));
   const patches = [...command.matchAll(/--patch '([^']*)'/g)].map(([, patch = ""]) => patch);

@@ -72,7 +72,15 @@ const dimensions = {
 const faultDimensions = {
   /** The time for which a node works with the culprit. */
   delayMinutes: [0, 0, 0, 1, 2, 4, 8, 15],
-  extent: ["all nodes", "all nodes", "all nodes", "a third", "workers", "control plane", "one node"],
+  extent: [
+    "all nodes",
+    "all nodes",
+    "all nodes",
+    "a third",
+    "workers",
+    "control plane",
+    "one node",
+  ],
   /** Selects the third, or the node. */
   offset: [0, 1, 2, 3, 4, 5],
 } as const;
@@ -145,6 +153,8 @@ const variants = {
     shape: row.shape === "1+0" ? "3+3" : row.shape,
   }),
   large: () => ({ shape: largeShape }),
+  /** Draws neither `faultDimensions` nor `furtherSymptoms`, nor 3+1 nodes. */
+  prompt: () => ({}),
 } satisfies Record<string, (row: Row, draw: Draw) => Partial<Row>>;
 
 export type RowOption = keyof typeof variants;
@@ -163,10 +173,14 @@ function defaultRow(): Row {
 
 export function drawRow(seed: number, options: readonly RowOption[] = []): Row {
   const prompt = drawPromptRow(seed, options);
+  if (options.includes("prompt")) return prompt;
   const draw: Draw = (name, values) => drawApart(seed, name, values);
   const isSmall = prompt.shape !== largeShape && prompt.faultyFrom === "first node";
   const shapes = [...smallShapes.map(() => prompt.shape), "3+1"] as const;
-  const row = { ...prompt, shape: isSmall ? draw("3+1", shapes) : prompt.shape };
+  const shape = isSmall ? draw("3+1", shapes) : prompt.shape;
+  // The preview refuses to drain the only worker if a PDB covers its pods.
+  const isRefused = shape === "3+1" && prompt.workload === "three replicas with a PDB";
+  const row: Row = { ...prompt, shape, workload: isRefused ? "three replicas" : prompt.workload };
   // A coincidence has its own onset. The untidy clusters have those that hit one node.
   if (isCoincidence(row)) return row;
   const kept = dimensions.symptom.map(() => row.symptom);
@@ -182,8 +196,7 @@ export function drawRow(seed: number, options: readonly RowOption[] = []): Row {
   };
 }
 
-/** The seed's row with a fault that shows at once and on every node. Specs use it to keep the meaning of a seed. */
-export function drawPromptRow(seed: number, options: readonly RowOption[] = []): Row {
+function drawPromptRow(seed: number, options: readonly RowOption[] = []): Row {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
   const drawn = Object.entries(dimensions).map(([name, values]) => [
     name,
@@ -227,7 +240,9 @@ export function isBooted({ culprit }: Row): boolean {
 /** Whether a node, its network, a component or an add-on fails, as opposed to a user's workload or check. */
 export function isFailureOfSystem({ symptom }: Row): boolean {
   const ofProcess = ["never starts", "crashes later"];
-  return [...ofProcess, "breaks the network", ...furtherSymptoms, ...nodeSymptoms].includes(symptom);
+  return [...ofProcess, "breaks the network", ...furtherSymptoms, ...nodeSymptoms].includes(
+    symptom,
+  );
 }
 
 /** Whether every pod and node stays ready, so that only a request of the run can find the fault. */

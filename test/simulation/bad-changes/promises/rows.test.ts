@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { sample } from "../../../support/sample";
 import { minuteMs } from "../applications";
 import type { Job } from "./open-row";
-import { drawPromptRow, drawRow, type Row, writeRow } from "./row";
+import { drawRow, type Row, writeRow } from "./row";
 import { runRow } from "./run-row";
 import { isBroken } from "./verdicts";
 
@@ -27,8 +27,12 @@ function endsWithin(minutes: number): Expectation {
     assert.ok(tookMs < minutes * minuteMs, `It took ${tookMs / minuteMs} min.`);
 }
 
+function promptRow(seed: number): Row {
+  return drawRow(seed, ["prompt"]);
+}
+
 function unhindered(seed: number): Row {
-  return { ...drawPromptRow(seed), hasKubeProxy: true, obstacle: "none" };
+  return { ...promptRow(seed), hasKubeProxy: true, obstacle: "none" };
 }
 
 const beforeKubelets = installs("kubelet", 0);
@@ -128,10 +132,10 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     rollsBack,
     endsWithin(10),
   ],
-  "a crash loop that begins after a window has closed fails the next job": [drawPromptRow(7023)],
-  "a crash from before a rollback does not count against it": [drawPromptRow(115), fails],
+  "a crash loop that begins after a window has closed fails the next job": [promptRow(7023)],
+  "a crash from before a rollback does not count against it": [promptRow(115), fails],
   "API servers that all crash during a pause are restored by the printed remedy": [
-    { ...drawPromptRow(195), next: "printed remedy" },
+    { ...promptRow(195), next: "printed remedy" },
     fails,
   ],
   "a sibling's uptime does not vouch for a pod that crashes every minute under a new kubelet": [
@@ -200,7 +204,7 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     },
     fails,
   ],
-  "a scheduler stays held although every kubelet has its version": [drawPromptRow(74)],
+  "a scheduler stays held although every kubelet has its version": [promptRow(74)],
   "the only API server is restored by the printed remedy": [
     { culprit: "kube-apiserver", shape: "1+0", ...manual, next: "printed remedy" },
     fails,

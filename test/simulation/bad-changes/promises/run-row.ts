@@ -68,10 +68,7 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
   if (row.next === "hourly job") {
     if (!first.hasSucceeded && !isCoincidence(row)) await runHourlyJobs(open, request);
     if (isRollbackDue && !first.exposure.remains)
-      record(
-        "held",
-        missingHold(jobs.slice(jobs.indexOf(first) + 1), allowedTries(row)),
-      );
+      record("held", missingHold(jobs.slice(jobs.indexOf(first) + 1), allowedTries(row)));
   } else if (!first.hasSucceeded || (open.isShowing() && row.next !== "printed remedy")) {
     record("way out", await takeWayOut(open, first, request));
   }

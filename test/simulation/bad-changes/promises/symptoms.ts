@@ -15,7 +15,13 @@ import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { crash } from "../applications";
 import { isBrokenScheduler } from "./broken-versions";
 import type { Culprit } from "./culprits";
-import { closeApiServerPort, fillDisk, keepRebooting, leaveEndpoint, loseResolvers } from "./node-symptoms";
+import {
+  closeApiServerPort,
+  fillDisk,
+  keepRebooting,
+  leaveEndpoint,
+  loseResolvers,
+} from "./node-symptoms";
 import { requestedVersions } from "./requests";
 import { isPrompt, type Row } from "./row";
 import type { IsShowing, Scene } from "./scene";
@@ -78,7 +84,8 @@ function failProcess(scene: Scene, how: "never starts" | "crashes"): IsShowing {
     const pod = staticPods.get(name);
     return pod?.isReady === false || pod?.runs?.lastRun !== undefined;
   };
-  return () => someNode(scene, (node) => isFaultyOn(node) && worksForMs(node) === 0 && hasFailed(node));
+  return () =>
+    someNode(scene, (node) => isFaultyOn(node) && worksForMs(node) === 0 && hasFailed(node));
 }
 
 /** The old rules keep working until an endpoint changes. The application then loses the Services that it needs. */
@@ -126,7 +133,9 @@ export const symptoms: Readonly<Record<Row["symptom"], (scene: Scene) => IsShowi
   "fails a workload's probe": (scene) =>
     failPods(scene, { affects: scene.culprit.affects, how: "fails its probe" }),
   "breaks the network": (scene) =>
-    scene.row.culprit === "kube-proxy" && isPrompt(scene.row) ? failProxySync(scene) : cutNetwork(scene),
+    scene.row.culprit === "kube-proxy" && isPrompt(scene.row)
+      ? failProxySync(scene)
+      : cutNetwork(scene),
   "fails a health check": (scene) => () =>
     scene.row.healthChecks && someNode(scene, scene.culprit.affects),
   "shows after a reboot": (scene) => {

@@ -33,7 +33,9 @@ export function breakNode(sim: SimulatedCluster, faulty: FaultyNode): NodeFault 
   addOperator(sim, () => {
     if (!node.isUp) return;
     const versions = versionsOf(node);
-    const reverted = last.filter((each, at) => each !== versions[at] && versions[at] === initial[at]);
+    const reverted = last.filter(
+      (each, at) => each !== versions[at] && versions[at] === initial[at],
+    );
     lost = [...lost, ...reverted];
     last = versions;
     if (endsAt === undefined) {
@@ -46,7 +48,8 @@ export function breakNode(sim: SimulatedCluster, faulty: FaultyNode): NodeFault 
     const isFailing = clock.now() >= failsAt && clock.now() < endsAt;
     hasReturned ||= isFailing && versions.some((each) => lost.includes(each));
     if (faulty.fault === "full disk") {
-      if (isFailing !== isPressed) setPressure(sim, node.name, "Disk", isFailing ? "True" : "False");
+      if (isFailing !== isPressed)
+        setPressure(sim, node.name, "Disk", isFailing ? "True" : "False");
       isPressed = isFailing;
     } else if (isFailing) {
       failsAt = Infinity;

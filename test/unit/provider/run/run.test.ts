@@ -263,10 +263,10 @@ describe("runUpgrade", () => {
       1,
     ],
     [
-      "after verifying the hop during which a stop was requested",
+      "in the last watch of the hop during which a stop was requested",
       {},
       stopAt("verify-kubernetes"),
-      /before the hop to Talos 1\.13\.0[^]*RUN_STOPPED$/,
+      /on the last nodes[^]*RUN_STOPPED$/,
       "verify-kubernetes",
       0,
     ],

@@ -312,3 +312,30 @@ describe("withRetry", () => {
     assert.ok(clock.now() < 1_000, String(clock.now()));
   });
 });
+
+describe("a wait during which the cluster keeps going down", () => {
+  it("ends without a verdict", async () => {
+    const clock = virtualClock();
+    const ignore = (): void => undefined;
+    const ports = {
+      clock: {
+        now: () => clock.now(),
+        sleep: (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve)),
+      },
+      reporter: { emit: ignore, info: ignore, warn: ignore },
+      connection: {
+        // It ends after an hour, so that the test does.
+        outages: () => Math.floor(Math.min(clock.now(), 3_600_000) / 30_000),
+        confirm: () => Promise.resolve(),
+      },
+    };
+    const poll = () => Promise.resolve({ kind: "waiting", reason: "not yet" } as const);
+    const wait = waitFor(ports, {
+      what: "the moon",
+      deadlineMs: 100_000,
+      intervalMs: 10_000,
+      poll,
+    });
+    await assert.rejects(settle(clock, wait), { code: "CLUSTER_CALL_FAILED" });
+  });
+});

@@ -143,7 +143,7 @@ describe("describePlan", () => {
       linesFor(buildSnapshot({ workers: 1 }), {}, { durations: measured }).map(
         (line) => /~[^:]*$/.exec(line)?.[0] ?? "",
       ),
-      ["", "", "", "~21 min", "~8 min", "~2 min", "~2 min", "~2 min", "~1 min"],
+      ["", "", "", "~21 min", "~10 min", "~2 min", "~2 min", "~2 min", "~1 min"],
     );
   });
 });

@@ -107,7 +107,8 @@ describe("planDuration", () => {
         planDuration(plan, { snapshot: cluster, request: soaking });
       return (durationOf({ ...request, soakMs }) - durationOf(request)) / soakMs;
     };
-    assert.deepEqual([added(0), added(1), added(4), added(4, ["zone=a"])], [2, 1, 2, 4]);
+    // On the only worker, the last watch grows from two minutes to the soak time.
+    assert.deepEqual([added(0), added(1), added(4), added(4, ["zone=a"])], [2, 1.8, 2, 4]);
   });
 
   it("continues with the widest wave for the workers that a run has left", () => {

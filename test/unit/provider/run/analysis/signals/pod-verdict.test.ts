@@ -34,7 +34,6 @@ describe("decideVerdict", () => {
   const usual = {
     wasRescued: false,
     mayNeedOnlyRestart: false,
-    worksElsewhere: false,
     isQuicklyReverted: false,
     hasWaited: false,
   };
@@ -44,8 +43,6 @@ describe("decideVerdict", () => {
     ["move", "works", {}, "confirmed, report"],
     ["move", "works", { mayNeedOnlyRestart: true }, "open, observe"],
     ["move", "works", { mayNeedOnlyRestart: true, wasRescued: true }, "confirmed, report"],
-    ["move", "works", { worksElsewhere: true }, "open, observe"],
-    ["move", "works", { worksElsewhere: true, wasRescued: true }, "open, report"],
     ["move", "recovers-late", {}, "open, observe"],
     ["move", "recovers-late", { wasRescued: true }, "confirmed, report"],
     ["move", "keeps-failing", {}, "cleared, clear"],
@@ -60,7 +57,6 @@ describe("decideVerdict", () => {
     ["compare", "needs-rollback", {}, "open, wait"],
     ["compare", "needs-rollback", { hasWaited: true }, "open, report"],
     ["compare", "needs-rollback", { isQuicklyReverted: true }, "open, report"],
-    ["compare", "needs-rollback", { isQuicklyReverted: true, worksElsewhere: true }, "open, wait"],
   ];
   for (const [test, outcome, facts, expected] of rows)
     it(`${test} with the outcome ${outcome} and ${JSON.stringify(facts)}: ${expected}`, () => {

@@ -24,7 +24,6 @@ describe("the state of a regression", () => {
     [{ withChange: "unknown" }, "open cleared open open"],
     [{ withChange: "fails" }, "open cleared open open"],
     [{ withChange: "keeps-failing" }, "confirmed cleared open open"],
-    [{ withChange: "keeps-failing", worksElsewhere: true }, "open cleared open open"],
     [{ withChange: "keeps-failing", isWaived: true }, "cleared cleared cleared cleared"],
   ];
   for (const [seen, expected] of rows)
@@ -68,11 +67,6 @@ describe("the effects of a regression that fails on a and b, and could reach c",
       "a health check cordons nothing",
       { evidence: untestable, impact: "cluster" },
       { suspected: "ab", reverted: "a" },
-    ],
-    [
-      "working siblings prevent the rollback",
-      { evidence: { ...untestable, worksElsewhere: true }, impact: "node" },
-      { suspected: "ab" },
     ],
     [
       "one failure rolls nothing back",

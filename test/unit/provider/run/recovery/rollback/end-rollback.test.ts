@@ -6,6 +6,7 @@ import {
   decideHold,
   endRollback,
   type Verdict,
+  wasFutile,
 } from "../../../../../../provider/run/recovery/rollback/end-rollback";
 import { sampleError } from "../../../../../support/sample-error";
 import { jobStateAfter } from "../../job-state";
@@ -61,6 +62,19 @@ describe("decideHold", () => {
   it("holds a machine configuration in any case", () => {
     assert.equal(decideHold({ ...persisting, remaining: [], isAlwaysHeld: true }), "held");
   });
+});
+
+describe("wasFutile", () => {
+  for (const [result, first, second] of [
+    ["works", false, false],
+    ["recovers-late", false, false],
+    ["untested", false, true],
+    ["keeps-failing", true, true],
+  ] as const)
+    it(`is ${first} after ${result}, and ${second} the second time`, () => {
+      assert.equal(wasFutile(regression("a workload", result), { wasRetried: false }), first);
+      assert.equal(wasFutile(regression("a workload", result), { wasRetried: true }), second);
+    });
 });
 
 describe("endRollback", () => {
