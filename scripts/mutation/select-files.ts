@@ -6,6 +6,7 @@ export const safetyModules: readonly string[] = [
   "provider/disruption",
   "provider/gate",
   "provider/plan/defer-kubelets.ts",
+  "provider/model/watches.ts",
   "provider/run/recovery/rollback/suspect-kubelets.ts",
   "provider/run/cluster/conditions",
   "provider/run/cluster/etcd/backup.ts",

@@ -131,6 +131,9 @@ export function hasChanged({ log }: SimulatedCluster): boolean {
 /** Polls and confirmations take less. Every timeout is longer. */
 const idleLimitMs = 100_000;
 
+/** At its end, a run watches the workloads of the last nodes. */
+const lastWatchMs = 120_000;
+
 /** The longest time in which nothing happened in the cluster before the run went on, so that it waited for nothing. */
 function watchIdleTime(sim: SimulatedCluster): () => number {
   let [previous, latest, longest] = [sim.clock.now(), sim.clock.now(), 0];
@@ -151,5 +154,5 @@ function watchIdleTime(sim: SimulatedCluster): () => number {
       change.kind === "log" && /^(?:cordon|evict|uncordon)$|upgrade$/.test(change.entry.action);
     if (isStep && isOurChange(change.entry)) longest = Math.max(longest, latest - previous);
   });
-  return () => Math.max(longest, sim.clock.now() - latest);
+  return () => Math.max(longest, sim.clock.now() - latest - lastWatchMs);
 }
