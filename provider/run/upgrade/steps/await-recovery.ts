@@ -1,5 +1,4 @@
 import { isRebootOnly } from "../../../model/plan";
-import { isFailing } from "../../../model/regression";
 import { changedNodes } from "../../../model/unresolved";
 import { isOlder } from "../../../model/version";
 import { hasUnverifiedAttempt } from "../../../state/fallbacks";
@@ -39,7 +38,9 @@ async function requireAll(run: RunState): Promise<void> {
   // The pods that an earlier run has moved may fail on a changed node, where waiting does not help them.
   const mayFail =
     run.unresolved.failure === undefined ||
-    run.regressions.recorded().some((each) => each.signal === "pods" && isFailing(each));
+    run.regressions
+      .recorded()
+      .some(({ signal, evidence }) => signal === "pods" && evidence.withChange === "keeps-failing");
   const observesPods =
     mayFail &&
     hopPolicy(run).verifiesEarlierRunsFirst &&
