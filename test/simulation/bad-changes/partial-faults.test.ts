@@ -96,6 +96,19 @@ describe("a fault that only some changed nodes have", () => {
     assert.deepEqual(stack.boots(), boots);
   });
 
+  it("is not cleared by the pods of a DaemonSet that have always worked on other changed nodes", async () => {
+    const stack = await open("3+3");
+    const isBad: NodeRule = (node) => hasTalos(node) && node.name === stack.host(0);
+    stack.add("DaemonSet", "app", 0, everywhere);
+    crashOn(stack, after(stack, 2, isBad));
+    assert.deepEqual(await stack.codesOf(3), [
+      "ROLLED_BACK",
+      "ROLLED_BACK",
+      "NODE_FELL_BACK_BEFORE",
+    ]);
+    assert.deepEqual(stack.select(isBad), []);
+  });
+
   it("is rolled back if only workers keep rebooting", async () => {
     const stack = await open("3+3");
     keepRebooting(stack, 2.5, (node) => hasTalos(node) && node.role === "worker");

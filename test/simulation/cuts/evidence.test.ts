@@ -100,7 +100,7 @@ describe("a node whose clock is wrong", () => {
       await stopBeforeLastWorker(stack);
       stack.later(minuteMs, () => (isBad = true));
       const { code, text } = await stack.job();
-      assert.equal(code, "ROLLBACK_DID_NOT_HELP", text);
+      assert.equal(code, "ROLLED_BACK", text);
     });
 
     it(`does not stop a healthy release: ${skewMs} ms`, async () => {

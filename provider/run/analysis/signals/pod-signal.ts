@@ -408,7 +408,10 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   const [witness] = pods
     .filter(({ node }) => isEverywhere || isRolledBack(run, node))
     .toSorted((left, right) => workingMs(run, left) - workingMs(run, right));
-  const suspect = isEverywhere ? undefined : pods.find(({ node }) => hosts.has(node));
+  // A pod that has always worked on another changed node does not show that the failure has ended.
+  const hasFailed = (pod: PodFacts): boolean =>
+    hosts.has(pod.node) && (regression.nodes.includes(pod.node) || !pod.ready);
+  const suspect = isEverywhere ? undefined : pods.find(hasFailed);
   const pod = suspect ?? witness;
   if (pod === undefined) return undefined;
   const placement = await readPlacement(run, pod, hosts);
