@@ -117,6 +117,11 @@ describe("data stored by the package of commit 45a68bd", () => {
       const lost = samplesOf(name).flatMap((text, index) =>
         lostPaths(...read(text), `line ${index + 1}: `),
       );
-      assert.deepEqual(lost, []);
+      // That a pod works on other changed nodes is no longer evidence.
+      const isObsolete = (path: string): boolean => path.endsWith(".evidence.worksElsewhere");
+      assert.deepEqual(
+        lost.filter((path) => !isObsolete(path)),
+        [],
+      );
     });
 });

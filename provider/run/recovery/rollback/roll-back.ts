@@ -329,10 +329,10 @@ async function undoEarlierHop(
   const ofSystem = regressions.filter(
     (each) => originOf(each) === "system" && !mayBeOfMachine(each),
   );
-  const persists = ofSystem.some(({ evidence, signal }) =>
-    signal === "node" || signal === "pods"
-      ? evidence.withoutChange === "keeps-failing"
-      : unhealthy.size > 0,
+  const persists = ofSystem.some(
+    ({ evidence, signal }) =>
+      evidence.withoutChange === "keeps-failing" ||
+      (signal !== "node" && signal !== "pods" && unhealthy.size > 0),
   );
   if (!persists && !isClusterRollbackOpen(run)) return undefined;
   updateControlPlane(run, (each) =>

@@ -57,7 +57,7 @@ const rows: Record<string, Row> = {
       who: "single replica with Recreate",
       what: "unready",
       when: "once",
-      atMs: 390 * secondMs,
+      atMs: 450 * secondMs,
       lengthMs: 20 * minuteMs,
     },
     jobs: 2,
