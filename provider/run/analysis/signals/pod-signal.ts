@@ -408,10 +408,11 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   const [witness] = pods
     .filter(({ node }) => isEverywhere || isRolledBack(run, node))
     .toSorted((left, right) => workingMs(run, left) - workingMs(run, right));
-  // A pod that has always worked on another changed node does not show that the failure has ended.
-  const hasFailed = (pod: PodFacts): boolean =>
-    hosts.has(pod.node) && (regression.nodes.includes(pod.node) || !pod.ready);
-  const suspect = isEverywhere ? undefined : pods.find(hasFailed);
+  const hasFailed = ({ node }: PodFacts): boolean => regression.nodes.includes(node);
+  const exposed = pods
+    .filter(({ node }) => !isEverywhere && hosts.has(node))
+    .toSorted((left, right) => workingMs(run, left) - workingMs(run, right));
+  const suspect = exposed.find(hasFailed) ?? exposed[0];
   const pod = suspect ?? witness;
   if (pod === undefined) return undefined;
   const placement = await readPlacement(run, pod, hosts);
@@ -424,13 +425,14 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   if (witness !== undefined) result = await watchInPlace(run, witness, steadyMs);
   if (result.outcome === "keeps-failing")
     return report({ withoutChange: "keeps-failing" }, result.detail);
-  // The cause may have ended during the rollback.
-  if (suspect !== undefined && (await worksAgain(run, suspect, steadyMs)))
+  const persists = suspect !== undefined && !(await worksAgain(run, suspect, steadyMs));
+  // The cause may have ended during the rollback. A node that never had the failure does not show that.
+  if (suspect !== undefined && !persists && hasFailed(suspect))
     return report({ withChange: "works" }, `pod ${pod.name} now works with the change`);
   if (witness === undefined && canMove(test)) result = await tryOnUnchangedNode(run, test);
   if (result.outcome === "untested" && (await listTemplate(run, subject)).length === 0)
     result = { outcome: "recovers-late", detail: "its pod template was replaced during the test" };
-  const followsRevert = result.outcome === "works" && suspect === undefined;
+  const followsRevert = result.outcome === "works" && !persists;
   const withoutChange = followsRevert ? recoveryAfterRevert(run, regression) : result.outcome;
   return report({ withoutChange }, result.detail);
 }
