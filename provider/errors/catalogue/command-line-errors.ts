@@ -2,6 +2,10 @@ import { cliCommand } from "../commands";
 import { msg } from "../message";
 import { optional } from "../error-entry";
 
+/** Pulumi's own error, which the cause quotes, names the provider. */
+const provideCredentials =
+  "give it the credentials of the stack's secrets provider (a passphrase, or access to Vault or a cloud's KMS)";
+
 /** Errors of the `pulumi-talos-upgrade` CLI. */
 export const commandLineErrors = {
   COMMAND_LINE_WRONG: {
@@ -17,7 +21,7 @@ export const commandLineErrors = {
       if (cause === "write")
         return `Set ${versions} where the stack gets its versions, in an editor or with pulumi config set.`;
       if (cause === "change")
-        return "Log in to Pulumi, set PULUMI_CONFIG_PASSPHRASE if the stack has a passphrase, and run the command again.";
+        return `Log in to Pulumi, ${provideCredentials}, and run the command again.`;
       if (cause === "cluster-stack")
         return "Check that pulumi stack output --show-secrets works for that stack without prompts and has the talosconfig, or name its output in clusterStackOutputs.talosconfig. Or pass --talosconfig <file>.";
       if (cause === "all-stacks")
@@ -25,7 +29,7 @@ export const commandLineErrors = {
       if (cause === "content") return "Correct the file, or pass the settings as flags.";
       if (cause === "")
         return "Pass the Pulumi.<stack>.yaml of a project with --stack-file, or pass the settings as flags.";
-      return "Make pulumi config work without prompts (log in, set PULUMI_CONFIG_PASSPHRASE), or choose another stack with --stack. To run without pulumi, pass --stack-file, or --talosconfig and the other settings as flags.";
+      return `Make pulumi config work without prompts: log in, and ${provideCredentials}. Or choose another stack with --stack. To run without pulumi, pass --stack-file, or --talosconfig and the other settings as flags.`;
     },
   },
   COMMAND_FILE_UNUSABLE: {

@@ -75,22 +75,34 @@ async function findComment(marker) {
   }
 }
 
-const { status, stdout } = spawnSync(
+const { status, signal, error, stdout } = spawnSync(
   "node_modules/.bin/pulumi-talos-upgrade",
   ["plan", "--stack", env.STACK, "--markdown"],
-  { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] },
+  { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"], maxBuffer: Infinity },
 );
 // 2 means that an upgrade is pending.
 process.exitCode = status === 0 || status === 2 ? 0 : 1;
 
+/** The command prints its own errors as Markdown, so this is for one that has not started or not finished. */
+function describeMissingPlan() {
+  const cause = error?.message ?? (signal ? `ended by ${signal}` : `exit code ${status}`);
+  const text = `There is no plan for \`${env.STACK}\`, because the command failed (${cause}).`;
+  console.error(text);
+  process.exitCode = 1;
+  return `${text} See the log of the job.`;
+}
+
 // Without this, the plan of an earlier commit would stay.
-const plan = stdout || `There is no plan for \`${env.STACK}\`. See the log of the job.`;
+const plan = status !== null && stdout ? stdout : describeMissingPlan();
 const marker = `<!-- pulumi-talos-upgrade plan: ${env.STACK} -->`;
 try {
   const earlier = await findComment(marker);
   const [method, url] = earlier ? platform.edit(earlier.id) : ["POST", platform.comments];
   await send(method, url, { body: `${marker}\n\n${plan}` });
-} catch (error) {
-  console.error(`Cannot post the plan: ${error.message}`);
+} catch ({ message, cause }) {
+  // fetch reports only "fetch failed", with the reason as its cause.
+  console.error(
+    `Cannot post the plan: ${message}${cause ? ` (${cause.message || cause.code})` : ""}`,
+  );
   process.exitCode = 1;
 }

@@ -35,16 +35,37 @@ async function followLog(isRunning) {
   }
 }
 
-function capture(command, args, stderr = "inherit") {
-  const options = { encoding: "utf8", stdio: ["ignore", "pipe", stderr], maxBuffer: Infinity };
-  return spawnSync(command, [...args, ...stack], options).stdout ?? "";
+/** The output of a command for the stack. `failure` says why it has failed, if it has. */
+function capture(command, args) {
+  const options = { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"], maxBuffer: Infinity };
+  const { status, signal, error, stdout, stderr } = spawnSync(
+    command,
+    [...args, ...stack],
+    options,
+  );
+  process.stderr.write(stderr ?? "");
+  if (status === 0) return { stdout };
+  const end = error?.message ?? (signal ? `it was ended by ${signal}` : `exit code ${status}`);
+  const failure = `${[command, ...args].join(" ")} failed: ${excerpt(stderr ?? "") || end}`;
+  return { stdout: status === null ? "" : stdout, failure };
 }
 
-/** The report of this job's upgrade; empty if it started none. */
+/** The start of a command's own error, without the credentials that a URL in it may have. */
+function excerpt(text) {
+  const lines = text.replace(/\/\/[^/\s]*@/g, "//").split("\n");
+  return lines
+    .filter((line) => line.trim() !== "")
+    .slice(0, 20)
+    .join("\n");
+}
+
+/** As Markdown: the `report` of this job's upgrade, which is empty if it started none, or why it is `unread`. */
 function readReport(since) {
-  const report = (format, stderr) =>
-    capture("node_modules/.bin/pulumi-talos-upgrade", ["report", format, "--since", since], stderr);
-  return report("--json", "ignore") === "" ? "" : report("--markdown");
+  const args = ["report", "--markdown", "--since", since];
+  const { stdout, failure } = capture("node_modules/.bin/pulumi-talos-upgrade", args);
+  if (!failure) return { report: /^### \S+ No upgrade recorded/.test(stdout) ? "" : stdout };
+  // The command prints its own errors as Markdown.
+  return { report: "", unread: stdout || indent([`The report is missing. ${failure}`]).join("\n") };
 }
 
 /** Details come from the cluster and from users, so they are indented: Markdown interprets nothing in a code block. */
@@ -53,9 +74,9 @@ function indent(details) {
 }
 
 /** The job's log has the errors already, so only the summary gets them. */
-function writeSummary(result, { details = [], errors = [], report }) {
+function writeSummary(result, { details = [], errors = [], report, unread }) {
   const lines = indent([...details, ...errors]);
-  const parts = [`**${result}** Stack: \`${env.STACK}\``, lines.join("\n"), report];
+  const parts = [`**${result}** Stack: \`${env.STACK}\``, lines.join("\n"), report, unread];
   console.log([result, ...indent(details)].join("\n"));
   fs.appendFileSync(
     env.GITHUB_STEP_SUMMARY ?? "summary.md",
@@ -65,10 +86,17 @@ function writeSummary(result, { details = [], errors = [], report }) {
 
 /** The outputs of the stack's clusters. They come from the state, so a program in any language needs no exports. */
 function readClusters() {
-  const { deployment } = JSON.parse(capture("pulumi", ["stack", "export"]) || "{}");
-  return (deployment?.resources ?? [])
-    .filter(({ type }) => type === "pulumi-nodejs:dynamic/talos:Talos")
-    .map(({ outputs = {} }) => outputs);
+  const { stdout, failure } = capture("pulumi", ["stack", "export"]);
+  if (failure) return { clusters: [], failure };
+  try {
+    const clusters = (JSON.parse(stdout).deployment?.resources ?? [])
+      .filter(({ type }) => type === "pulumi-nodejs:dynamic/talos:Talos")
+      .map(({ outputs = {} }) => outputs);
+    return { clusters };
+  } catch {
+    // The error would quote the state.
+    return { clusters: [], failure: "pulumi stack export did not print a state in JSON." };
+  }
 }
 
 /** Pulumi repeats all messages at the end of its log, unless it fails before the update. */
@@ -90,8 +118,8 @@ function readExpiryWarnings() {
 }
 
 /** The result of a `pulumi up` that succeeded, and its details. */
-function describeSuccess() {
-  const clusters = readClusters();
+function describeSuccess({ isReportKnown }) {
+  const { clusters, failure } = readClusters();
   const outages = clusters.flatMap(({ versionHistory }) => versionHistory?.outages ?? []);
   const outage = outages.find(({ until }) => !until);
   // A cluster has a gate only while it waits.
@@ -111,6 +139,11 @@ function describeSuccess() {
     process.exitCode = 1;
     return [`Unhealthy since ${outage.since}.`, [outage.reason, ...details]];
   }
+  if (failure)
+    return [
+      "Succeeded, but may be waiting or unhealthy: the state cannot be read.",
+      [failure, ...details],
+    ];
   if (clusters.length === 0)
     return [
       "Succeeded, but may be waiting or unhealthy: `pulumi stack export` shows no cluster.",
@@ -121,18 +154,17 @@ function describeSuccess() {
   if (state === "blocked") return ["Not yet: the upgrade failed in an earlier ring.", details];
   if (state !== "open")
     return [`Not yet: waiting for an earlier ring${opensAt ? ` until ${opensAt}` : ""}.`, details];
-  return [
-    held.length > 0 ? "Held: not every node runs the requested versions." : "Up to date.",
-    details,
-  ];
+  if (held.length > 0) return ["Held: not every node runs the requested versions.", details];
+  return [isReportKnown ? "Up to date." : "Succeeded, but its report cannot be read.", details];
 }
 
-/** The first errors in the log. Of one without a code, only the first line: the rest may be any program's output. */
+/** The first errors in the log. Once the program has run, only the first line of one without a code: the rest may be any output. */
 function readErrors() {
+  const hasRunProgram = /^(?:Updating \(|Diagnostics:$)/m.test(fs.readFileSync(logFile, "utf8"));
   const errors = readDiagnostics()
     .split(/^\s*(?=error: |warning: )/m)
     .filter((message) => /^error: (?!update failed)/.test(message))
-    .map((message) => upToCode(message));
+    .map(hasRunProgram ? upToCode : excerpt);
   return errors.slice(0, 5).map((error) => error.replace(/^ +/gm, ""));
 }
 
@@ -166,13 +198,14 @@ async function up() {
     stdio: ["ignore", log, log],
     env: { ...env, RUNNER_TRACKING_ID: undefined },
   });
+  pulumi.on("error", ({ message }) => fs.writeSync(log, `error: cannot run pulumi: ${message}\n`));
   fs.writeFileSync(runFile, JSON.stringify({ pid: pulumi.pid, since }));
   await followLog(() => pulumi.exitCode === null && pulumi.signalCode === null);
 
-  const report = readReport(since);
+  const { report, unread } = readReport(since);
   if (pulumi.exitCode === 0) {
-    const [result, details] = describeSuccess();
-    return writeSummary(result, { details, report });
+    const [result, details] = describeSuccess({ isReportKnown: !unread });
+    return writeSummary(result, { details, report, unread });
   }
   // A report has the error already.
   const errors = report === "" ? readErrors() : [];
@@ -180,9 +213,11 @@ async function up() {
     return writeSummary("Not yet: the run stopped early. A later one continues.", {
       errors,
       report,
+      unread,
     });
   process.exitCode = 1;
-  writeSummary(isCancelled ? "Cancelled." : "Failed.", { errors, report });
+  const details = pulumi.signalCode ? [`pulumi was ended by ${pulumi.signalCode}.`] : [];
+  writeSummary(isCancelled ? "Cancelled." : "Failed.", { details, errors, report, unread });
 }
 
 function isAlive(pid) {
@@ -201,7 +236,7 @@ async function wait() {
   if (!fs.existsSync(runFile)) return;
   const { pid, since } = JSON.parse(fs.readFileSync(runFile, "utf8"));
   await followLog(() => isAlive(pid));
-  writeSummary("Cancelled.", { report: readReport(since) });
+  writeSummary("Cancelled.", readReport(since));
 }
 
 await (process.argv[2] === "--wait" ? wait() : up());

@@ -42,7 +42,11 @@ function install(source) {
   // A checkout is built by its scripts. An installed package is built already, and lacks them.
   const needsBuild = isGit || existsSync(join(source, "scripts", "set-up.mjs"));
   mkdirSync("vendor", { recursive: true });
-  const flags = ["--silent", "--pack-destination=vendor", `--ignore-scripts=${!needsBuild}`];
+  const flags = [
+    "--loglevel=error",
+    "--pack-destination=vendor",
+    `--ignore-scripts=${!needsBuild}`,
+  ];
   const packed = isGit
     ? npm("pack", source, "--allow-git=all", ...flags)
     : npm("pack", resolve(source), ...flags);

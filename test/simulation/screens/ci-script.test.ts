@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { execa } from "execa";
+import { reportsAsMarkdown } from "../../../cli/report/report-markdown";
 import { projectRoot } from "../../../scripts/project-root";
 import { simulationEpoch } from "../../../simulator/cluster/clocks";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
@@ -25,9 +26,10 @@ async function runJob(screen: string) {
   const files = {
     "up.mjs": script,
     log: `Diagnostics:\n${diagnostics}`,
+    report: reportsAsMarkdown([], 0),
     export: JSON.stringify({ deployment: { resources } }),
     "node_modules/.bin/pulumi": `#!/bin/sh\n[ "$1" = up ] || exec cat "$2"; cat log; exit ${exitCode}`,
-    "node_modules/.bin/pulumi-talos-upgrade": "#!/bin/sh\nexit 1",
+    "node_modules/.bin/pulumi-talos-upgrade": "#!/bin/sh\ncat report",
   };
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(cwd, name), text, { mode: 0o755 });

@@ -1,6 +1,7 @@
+import { reportsAsMarkdown } from "../../../cli/report/report-markdown";
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { execa, execaSync } from "execa";
 import { projectRoot } from "../../../scripts/project-root";
@@ -109,6 +110,19 @@ describe("the CI scripts of the template", () => {
         }
       });
 
+    for (const [script, cause] of [
+      ["echo part; kill -9 $$", /SIGKILL/],
+      ["exit 0", /exit code 0/],
+      [undefined, /ENOENT/],
+    ] as const)
+      it(`fails, and posts ${cause.source} in place of a plan that is missing`, async () => {
+        const server = await serveComments("GitHub");
+        cleanUps.push(server.close);
+        if (script !== undefined) fake("pulumi-talos-upgrade", script);
+        assert.equal((await run(["plan.mjs"], server.env)).exitCode, 1);
+        assert.match(server.comments[0]?.body ?? "", cause);
+      });
+
     for (const [title, status, headers, isPosted] of [
       ["retries GitLab's rate limit", 429, { "retry-after": "1" }, true],
       ["retries GitHub's rate limit", 403, { "retry-after": "1" }, true],
@@ -142,11 +156,49 @@ describe("the CI scripts of the template", () => {
 
     const summary = (): string => readFileSync(join(cwd, "summary.md"), "utf8");
 
-    it("succeeds without claiming an upgrade if the state cannot be read", async () => {
-      fake("pulumi", '[ "$1" = up ]');
-      assert.equal((await run(["up.mjs"])).exitCode, 0);
-      assert.match(summary(), /^\*\*Succeeded, but/);
-    });
+    const vaultError = [
+      "error: getting stack configuration: Error making API request.",
+      "",
+      "URL: PUT https://user:hunter2@vault.example.org/v1/transit/decrypt/key",
+      "Code: 403. Errors:",
+      "",
+      "* permission denied",
+    ].join("\n");
+    const denied = "cat denial >&2; exit 1";
+    const healthy = `[ "$1" = up ] || echo '${JSON.stringify({
+      deployment: { resources: [{ type: "pulumi-nodejs:dynamic/talos:Talos" }] },
+    })}'`;
+    const cause = /Code: 403[^]*permission denied/;
+    const failedReads = [
+      ["the report", healthy, denied, 0, cause],
+      [
+        "a report that explains itself",
+        healthy,
+        "echo '### No token'; exit 1",
+        0,
+        /^### No token/m,
+      ],
+      ["a report that is killed", healthy, "echo part; kill -9 $$", 0, /SIGKILL/],
+      ["a report that is not installed", healthy, undefined, 0, /ENOENT/],
+      ["the state", `[ "$1" = up ] || { ${denied}; }`, "echo report", 0, cause],
+      ["a state that is no JSON", "echo '{ hunter2'", "echo report", 0, /stack export/],
+      ["pulumi up, before its update", denied, "cat none", 1, cause],
+      ["a pulumi that is killed", "kill -9 $$", "cat none", 1, /SIGKILL/],
+      ["a pulumi that is not installed", undefined, "cat none", 1, /cannot run pulumi.*ENOENT/],
+    ] as const;
+    for (const [title, ofPulumi, ofReport, exitCode, expected] of failedReads)
+      it(`gives the cause of a failure of ${title}, and claims no result`, async () => {
+        write("denial", vaultError);
+        write("none", reportsAsMarkdown([], 0));
+        const scripts = { pulumi: ofPulumi, "pulumi-talos-upgrade": ofReport };
+        for (const [name, script] of Object.entries(scripts))
+          if (script === undefined) rmSync(join(cwd, "node_modules", ".bin", name));
+          else fake(name, script);
+        const variables = ofPulumi === undefined ? { PATH: cwd } : {};
+        assert.equal((await run(["up.mjs"], variables)).exitCode, exitCode);
+        assert.match(summary(), expected);
+        assert.doesNotMatch(summary(), /Up to date|hunter2/);
+      });
 
     const outage = {
       until: null,
@@ -210,7 +262,8 @@ describe("the CI scripts of the template", () => {
         const resources = [{ type: "pulumi-nodejs:dynamic/talos:Talos", outputs }];
         write("export", JSON.stringify({ deployment: { resources } }));
         fake("pulumi", `[ "$1" = up ] || exec cat "$2"; cat log; exit ${pulumiCode}`);
-        fake("pulumi-talos-upgrade", "exit 1");
+        write("report", reportsAsMarkdown([], 0));
+        fake("pulumi-talos-upgrade", "cat report");
         assert.equal((await run(["up.mjs"])).exitCode, exitCode);
         assert.match(summary(), expected);
       });
