@@ -10,6 +10,7 @@ import { templateOf } from "../../../simulator/cluster/kubernetes/pods";
 import { shipAddOns } from "../../../simulator/cluster/kubernetes/shipped-add-ons";
 import { assertRuns } from "../assertions";
 import { existingStack, type Stack, versions } from "../cases/existing-stack";
+import { addAgent, denyIngress } from "./node-losses";
 
 const [talosVersion, kubernetesVersion] = ["1.13.4", "1.35.4"];
 const allow = ["control-plane-downtime"];
@@ -97,12 +98,15 @@ describe("a release on which pods lose a path", () => {
           const stack = await stackWith([{ ...lost, ...cause }]);
           shipAddOns(stack.sim, () => ({ flannel: "v7.1.0" }));
           let extent = 0;
+          let hasChangedKubelet = false;
           stack.sim.listeners.add(() => {
+            for (const { kubelet } of stack.sim.nodes.values())
+              hasChangedKubelet ||= kubelet.image !== oldKubelet;
             extent = Math.max(extent, nodesShowingLoss(stack.sim, path).length);
           });
           await assertEnds(stack, { kubernetesVersion, ...more }, "ROLLED_BACK");
           assert.deepEqual([extent, nodesShowingLoss(stack.sim, path)], [1, []]);
-          assert.equal(rebooted(stack), 0);
+          assert.deepEqual([rebooted(stack), hasChangedKubelet], [0, part === "kubelet"]);
         });
   }
 
@@ -187,6 +191,16 @@ describe("a release on which pods lose a path", () => {
       injectDefect(stack.sim, { kind: "pod-path-lost", path: "dns", image, node: "demo-worker-2" }),
     );
     await assertEnds(stack, { talosVersion, kubernetesVersion }, "ROLLED_BACK");
+    assert.deepEqual(nodesShowingLoss(stack.sim, "dns"), []);
+  });
+
+  it("is rolled back if DNS fails from every node while its pods run on the new Talos", async () => {
+    const stack = await stackWith([], { controlPlanes: 1, workers: 4 });
+    pinCoreDns(stack, "demo-worker-1");
+    const affects = (): boolean =>
+      stack.node("demo-worker-1").running.talosVersion === talosVersion;
+    stack.at("down", 3, () => losePath(stack.sim, { path: "dns", affects }));
+    await assertEnds(stack, { talosVersion }, "ROLLED_BACK");
     assert.deepEqual(nodesShowingLoss(stack.sim, "dns"), []);
   });
 
@@ -282,6 +296,16 @@ describe("a healthy release", () => {
       await assertEnds(stack, request, "done");
     });
   }
+
+  it("passes if the only pods left to reach have always been isolated", async () => {
+    const stack = await stackWith([], { controlPlanes: 1 });
+    addAgent(stack);
+    denyIngress(stack, { matchLabels: { [probeLabel]: "true" } });
+    await stack.wait(60_000);
+    stack.at("uncordon", 2, () => pinCoreDns(stack, "demo-worker-1"));
+    await assertEnds(stack, { talosVersion }, "done");
+    assert.match(unchecked(stack), /pods on demo-worker-1, because .*before/);
+  });
 
   it("names a kube-proxy whose health port does not respond", async () => {
     const stack = await stackWith([

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { installObjects, withBehavior } from "../../../simulator/cluster/add-ons/install-objects";
 import { isRunning, workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { injectObjects, networkProbe } from "../../../simulator/cluster/defects/workload-defects";
 import { armFault } from "../../../simulator/cluster/faults";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { nodeNameOf } from "../../../simulator/cluster/kubernetes/read-objects";
@@ -190,6 +191,7 @@ describe("a workload whose new pods admission would deny", () => {
     const { sim, job } = stackWith("Deployment", 1, privileged);
     enforce(sim, "baseline");
     injectDefect(sim, { kind: "missing-permission", verb: "create", resource: "pods" });
+    injectObjects(sim, [networkProbe()]);
     const stopped = await job(surging);
     assert.deepEqual([stopped.code, countServing(sim)], ["REPLACEMENT_NOT_READY", 1]);
     assert.match(stopped.text, /PodSecurity/);
