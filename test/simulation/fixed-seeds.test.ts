@@ -353,7 +353,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     "a retry reused a backup after a run that its maintenance window had stopped, and the oracle did not expect that",
     "7525 3+0 1.11.0/1.33.1 1.13.0/1.35.1",
     {
-      request: { maintenanceWindows: [{ start: "00:00", end: "00:05" }] },
+      request: { maintenanceWindows: [{ start: "00:00", end: "00:07" }] },
       actions: [
         {
           action: { kind: "stored-configuration" },
