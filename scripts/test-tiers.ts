@@ -37,6 +37,7 @@ const longSimulations = [
   "simulation/record.test.ts",
   "simulation/reference-clusters",
   "simulation/repairs",
+  "simulation/restores",
   "simulation/retries.test.ts",
   "simulation/scenario",
   "simulation/seeds.test.ts",
@@ -58,6 +59,7 @@ const onlyWhenNamed = ["integration/matrix", "integration/interrupt", "e2e/real"
 
 // In `npm test`, but not in `test:unit`: these simulate whole upgrades, start processes, or compute for seconds.
 const heavyUnits = [
+  "unit/cli/backup/recover",
   "unit/cli/backup/restore",
   "unit/cli/pulumi-talos-upgrade.test.ts",
   "unit/cli/rehearse",

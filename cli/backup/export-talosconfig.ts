@@ -13,7 +13,7 @@ import type { Terminal } from "../command-line/terminal";
 import { talosFlags, withoutArguments } from "../lease";
 import { outputFlag, validateOutput } from "./output-file";
 
-/** Gives talosctl the credentials that a stack keeps as a secret. The recovery script starts with it. */
+/** Gives talosctl the credentials that a stack keeps as a secret. */
 export const exportTalosconfigCommand: Command = {
   name: "export-talosconfig",
   summary: "write the stack's talosconfig to a file, for talosctl",

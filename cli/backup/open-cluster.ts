@@ -12,6 +12,9 @@ import { kubernetesJournals } from "../../provider/adapters/kubernetes/kubernete
 import { kubernetesLeases } from "../../provider/adapters/kubernetes/kubernetes-leases";
 import { observeForBackup } from "../../provider/observe/observe-for-backup";
 import type { BackupSubject } from "../../provider/backup/subject";
+import { type LazyTalosClient, lazyTalosClient } from "../../provider/adapters/talos/lazy-client";
+import { restoreReads } from "../../provider/adapters/talos/restore-reads";
+import type { RestoreReads } from "../../provider/ports/restore";
 import { retryingReads } from "../../provider/adapters/talos/retry-reads";
 
 /** The clients that a backup needs. */
@@ -88,7 +91,8 @@ export interface OpenTalos {
   readonly talosAuthority: string;
   /** Host names or addresses from the talosconfig. */
   readonly endpoints: readonly string[];
-  readonly talos: TalosApi;
+  readonly talos: TalosApi & RestoreReads;
+  readonly client: LazyTalosClient;
 }
 
 /** Sends no requests. Throws TALOSCONFIG_UNUSABLE. */
@@ -98,10 +102,13 @@ export async function openTalos(
 ): Promise<OpenTalos> {
   const { access } = await readTalosconfig(request, ports);
   const { variables } = readEnvironment();
+  const options = { clock: ports.clock, connectTimeoutMs, variables };
+  const client = lazyTalosClient(access, options);
   return {
     name: access.context,
     talosAuthority: authorityOf(access),
     endpoints: access.endpoints.map(({ host }) => host),
-    talos: talosApi(access, { clock: ports.clock, connectTimeoutMs, variables }),
+    talos: { ...talosApi(access, { ...options, client }), ...restoreReads(client.client) },
+    client,
   };
 }

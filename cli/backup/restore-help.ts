@@ -4,6 +4,7 @@ import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { printable } from "../../provider/model/text";
 import type { Request } from "../../provider/model/request";
+import type { RestoreReads } from "../../provider/ports/restore";
 import type {
   CommandResult,
   Command,
@@ -22,7 +23,7 @@ import {
   textOf,
 } from "./restore/location";
 import { identityFlag } from "./identities";
-import type { CliInvocation, Recovery } from "./restore/recovery-script";
+import type { CliInvocation, Recovery } from "./restore/recovery";
 import { resolvePath } from "../../provider/model/home-directory";
 
 /** A stack whose name pulumi did not report has a description instead. */
@@ -32,7 +33,7 @@ const stackName = /^[\w./-]+$/;
 export const restoreHelpCommand: Command = {
   name: "restore-help",
   printsScript: true,
-  summary: "print the commands that restore etcd from a snapshot",
+  summary: "print a script that restores etcd from a snapshot",
   positional: snapshotPositional,
   flags: {
     ...talosFlags,
@@ -40,7 +41,7 @@ export const restoreHelpCommand: Command = {
     ...bucketFlags,
     "other-cluster": {
       kind: "switch",
-      description: "print the commands even if the snapshot belongs to another cluster",
+      description: "print the script even if the snapshot belongs to another cluster",
     },
   },
   examples: [
@@ -94,8 +95,8 @@ function cliInvocation(
   if (request.talosconfig.kind === "path") flags.set("context", context);
   return {
     directory,
-    executable: [process.execPath, resolve(__dirname, "../pulumi-talos-upgrade.js")],
-    flags: [...flags].map(([flag, text]) => `--${flag}=${text}`),
+    executable: [process.execPath, resolve(__dirname, "../recover.js")],
+    flags: Object.fromEntries(flags),
   };
 }
 
@@ -171,6 +172,7 @@ async function execute(given: ParsedArguments, wanted: ScriptRequest): Promise<C
       talosAuthority,
       nodes,
       workers,
+      kubeletImage: await readKubeletImage(talos, nodes),
       cli: cliInvocation(wanted, name),
     });
     // On stderr, so that it is visible when stdout is redirected to a file.
@@ -180,6 +182,14 @@ async function execute(given: ParsedArguments, wanted: ScriptRequest): Promise<C
   } finally {
     talos.close();
   }
+}
+
+async function readKubeletImage(
+  talos: Pick<RestoreReads, "kubeletImage">,
+  nodes: Recovery["nodes"],
+): Promise<string | undefined> {
+  const address = nodes.find(({ isReachable }) => isReachable)?.address;
+  return address === undefined ? undefined : talos.kubeletImage(address).catch(() => undefined);
 }
 
 const readMs = 15_000;

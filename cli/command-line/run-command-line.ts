@@ -235,7 +235,7 @@ function commandLineError(
   return new UpgradeError("COMMAND_LINE_WRONG", { values: { list, help } });
 }
 
-function toUpgradeError(error: unknown): UpgradeError {
+export function toUpgradeError(error: unknown): UpgradeError {
   if (error instanceof UpgradeError) return error;
   const reason = messageOf(error);
   if (error instanceof FileError)

@@ -6,6 +6,7 @@ import { leaseErrors, lifecycleErrors } from "./catalogue/lifecycle-errors";
 import { observeErrors } from "./catalogue/observe-errors";
 import { talosctlErrors } from "./catalogue/talosctl-errors";
 import { rebootErrors, rollErrors } from "./catalogue/node-errors";
+import { restoreErrors } from "./catalogue/restore-errors";
 import { runErrors } from "./catalogue/run-errors";
 import { joinMessages, type Message, msg } from "./message";
 import type { EntryValues, ErrorEntry, ErrorValues } from "./error-entry";
@@ -27,6 +28,7 @@ export const catalogue = {
   ...talosctlErrors,
   ...lifecycleErrors,
   ...commandLineErrors,
+  ...restoreErrors,
 } satisfies Record<string, ErrorEntry<never>>;
 
 export type ErrorCode = keyof typeof catalogue;

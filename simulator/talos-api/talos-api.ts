@@ -12,7 +12,12 @@ import {
 } from "@grpc/grpc-js";
 import { ClusterService } from "../proto/generated/cluster_pb";
 import { State } from "../proto/generated/cosi_pb";
-import { ImageService, LifecycleService, MachineService } from "../proto/generated/machine_pb";
+import {
+  DebugService,
+  ImageService,
+  LifecycleService,
+  MachineService,
+} from "../proto/generated/machine_pb";
 import { definitionOf } from "../proto/grpc";
 import { pause } from "../cluster/clocks";
 import { isUsableEndpoint } from "../cluster/faults/talos-api-faults";
@@ -20,7 +25,7 @@ import { controlPlanesOf } from "../cluster/nodes";
 import type { Admit } from "../cluster/operations";
 import type { SimulatedNode } from "../cluster/types";
 import { clusterService } from "./health/cluster-service";
-import { containers, dmesg, logs } from "./methods/container-methods";
+import { containerRun, containers, dmesg, logs, restart } from "./methods/container-methods";
 import {
   bootstrap,
   etcdAlarmDisarm,
@@ -33,6 +38,7 @@ import {
   reset,
   withMemberView,
 } from "./methods/etcd-methods";
+import { list, mounts } from "./methods/file-methods";
 import { events } from "./methods/events";
 import {
   imageList,
@@ -79,11 +85,14 @@ export const machineService: NodeMethods<typeof MachineService> = {
   imageList,
   imagePull,
   kubeconfig,
+  list,
   logs,
   memory,
+  mounts,
   read,
   reboot,
   reset,
+  restart,
   rollback,
   serviceList,
   serviceRestart,
@@ -221,6 +230,7 @@ function newServer({ node, setting, history, admit }: TalosEndpointOptions): Ser
   add(MachineService, machineService);
   add(ImageService, imageService);
   add(LifecycleService, lifecycleService);
+  add(DebugService, { containerRun });
   add(ClusterService, clusterService);
   add(State, stateService(history));
   return server;

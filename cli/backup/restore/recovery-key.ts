@@ -1,16 +1,17 @@
 import type { BackupStores } from "../../../provider/backup/ports";
 import { reasonOf } from "../../../provider/errors/upgrade-error";
 import type { Files } from "../../../provider/ports";
+import type { Encryption } from "../recover/plan";
 import { findKeys, type KeySources } from "./find-keys";
 import { readStored } from "./read-file";
-import type { BackupSource, Encryption } from "./recovery-files";
+import type { Recovery } from "./recovery";
 
 interface KeyPorts {
   readonly files: Pick<Files, "stream" | "readText">;
   readonly backupStores: BackupStores;
 }
 
-interface Snapshot extends Omit<BackupSource, "manifest"> {
+interface Snapshot extends Pick<Recovery, "location" | "bucket" | "encryption"> {
   /** Whether `--identity` names the identity file. */
   readonly isIdentityGiven: boolean;
   readonly keys: Pick<KeySources, "readKeyFile" | "readClusterKey">;
@@ -43,6 +44,6 @@ export async function chooseRecoveryKey(
       ? (ofDefaults ?? "--identity does not exist")
       : await problemWith(identity);
   if (problem === undefined) return { encryption };
-  const warning = `The snapshot cannot be decrypted yet: ${problem.replace(/\.$/, "")}. The script stops before it wipes anything, unless ${encryption.path} has its key, the cluster's secrets.yaml or a control-plane machine configuration. To name another file, pass --identity.`;
+  const warning = `The snapshot cannot be decrypted yet: ${problem.replace(/\.$/, "")}. The script stops before it changes anything, unless ${encryption.path} has its key, the cluster's secrets.yaml or a control-plane machine configuration. To name another file, pass --identity.`;
   return { encryption, warning };
 }

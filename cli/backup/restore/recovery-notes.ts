@@ -16,7 +16,7 @@ export function describeLimits(
   { talosVersion: talos, kubernetesVersion: kubernetes }: RunningVersions,
 ): readonly string[] {
   const notes = [
-    "A restore does not undo an upgrade: the nodes keep their Talos and Kubernetes versions and their machine configurations. Volumes keep their data.",
+    "A restore does not undo an upgrade: the nodes keep their Talos and Kubernetes versions and their machine configurations. The snapshot does not contain the data of volumes.",
   ];
   if (manifest === undefined) return notes;
   const then = manifest.versions;

@@ -1,5 +1,5 @@
 import type { DiscoveredMember, Files, TalosApi } from "../../../provider/ports";
-import type { BackupManifest } from "../../../provider/backup/manifest";
+import type { BackupFile, BackupManifest } from "../../../provider/backup/manifest";
 import type { OpenTalos } from "../open-cluster";
 import type { BackupStores } from "../../../provider/backup/ports";
 import { clusterKeyIn } from "../../../provider/backup/encryption/cluster-key";
@@ -10,11 +10,63 @@ import {
   discoverMembers,
 } from "../../../provider/observe/discovered-members";
 import type { S3Setting, StoreSetting } from "../../../provider/model/backup-settings";
-import type { Encryption } from "./recovery-files";
-import type { Origin, Recovery, RecoveryNode } from "./recovery-script";
-import type { RecoveryWorker } from "./recovery-workers";
+import type { Encryption } from "../recover/plan";
 import { type BackupLocation, type BucketAccess, nameAt } from "./location";
 import { type ReadableStore, openSnapshotStore } from "./open-location";
+
+/** What `restore-help` has found out about a snapshot and its cluster. */
+export interface Recovery {
+  /** Context of the talosconfig. */
+  readonly cluster: string;
+  /** SHA-256 of the Talos API's CA certificate. The script runs against no other cluster. */
+  readonly talosAuthority: string;
+  readonly location: BackupLocation;
+  readonly bucket: BucketAccess;
+  readonly manifest: BackupManifest | undefined;
+  readonly encryption: Encryption;
+  readonly origin: Origin;
+  /** Whether the snapshot ends with etcd's checksum. Undefined if unknown. */
+  readonly hasChecksum: boolean | undefined;
+  /** What the operator must know before running the script. One paragraph per entry. */
+  readonly notes: readonly string[];
+  readonly nodes: readonly RecoveryNode[];
+  readonly workers: readonly RecoveryWorker[];
+  /** That of a reachable control-plane node. Undefined if unknown. */
+  readonly kubeletImage: string | undefined;
+  readonly cli: CliInvocation;
+}
+
+/** How the script runs this package. */
+export interface CliInvocation {
+  /** The working directory, on which the stack and relative paths depend. */
+  readonly directory: string;
+  /** Node.js, and the module that restores etcd. */
+  readonly executable: readonly string[];
+  /** The flags that select the cluster, without their dashes. */
+  readonly flags: Readonly<Record<string, string>>;
+}
+
+/** A control-plane node. */
+export interface RecoveryNode {
+  readonly name: string;
+  /** Undefined if unknown. */
+  readonly address: string | undefined;
+  /** Whether its Talos API is reachable. */
+  readonly isReachable: boolean;
+  /** The machine configuration stored with the snapshot. */
+  readonly configuration: BackupFile | undefined;
+}
+
+export interface RecoveryWorker {
+  readonly name: string;
+  readonly address: string;
+}
+
+/** Whether the snapshot belongs to the cluster being recovered. */
+export type Origin =
+  | { readonly kind: "same" }
+  /** `reason` is a clause. */
+  | { readonly kind: "foreign" | "unknown"; readonly reason: string };
 
 /**
  * Determines whether the snapshot belongs to the talosconfig's cluster. The UID of `kube-system` is lost with etcd, so

@@ -109,6 +109,23 @@ export async function runChild(program: Program, options: ChildOptions): Promise
   };
 }
 
+/**
+ * Runs a command on this process's terminal, without a deadline, because it may prompt. Returns its exit code, or
+ * Node's error code if it cannot be started.
+ */
+export async function runOnTerminal(
+  program: Pick<Program, "path" | "arguments" | "environment">,
+): Promise<Pick<ChildResult, "exitCode" | "notStarted">> {
+  const { execa } = await import("execa");
+  const { exitCode, code } = await execa(program.path, program.arguments, {
+    env: program.environment,
+    extendEnv: false,
+    stdio: "inherit",
+    reject: false,
+  });
+  return { exitCode, notStarted: code };
+}
+
 // The supervisor kills the child itself. It is only killed if it fails to do so within this margin.
 const supervisorMarginMs = 5_000;
 

@@ -7,7 +7,7 @@ export interface TalosApiOptions extends TalosClientOptions {
 }
 
 /** A client that loads gRPC and connects on first use. */
-interface LazyTalosClient {
+export interface LazyTalosClient {
   readonly client: () => Promise<TalosClient>;
   /** Closes the connection, if it was opened. */
   readonly close: () => void;

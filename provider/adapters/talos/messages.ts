@@ -67,6 +67,12 @@ export const containers = {
   containers: each(message(2, { id: text(2), image: text(3), status: text(5) })),
 };
 
+export const file = { error: text(7), name: text(9) };
+
+export const mounts = {
+  mounts: each(message(2, { source: text(1), available: integer(3), path: text(4) })),
+};
+
 export const installProgress = {
   progress: message(1, { output: text(1), exitCode: optionalInteger(2) }),
 };

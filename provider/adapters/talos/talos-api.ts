@@ -133,7 +133,7 @@ function installerCalls(client: Client): Installer {
 type Resources = ReturnType<typeof resourcesOf>;
 
 /** Reads of COSI resources. */
-function resourcesOf(client: Client) {
+export function resourcesOf(client: Client) {
   const parse = specParser();
   const text = async (target: Target, kind: ResourceKind, id: string) =>
     (await (await client()).resource(target, kind, id)).spec?.yamlSpec ?? "";

@@ -227,6 +227,12 @@ function machineCalls(invoke: Invoke) {
     etcdAlarms: (target: Target) => invokeOnNode(target, "EtcdAlarmList", messages.etcdAlarms),
     readFile: (target: Target, file: string) =>
       readText(invoke, target, { name: `Read ${file}`, path: path("Read"), request: [file] }),
+    /** The directory itself, as `.`, and its entries. */
+    listFiles: (target: Target, root: string) => {
+      const rpc = { name: `List ${root}`, path: path("List"), request: [root] };
+      return invoke(target, { ...rpc, response: messages.file });
+    },
+    mounts: (target: Target) => invokeOnNode(target, "Mounts", messages.mounts),
     /** Containers and sandboxes of Kubernetes pods. */
     containers: (target: Target) =>
       invokeOnNode(target, "Containers", messages.containers, [podNamespace, criDriver]),

@@ -170,7 +170,7 @@ export function validateArguments(path: string, mode: ValidationMode): string[] 
 export const versionArguments: readonly string[] = ["version", "--client", "--short"];
 
 /** Flags for every cluster command. Always exactly one node, because talosctl acts on all given nodes at once. */
-function connectionFlags(target: CommandTarget): string[] {
+export function connectionFlags(target: CommandTarget): string[] {
   return [
     "--talosconfig",
     target.talosconfigPath,

@@ -24,7 +24,7 @@ import {
 } from "./arguments";
 import { exec, explainFailure } from "./exec";
 
-interface TalosctlOptions {
+export interface TalosctlOptions {
   /** Path of the binary. */
   readonly path: string;
   /** A file with mode 0600 in a directory with mode 0700. It must exist for as long as the client is used. */
@@ -46,24 +46,7 @@ export function talosctl(options: TalosctlOptions): Talosctl {
   let cachedVersion: Promise<Version> | undefined;
   const version = (): Promise<Version> =>
     (cachedVersion ??= readVersion(options.path, options.environment));
-  const { secretsDirectory } = options;
-  const supervised = secretsDirectory === undefined ? {} : { secretsDirectory };
-  const program = { path: options.path, environment: options.environment };
-  const run = async (
-    argv: readonly string[],
-    command: ChildOptions,
-    supervision: Supervision = supervised,
-  ): Promise<CommandResult> =>
-    withExplanation(await exec({ ...program, arguments: argv, supervision }, command));
-  const target = async (
-    node: string,
-    endpoints: readonly string[] = [],
-  ): Promise<CommandTarget> => ({
-    talosconfigPath: options.talosconfigPath,
-    context: options.context,
-    node,
-    endpoints: endpoints.length > 0 ? endpoints : ((await options.defaultEndpoints?.()) ?? []),
-  });
+  const { program, supervised, run, target } = commandRunner(options);
   const withFile = <T>(text: string, use: (path: string) => Promise<T>): Promise<T> =>
     withPrivateFile(dirname(options.talosconfigPath), text, use);
 
@@ -132,6 +115,40 @@ export function talosctl(options: TalosctlOptions): Talosctl {
         ),
       ),
   };
+}
+
+interface CommandRunner {
+  readonly program: Pick<TalosctlOptions, "path" | "environment">;
+  readonly supervised: Supervision;
+  readonly run: (
+    argv: readonly string[],
+    command: ChildOptions,
+    supervision?: Supervision,
+  ) => Promise<CommandResult>;
+  readonly target: (node: string, endpoints?: readonly string[]) => Promise<CommandTarget>;
+}
+
+/** What every command that contacts a node needs. */
+export function commandRunner(options: TalosctlOptions): CommandRunner {
+  const { secretsDirectory } = options;
+  const supervised = secretsDirectory === undefined ? {} : { secretsDirectory };
+  const program = { path: options.path, environment: options.environment };
+  const run = async (
+    argv: readonly string[],
+    command: ChildOptions,
+    supervision: Supervision = supervised,
+  ): Promise<CommandResult> =>
+    withExplanation(await exec({ ...program, arguments: argv, supervision }, command));
+  const target = async (
+    node: string,
+    endpoints: readonly string[] = [],
+  ): Promise<CommandTarget> => ({
+    talosconfigPath: options.talosconfigPath,
+    context: options.context,
+    node,
+    endpoints: endpoints.length > 0 ? endpoints : ((await options.defaultEndpoints?.()) ?? []),
+  });
+  return { program, supervised, run, target };
 }
 
 function withExplanation(result: CommandResult): CommandResult {

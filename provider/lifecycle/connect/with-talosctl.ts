@@ -175,7 +175,7 @@ export async function prepareTalosctl(
   return readVersionsAhead(talosVersion, talosctlLocations(environment()));
 }
 
-function talosctlLocations(environment: Environment): TalosctlLocations {
+export function talosctlLocations(environment: Environment): TalosctlLocations {
   const { talosctl, talosReleases, searchPath, cacheDirectory, variables } = environment;
   return {
     explicit: talosctl,

@@ -2,6 +2,7 @@ import { ClusterError } from "../cluster-error";
 import { startupError } from "../machine-configuration/startup";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import { simulationEpoch } from "../clocks";
+import { recordMutation } from "../record";
 import { internalsOf } from "../internals";
 import { proxySyncOf } from "../kubernetes/kube-proxy";
 import { imagesOf, nodeNameOf } from "../kubernetes/read-objects";
@@ -77,4 +78,10 @@ export function containerLogOf(sim: SimulatedCluster, node: SimulatedNode, id: s
   const container = containersOf(sim, node).find((each) => each.id === id);
   if (container === undefined) throw new ClusterError("unknown", `container "${id}" not found`);
   return container.log;
+}
+
+/** `MachineService.Restart`. It is only logged. @throws ClusterError if the node has no such container. */
+export function restartContainer(sim: SimulatedCluster, node: SimulatedNode, id: string): void {
+  containerLogOf(sim, node, id);
+  recordMutation(sim, { node: node.name, action: "container-restart", detail: id });
 }

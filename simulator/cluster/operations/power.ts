@@ -7,6 +7,7 @@ import { rebootPhases, resetPhases, type Sequence, SequenceError } from "../sequ
 import { drain, shutdownWork, startSequence } from "../sequences/shutdown";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import { ClusterError } from "../cluster-error";
+import { wipeEphemeral } from "../node/ephemeral";
 import { revertBootEntry } from "../node/install";
 
 type RebootMode = "default" | "powercycle" | "force";
@@ -22,8 +23,8 @@ export function reboot(
     throw new ClusterError("invalid-argument", "invalid reboot mode");
   const actorId = sim.random.uuid();
   recordMutation(sim, { node: node.name, action: "reboot", detail: mode });
-  // A reboot takes over another reboot, but never an upgrade (v1.12.11 …/runtime/sequencer.go, sequenceTakeOver).
-  const takesOver = mode === "force" && node.sequence === "reboot";
+  // A reboot takes over a boot or another reboot, but never an upgrade (v1.12.11 …/runtime/sequencer.go, sequenceTakeOver).
+  const takesOver = node.sequence === "boot" || (mode === "force" && node.sequence === "reboot");
   startSequence(sim, node, rebootSequence(sim, node, { mode, actorId }), takesOver);
   return { actorId };
 }
@@ -52,8 +53,8 @@ interface ResetRequest {
 }
 
 /**
- * `MachineService.Reset` of EPHEMERAL, and of ETCD if that partition exists. Returns immediately, then wipes etcd's
- * data, images and an uploaded snapshot, and boots with the same configuration (v1.13.0 …/v1alpha1_sequencer.go
+ * `MachineService.Reset` of EPHEMERAL, or of ETCD if that partition exists. Returns immediately, then wipes what is
+ * on them, and boots with the same configuration (v1.13.0 …/v1alpha1_sequencer.go
  * Reset).
  *
  * @throws ClusterError `unavailable`; `unimplemented` for what would leave a machine off or without configuration.
@@ -64,20 +65,24 @@ export function resetNode(
   { graceful, reboot, systemPartitions }: ResetRequest,
 ): { actorId: string } {
   requireUp(node);
-  if (!reboot || !systemPartitions.includes("EPHEMERAL"))
-    throw new ClusterError("unimplemented", "only EPHEMERAL can be reset here, with a reboot");
+  const wipesEphemeral = systemPartitions.includes("EPHEMERAL");
   const wipesEtcdVolume = systemPartitions.includes("ETCD");
+  if (!reboot || !(wipesEphemeral || wipesEtcdVolume))
+    throw new ClusterError(
+      "unimplemented",
+      "only EPHEMERAL and ETCD can be reset here, with a reboot",
+    );
   // Without its own partition, ETCD is a directory. Since 1.14 it may still be listed next to EPHEMERAL.
   if (
     wipesEtcdVolume &&
     !sim.options.hasEtcdVolume &&
-    !isAtLeastMinor(node.running.talosVersion, 14)
+    !(wipesEphemeral && isAtLeastMinor(node.running.talosVersion, 14))
   )
     throw new ClusterError("unknown", 'failed to reset: volume "ETCD" is not located');
   const actorId = sim.random.uuid();
-  const detail = graceful ? "EPHEMERAL" : "EPHEMERAL, not graceful";
+  const detail = [...systemPartitions, ...(graceful ? [] : ["not graceful"])].join(", ");
   recordMutation(sim, { node: node.name, action: "reset", detail });
-  startSequence(sim, node, {
+  const sequence: Sequence = {
     name: "reset",
     actorId,
     stage: "resetting",
@@ -89,9 +94,10 @@ export function resetNode(
       ...shutdownWork(sim, node, "reset"),
       drain: () => drain(sim, node),
       leave: () => leaveEtcd(sim, node),
-      resetSpec: () => wipe(sim, node, { wipesEtcdVolume }),
+      resetSpec: () => wipe(sim, node, { wipesEphemeral, wipesEtcdVolume }),
     },
-  });
+  };
+  startSequence(sim, node, sequence, node.sequence === "boot");
   return { actorId };
 }
 
@@ -109,11 +115,16 @@ function* leaveEtcd(sim: SimulatedCluster, node: SimulatedNode): Procedure {
 function* wipe(
   sim: SimulatedCluster,
   node: SimulatedNode,
-  { wipesEtcdVolume }: { readonly wipesEtcdVolume: boolean },
+  {
+    wipesEphemeral,
+    wipesEtcdVolume,
+  }: Readonly<Record<"wipesEphemeral" | "wipesEtcdVolume", boolean>>,
 ): Procedure {
   yield 0;
   const hasEtcdData = wipesEtcdVolume || !sim.options.hasEtcdVolume;
   if (isControlPlane(node) && hasEtcdData) setEtcdData(sim, node, "empty");
+  if (!wipesEphemeral) return;
+  wipeEphemeral(node);
   internalsOf(sim).uploadedSnapshots.delete(node.name);
   for (const images of Object.values(node.images)) images.clear();
 }

@@ -2,6 +2,7 @@ import { hasEtcdControllers } from "../etcd/lifecycle";
 import { findImage } from "../factory/registry";
 import { triggerFaultOn } from "../faults/armed";
 import { bootDelayOf } from "../faults/install-faults";
+import { mountEtcdDirectory } from "../node/ephemeral";
 import { etcdDataOf, internalsOf, setEtcdData } from "../internals";
 import { syncMultipathService } from "../node/extension-services";
 import { installSystem, prepareInstall, revertBootEntry } from "../node/install";
@@ -114,6 +115,7 @@ function* startUp(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   const { etcdRejoin, kubeletReady, staticPodsReady } = sim.options.durations;
   adoptStagedConfiguration(sim, node);
   beginBoot(sim, node);
+  mountEtcdDirectory(sim, node);
   // etcd and kubelet run but are not healthy yet; the others have nothing to wait for.
   const waiting = waitingServices(sim, node);
   startServices(sim, node, {
@@ -135,6 +137,8 @@ function* startUp(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   for (const { at, run } of stages.sort((left, right) => left.at - right.at)) {
     yield at - passed;
     passed = at;
+    // Another sequence has taken over the boot, and must not end with it.
+    if (run === endBoot && node.sequence !== "boot") return;
     run(sim, node);
   }
   updateMachineStatus(sim, node);

@@ -1,11 +1,18 @@
 import { create } from "@bufbuild/protobuf";
-import { containerLogOf, containersOf } from "../../cluster/node/containers";
+import { runDebugContainer } from "../../cluster/operations/debug";
+import { containerLogOf, containersOf, restartContainer } from "../../cluster/node/containers";
 import { ContainerDriver, type Data, DataSchema } from "../../proto/generated/common_pb";
 import {
   type ContainersRequest,
   type ContainersResponse,
   ContainersResponseSchema,
+  type DebugContainerRunRequest,
+  type DebugContainerRunResponse,
+  DebugContainerRunResponseSchema,
   type LogsRequest,
+  type RestartRequest,
+  type RestartResponse,
+  RestartResponseSchema,
 } from "../../proto/generated/machine_pb";
 import type { NodeCall } from "../router/node-call";
 import { kernelLogOf, serviceLogOf } from "../../cluster/node/logs";
@@ -27,6 +34,26 @@ export function containers(
     }),
   );
   return create(ContainersResponseSchema, { messages: [{ containers: all }] });
+}
+
+export function restart({ sim, node }: NodeCall, { id }: RestartRequest): RestartResponse {
+  restartContainer(sim, node, id);
+  return create(RestartResponseSchema, { messages: [{}] });
+}
+
+/** `DebugService.ContainerRun`: the command's output, then its exit code. */
+export async function containerRun(
+  { sim, node }: NodeCall,
+  { spec }: DebugContainerRunRequest,
+  send: (frame: DebugContainerRunResponse) => void,
+): Promise<void> {
+  const { exitCode, output } = runDebugContainer(sim, node, spec?.args ?? []);
+  const frames = [
+    { case: "stdoutData", value: Buffer.from(output) },
+    { case: "exitCode", value: exitCode },
+  ] as const;
+  for (const resp of frames) send(create(DebugContainerRunResponseSchema, { resp }));
+  return Promise.resolve();
 }
 
 export async function logs(

@@ -1,6 +1,7 @@
 import {
   create,
   type DescMethod,
+  type DescMethodBiDiStreaming,
   type DescMethodClientStreaming,
   type DescMethodServerStreaming,
   type DescService,
@@ -88,7 +89,9 @@ export type StreamMethod<Request, Frame> = (
 /** Responds after the client's stream has ended. */
 type UploadMethod<Frame, Response> = UnaryMethod<readonly Frame[], Response>;
 
-type NodeMethod<Method extends DescMethod> = Method extends DescMethodServerStreaming
+/** A method that streams in both directions gets only the first request. */
+type NodeMethod<Method extends DescMethod> = Method extends
+  DescMethodServerStreaming | DescMethodBiDiStreaming
   ? StreamMethod<MessageShape<Method["input"]>, MessageInitShape<Method["output"]>>
   : Method extends DescMethodClientStreaming
     ? UploadMethod<MessageShape<Method["input"]>, MessageInitShape<Method["output"]>>

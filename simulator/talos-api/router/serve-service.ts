@@ -1,5 +1,6 @@
 import { create, type DescService } from "@bufbuild/protobuf";
 import {
+  type handleBidiStreamingCall,
   type handleClientStreamingCall,
   type handleServerStreamingCall,
   type handleUnaryCall,
@@ -122,7 +123,7 @@ function serverOf({
   requestStream: boolean;
   responseStream: boolean;
 }) {
-  if (responseStream) return serveStream;
+  if (responseStream) return requestStream ? serveDuplex : serveStream;
   return requestStream ? serveUpload : serveUnary;
 }
 
@@ -154,6 +155,15 @@ function serveStream(
         call.emit("error", { code, details: message });
       },
     );
+  };
+}
+
+/** Responds to the first request, and discards the others. */
+function serveDuplex(routed: Served<AnyStream, object>): handleBidiStreamingCall<unknown, object> {
+  return (call) => {
+    call.once("data", (request: unknown) => {
+      serveStream(routed)(Object.assign(call, { request }));
+    });
   };
 }
 

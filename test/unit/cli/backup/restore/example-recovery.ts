@@ -1,5 +1,5 @@
 import type { BackupManifest } from "../../../../../provider/backup/manifest";
-import type { Recovery } from "../../../../../cli/backup/restore/recovery-script";
+import type { Recovery } from "../../../../../cli/backup/restore/recovery";
 
 export const exampleManifest: BackupManifest = {
   cluster: { name: "demo", uid: "11111111-1111-4111-8111-111111111111" },
@@ -37,7 +37,8 @@ export const exampleRecovery: Recovery = {
   encryption: { kind: "identity", path: "key.txt" },
   hasChecksum: undefined,
   talosAuthority: "d".repeat(64),
-  cli: { directory: "/", executable: ["upgrader"], flags: ["--stack=prod"] },
+  cli: { directory: "/", executable: ["upgrader"], flags: { stack: "prod" } },
+  kubeletImage: "ghcr.io/siderolabs/kubelet:v1.34.1",
   nodes: [
     { name: "demo-cp-1", address: "10.5.0.2", isReachable: true, configuration: undefined },
     {
