@@ -477,6 +477,12 @@ export interface Reporter {
 
 export type FileFacts = StoredFile;
 
+export interface PrivateDirectory {
+  readonly path: string;
+  /** Removes it with its content. */
+  remove(): void;
+}
+
 /** The files a run reads and writes: backups and the profile. */
 export interface Files {
   /** Undefined if there is no such file. Refuses a file above `maxBytes`, by default `fileLimits.default`. */
@@ -486,6 +492,11 @@ export interface Files {
   /** Atomic, like `writeText`, but keeps a file that exists. Returns whether it created one. */
   createText(path: string, text: string, mode: number): Promise<boolean>;
   makeDirectory(path: string, mode: number): Promise<void>;
+  /**
+   * A new subdirectory for secrets in clear text, which is also removed after a signal or a kill. Removes the ones
+   * that a power loss has left there.
+   */
+  makePrivateDirectory(parent: string): Promise<PrivateDirectory>;
   size(path: string): Promise<number | undefined>;
   readBytes(path: string, offset: number, length: number): Promise<Uint8Array>;
   /** Hexadecimal SHA-256 of the first `length` bytes. */

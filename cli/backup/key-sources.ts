@@ -1,8 +1,9 @@
 import { readUserDirectories } from "../../provider/adapters/system/environment";
-import { readClusterKey } from "../../provider/backup/encryption/cluster-key";
+import { requireClusterKey } from "../../provider/backup/encryption/cluster-key";
+import { invalidInputsError } from "../../provider/inputs/validation-error";
 import { keyPathIn } from "../../provider/model/backup-settings";
 import { discoverControlPlane } from "../../provider/observe/discovered-members";
-import type { Clock, Files } from "../../provider/ports";
+import { type Clock, type Files, isPortError } from "../../provider/ports";
 import { withinDeadline } from "../../provider/ports/waiting";
 import type { ParsedArguments } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
@@ -29,7 +30,7 @@ export async function keySourcesOf(
     readKeyFile: () => readKeyFile(files),
     readClusterKey: async () => {
       const read = await readRequest(given, { ...terminal, files, ...withoutArguments() });
-      if (read.kind === "invalid") throw new Error("no talosconfig of the cluster was found");
+      if (read.kind === "invalid") throw invalidInputsError(read.validationErrors);
       const cluster = await openTalos(read.request, ports);
       try {
         return await readKeyFromNodes(cluster, ports.clock);
@@ -53,10 +54,9 @@ export async function readKeyFromNodes(
 ): Promise<Uint8Array> {
   const discovery = withinDeadline(clock, discoveryMs, discoverControlPlane(talos, endpoints));
   const discovered = (await discovery.catch(() => [])).flatMap(({ addresses }) => addresses);
-  const key = await readClusterKey({ talos, clock }, [...new Set([...discovered, ...endpoints])]);
-  if (key === undefined)
-    throw new Error(
-      "no control-plane node returned its machine configuration, which needs os:admin",
-    );
-  return key;
+  const addresses = [...new Set([...discovered, ...endpoints])];
+  return requireClusterKey({ talos, clock }, addresses).catch((error: unknown) => {
+    if (!isPortError(error, "not-permitted")) throw error;
+    throw new Error(`${error.message} (it needs the role os:admin)`, { cause: error });
+  });
 }

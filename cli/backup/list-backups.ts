@@ -22,7 +22,8 @@ export const listBackupsCommand: Command = {
   positional: {
     name: "store",
     isOptional: true,
-    description: "directory or s3://bucket/prefix; default: the stack's stores",
+    description:
+      "directory or s3://bucket/prefix; default: the stack's stores, or the default directory",
   },
   flags: {
     ...leaseFlags,
@@ -59,7 +60,7 @@ async function prepareForStack(
 ): Promise<PreparedCommand> {
   const read = await readStackStores(given, terminal);
   if (read === undefined)
-    return invalid("is missing: pass a directory, s3://bucket/prefix, or --stack");
+    return { kind: "ready", run: () => listDefaultDirectory(given, terminal) };
   if (read.kind === "invalid") return read;
   return { kind: "ready", run: () => listStackBackups(given, read, terminal) };
 }
@@ -68,6 +69,21 @@ async function listOneStore(given: ParsedArguments, store: StoreSetting): Promis
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { listStore } = await import("../../provider/backup/archive/read-backups.js");
   return resultOf(given, await listStore(dependencies.backupStores, store));
+}
+
+/** Without a stack, that is where a run and the command `backup` have stored them. */
+async function listDefaultDirectory(
+  given: ParsedArguments,
+  { directory: programDirectory, variables }: Terminal,
+): Promise<CommandResult> {
+  const { readUserDirectories } = await import("../../provider/adapters/system/environment.js");
+  const { backupDirectory, takingNoBackup } =
+    await import("../../provider/inputs/backup-directory.js");
+  const context = takingNoBackup({
+    programDirectory,
+    userDirectories: readUserDirectories(variables),
+  });
+  return listOneStore(given, { kind: "folder", directory: backupDirectory(undefined, context) });
 }
 
 interface Stack {
@@ -88,9 +104,17 @@ async function listStackBackups(
   const cluster = (uid ?? talosAuthority) === undefined ? undefined : { uid, talosAuthority };
   const { listings, foreign } = await findBackups(dependencies, { request, cluster });
   const result = resultOf(given, listings);
-  if (foreign === 0) return result;
-  const hidden = `Not shown: ${counted(foreign, "backup")} of other clusters, or from before a rotation of the Talos CA. To see all, pass the directory or bucket.\n`;
-  return { ...result, stderr: `${result.stderr}${hidden}` };
+  const { describeAbsentBackups } = await import("./absent-backups.js");
+  const notes = [
+    ...(await describeAbsentBackups(dependencies.files, source.clusters ?? [], listings)),
+    ...(foreign === 0
+      ? []
+      : [
+          `Not shown: ${counted(foreign, "backup")} of other clusters, or from before a rotation of the Talos CA. To see all, pass the directory or bucket.`,
+        ]),
+  ];
+  const stderr = notes.map((note) => `${printable(note)}\n`).join("");
+  return { ...result, stderr: `${result.stderr}${stderr}` };
 }
 
 /** Undefined if the stack's talosconfig cannot be read, which must not hide its backups. Contacts no cluster. */

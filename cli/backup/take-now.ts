@@ -40,18 +40,15 @@ export interface BackupDependencies
  * the cluster and of finding talosctl.
  */
 export function takeOne(request: Request, dependencies: BackupDependencies): Promise<TakenBackup> {
-  return take(request, dependencies, { isKeyOptional: false, afterBackup: reportOldBackups });
+  return take(request, dependencies, reportOldBackups);
 }
 
-/**
- * Takes a backup, then applies the retention policy. A CronJob from before keys were required has none, and must not
- * stop backing up when its image changes.
- */
+/** Takes a backup, then applies the retention policy. */
 export function takeAndRetain(
   request: Request,
   dependencies: BackupDependencies,
 ): Promise<TakenBackup> {
-  return take(request, dependencies, { isKeyOptional: true, afterBackup: retain });
+  return take(request, dependencies, retain);
 }
 
 /** Runs after a successful backup. */
@@ -72,10 +69,7 @@ interface BackupContext {
 async function take(
   request: Request,
   dependencies: BackupDependencies,
-  {
-    isKeyOptional,
-    afterBackup,
-  }: { readonly isKeyOptional: boolean; readonly afterBackup: AfterBackup },
+  afterBackup: AfterBackup,
 ): Promise<TakenBackup> {
   const messages: string[] = [];
   const reporter = {
@@ -89,17 +83,18 @@ async function take(
     const subject = await cluster.subject();
     const needed = neededBy({ request, cluster, subject }, dependencies);
     const context = { request, cluster, subject, reporter, needed };
-    await removeFailedSnapshots(
-      { files: dependencies.files, clock: dependencies.clock, reporter },
-      {
-        directory: request.backupDirectory,
-        clusterName: cluster.name,
-        clusterUid: subject.clusterUid,
-        needed,
-      },
-    );
+    const ports = { files: dependencies.files, clock: dependencies.clock, reporter };
+    const { clusterUid } = subject;
+    const target = {
+      directory: request.backupDirectory,
+      clusterName: cluster.name,
+      clusterUid,
+      needed,
+    };
+    await removeFailedSnapshots(ports, target);
     await provideUserKey(request, dependencies, reporter);
-    const backup = await backUp({ ...context, isKeyOptional }, dependencies);
+    const backup = await backUp(context, dependencies);
+    await removeLeftovers(ports, target);
     await afterBackup({ ...context, backup }, dependencies);
     return { backup, messages };
   } finally {
@@ -108,13 +103,7 @@ async function take(
 }
 
 function backUp(
-  {
-    request,
-    cluster,
-    subject,
-    reporter,
-    isKeyOptional,
-  }: BackupContext & { readonly isKeyOptional: boolean },
+  { request, cluster, subject, reporter }: BackupContext,
   dependencies: BackupDependencies,
 ): Promise<BackupState> {
   const { clock, files, backupStores, restorations, toolVersion } = dependencies;
@@ -135,7 +124,6 @@ function backUp(
         deadlineMs: request.timeouts.backupMs,
         proof: request.backupVerification,
         storage: request.backupStorage,
-        isKeyOptional,
         tool: toolVersion,
         restorations,
         countObjects: () => cluster.kubernetes.objectCounts(),
@@ -166,12 +154,11 @@ async function retain(
     needed,
     backup,
   }: BackupContext & { readonly backup: BackupState },
-  { clock, files, backupStores }: BackupDependencies,
+  { clock, backupStores }: BackupDependencies,
 ): Promise<void> {
   const { clusterUid } = subject;
   const { backupDirectory: directory, backupStorage: storage } = request;
   const { name: clusterName, talosAuthority } = cluster;
-  await removeLeftovers({ files, clock, reporter }, { directory, clusterName, clusterUid, needed });
   const options = { directory, storage, needed, accepted: backup.path };
   await retainBackups(
     { backupStores, clock, reporter },

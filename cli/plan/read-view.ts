@@ -55,7 +55,7 @@ export async function readView(
   );
   const precautions = [
     ...configurationFindings(planned),
-    ...(checksBackup ? backupFindings(request, planned) : []),
+    ...(checksBackup ? await backupFindings(request, planned, dependencies) : []),
   ];
   const findings = [...backup, ...ofPreview, ...failed, ...unused, ...precautions];
   return { preview, view: viewOf({ ...preview, planned, findings }, request) };

@@ -101,7 +101,9 @@ const compiled = memoize(1_000, compileExpression);
 /** Why the expression is not true for the object, as a predicate; undefined if it is true. */
 function evaluate(expression: string, object: Fields): string | undefined {
   const result = compiled(expression);
-  return result.kind === "invalid" ? result.reason : result.problemWith(object);
+  if (result.kind === "invalid") return result.reason;
+  const problem = result.problemWith(object);
+  return problem && `${problem.verdict}${problem.details}`;
 }
 
 /** False for an expression that is absent or cannot be evaluated. */

@@ -70,11 +70,6 @@ export function baseOfEvidence(name: string): string | undefined {
   return /^(.+-\d+-\d{8}T\d{6}Z)\..+\.evidence\.txt(?:\.age)?$/.exec(name)?.[1];
 }
 
-/** A snapshot that is being taken or verified. */
-export function unverifiedPath(base: string): string {
-  return `${base}.unproven`;
-}
-
 /** A snapshot that may be valid, but could not be verified or stored, or is stale. */
 export function untriedPath(base: string): string {
   return `${base}.untried`;
@@ -148,7 +143,7 @@ export function expectedManifestName(name: string, clusterName: string): string 
   return base === undefined ? undefined : `${safeName(clusterName)}-${base}${manifestSuffix}`;
 }
 
-export const unfinishedKinds = ["bad", "untried", "unproven"] as const;
+export const unfinishedKinds = ["bad", "untried"] as const;
 export type UnfinishedKind = (typeof unfinishedKinds)[number];
 
 /** The state of one of this cluster's unfinished snapshots. Undefined for other files, including partial ones. */
@@ -158,7 +153,7 @@ export function unfinishedKindOf(name: string, cluster: NamedCluster): Unfinishe
   return unfinishedKinds.find((kind) => kind === suffix);
 }
 
-/** Whether this is a working file of this cluster: partially written, being verified, or left unverified. */
+/** Whether this is a working file of this cluster: partially written, or left unverified. Up to 0.11.0, a kill left `.unproven`. */
 export function isWorkingFile(name: string, cluster: NamedCluster): boolean {
   const written = finalNameOfPartial(name);
   const rest = afterPrefix(written ?? name, workPrefix(cluster));

@@ -39,7 +39,12 @@ const requiredActions: readonly string[] = [
 ];
 
 /** As notes, these still announce an accepted loss, that of the way back, or a node that may not start. */
-const risks: readonly string[] = ["allow-in-force", "no-rollback", "time-sync-uses-nts"];
+const risks: readonly string[] = [
+  "allow-in-force",
+  "backup-only-local",
+  "no-rollback",
+  "time-sync-uses-nts",
+];
 
 /** Most previews have some of these notes, whatever the release changes. */
 const routineNotes: readonly string[] = [

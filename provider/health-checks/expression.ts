@@ -12,9 +12,17 @@ const roots = ["object", "spec", "status", "metadata"] as const;
  */
 const types = "bool bytes double google int list map null_type string type uint".split(" ");
 
+/** Why an expression is not true for an object. */
+export interface Problem {
+  /** A predicate, such as `is false`. */
+  readonly verdict: string;
+  /** The values that the expression has read, and CEL's error, which may quote them. It starts with a colon, or is empty. */
+  readonly details: string;
+}
+
 type Compiled =
-  /** `problemWith` says why the expression fails for an object; undefined if it is true. */
-  | { readonly kind: "expression"; readonly problemWith: (object: Fields) => string | undefined }
+  /** `problemWith` returns undefined if the expression is true. */
+  | { readonly kind: "expression"; readonly problemWith: (object: Fields) => Problem | undefined }
   /** `reason` is a clause without a full stop. */
   | { readonly kind: "invalid"; readonly reason: string };
 
@@ -42,12 +50,13 @@ export function compileExpression(text: string): Compiled {
       kind: "invalid",
       reason: `uses the unknown variable "${unknownName}" (available: ${roots.join(", ")})`,
     };
-  const problemWith = (object: Fields): string | undefined => {
+  const problemWith = (object: Fields): Problem | undefined => {
     const result = evaluate(bindingsOf(object));
     if (result === true) return undefined;
     const found = describeValues(names.paths, object);
-    if (isCelError(result)) return `cannot be evaluated: ${result.message}${found}`;
-    return result === false ? `is false${found}` : `does not return a boolean${found}`;
+    if (isCelError(result))
+      return { verdict: "cannot be evaluated", details: `: ${result.message}${found}` };
+    return { verdict: result === false ? "is false" : "does not return a boolean", details: found };
   };
   return { kind: "expression", problemWith };
 }

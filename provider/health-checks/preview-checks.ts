@@ -2,7 +2,12 @@ import type { Finding } from "../model/plan";
 import type { HealthCheck, Request } from "../model/request";
 import type { External } from "../ports/external";
 import { describeDuration } from "../model/text";
-import { describeFailedCheck, runHealthChecks, nameOfCheck } from "./run-health-checks";
+import {
+  describeFailedCheck,
+  describeOutput,
+  runHealthChecks,
+  nameOfCheck,
+} from "./run-health-checks";
 import { mayTolerate, type Repair } from "../state/repair";
 
 /** Runs the user's health checks for a preview. Commands are skipped, since they may have side effects. */
@@ -33,6 +38,7 @@ export async function previewChecks(
       severity: "warning" as const,
       message: `Your health check is failing: ${describeFailedCheck(failure)}.`,
       remedy: effect(failure.check),
+      ...(failure.output !== undefined && { terminalOnly: describeOutput(failure) }),
     })),
     ...commands.map((check) => ({
       code: "health-check-not-asked",

@@ -9,6 +9,8 @@ import type { HttpClients } from "../ports/services";
 export interface CheckFailure {
   /** One clause without a full stop. */
   readonly reason: string;
+  /** The values that it has read, or the last lines of a command. They may hold a secret, so they are never stored. */
+  readonly output?: string | undefined;
   /** Set if the result says nothing about the cluster, because Prometheus is down or has just restarted. */
   readonly monitoring?: "unavailable" | "warming-up";
 }
@@ -69,8 +71,7 @@ async function evaluate(
     const reason = `the result of \`${query}\` may be incomplete${detailOf(warning)}`;
     return { reason, monitoring: "unavailable" };
   }
-  const reason = compare(samples, expect, query);
-  return reason === undefined ? undefined : { reason };
+  return compare(samples, expect, query);
 }
 
 /**
@@ -109,7 +110,7 @@ async function checkWarmUp(
   const failure = await evaluate(get, { query: withPending, expect });
   if (failure === undefined) return undefined;
   const reason = `Prometheus has restarted, so pending alerts count too: ${failure.reason}`;
-  return { reason, monitoring: "warming-up" };
+  return { ...failure, reason, monitoring: "warming-up" };
 }
 
 /** By the server's own clock. Undefined for a server that implements only the query API. */
@@ -147,13 +148,14 @@ function compare(
   values: readonly number[],
   expect: Expectation,
   query: string,
-): string | undefined {
+): CheckFailure | undefined {
   if (expect.kind === "empty") {
     if (values.length === 0) return undefined;
-    return `\`${query}\` has ${counted(values.length, "result")}, but none is expected`;
+    return { reason: `\`${query}\` has ${counted(values.length, "result")}, but none is expected` };
   }
-  if (values.length === 0) return `\`${query}\` has no result`;
+  if (values.length === 0) return { reason: `\`${query}\` has no result` };
   const { kind, limit } = expect;
   const wrong = values.find((value) => !(kind === "below" ? value < limit : value > limit));
-  return wrong === undefined ? undefined : `\`${query}\` is ${wrong}, not ${kind} ${limit}`;
+  if (wrong === undefined) return undefined;
+  return { reason: `\`${query}\` is not ${kind} ${limit}`, output: String(wrong) };
 }

@@ -6,7 +6,7 @@ import { executableOf } from "../model/text";
 import type { KubernetesApi, ObjectSelection, Reporter } from "../ports";
 import type { ServiceProxy } from "../ports/services";
 import type { External } from "../ports/external";
-import { compileExpression } from "./expression";
+import { compileExpression, type Problem } from "./expression";
 import { type CheckFailure, runPrometheusCheck } from "./prometheus";
 import { listingOnce } from "../ports/requests";
 
@@ -22,21 +22,22 @@ interface Clients {
 /** A health check that failed or could not be evaluated. */
 export interface FailedCheck extends CheckFailure {
   readonly check: HealthCheck;
-  /** The last lines of a command. They may hold a secret, so only `logCheckOutput` may use them. */
-  readonly output?: string | undefined;
   /** A request failed, so the check was not evaluated. */
   readonly isUnreadable?: boolean;
 }
 
-/** Shows what failed commands printed. Unlike errors, warnings and statuses, these lines are neither stored nor sent. */
+/** Shows what failed checks have read. Unlike errors, warnings and statuses, these lines are neither stored nor sent. */
 export function logCheckOutput(
   failed: readonly FailedCheck[],
   reporter: Pick<Reporter, "info">,
 ): void {
-  for (const { check, output } of failed) {
-    if (output !== undefined)
-      reporter.info(`Health check ${nameOfCheck(check)} printed: ${output}`);
-  }
+  for (const line of failed.map(describeOutput)) if (line !== undefined) reporter.info(line);
+}
+
+/** Only for the terminal. */
+export function describeOutput({ check, output }: FailedCheck): string | undefined {
+  if (output === undefined) return undefined;
+  return `Health check ${nameOfCheck(check)} ${check.kind === "command" ? "printed" : "read"}: ${output}`;
 }
 
 /** Runs each check once, with one list request per object kind. Never throws. */
@@ -122,7 +123,7 @@ function sharedLists(
 async function problemWithObjects(
   check: ObjectCheck,
   list: ListObjects,
-): Promise<string | undefined> {
+): Promise<CheckFailure | string | undefined> {
   const compiled = compileExpression(check.expression);
   if (compiled.kind === "invalid") return `the expression ${compiled.reason}`;
   const all = await list(check);
@@ -150,13 +151,15 @@ function matchesCheck({ name, namespace, labels }: ObjectCheck, metadata: Fields
 function describeProblem(
   { objectKind, expression }: ObjectCheck,
   object: Fields,
-  found: string,
-): string {
+  { verdict, details }: Problem,
+): CheckFailure {
   const { name, namespace } = fieldsOf(object["metadata"]);
   const objectName = [namespace, name].flatMap((part) => textIn(part) ?? []).join("/");
   // Never print the content of a Secret, or the value that it is compared with.
-  if (objectKind === "Secret") return `${objectKind} ${objectName}: its expr is not true`;
-  return `${objectKind} ${objectName}: \`${expression}\` ${found}`;
+  if (objectKind === "Secret")
+    return { reason: `${objectKind} ${objectName}: its expr is not true` };
+  const reason = `${objectKind} ${objectName}: \`${expression}\` ${verdict}`;
+  return details === "" ? { reason } : { reason, output: details.slice(": ".length) };
 }
 
 async function problemWithCommand(

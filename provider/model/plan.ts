@@ -283,6 +283,8 @@ export interface Finding {
   readonly shortRemedy?: Message;
   /** Replaces `remedy` in a retry, whose own error prints the way back. Some of its commands must run only once. */
   readonly remedyInRetry?: Message;
+  /** A line that may hold a secret. It is printed after the finding, and never stored or sent. */
+  readonly terminalOnly?: string | undefined;
   /** The name that overrules this blocker, if that is not its code. */
   readonly overruledAs?: string;
   /** The release that a note recommends. */

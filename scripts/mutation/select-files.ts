@@ -3,6 +3,10 @@ import { join, posix } from "node:path";
 
 /** The modules that decide on safety. */
 export const safetyModules: readonly string[] = [
+  "cli/backup/recover/await-nodes.ts",
+  "cli/backup/recover/choose-method.ts",
+  "cli/backup/recover/clear-etcd.ts",
+  "cli/backup/recover/debug-container.ts",
   "provider/disruption",
   "provider/gate",
   "provider/plan/defer-kubelets.ts",

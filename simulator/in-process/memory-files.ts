@@ -46,6 +46,15 @@ export function memoryFiles(): MemoryFiles {
       return Promise.resolve(true);
     },
     makeDirectory: () => Promise.resolve(),
+    makePrivateDirectory: (parent) => {
+      const path = join(parent, "private");
+      const remove = (): void => {
+        for (const file of contents.keys()) if (dirname(file) === path) contents.delete(file);
+      };
+      // Runs do not overlap here, so whatever is there was left by a kill.
+      remove();
+      return Promise.resolve({ path, remove });
+    },
     size: (path) => Promise.resolve(contents.get(path)?.length),
     readBytes: (path, offset, length) =>
       new Promise((resolve) => {

@@ -16,7 +16,6 @@ export interface BackupTask {
   /** An empty directory on the same disk as the snapshot. */
   readonly directory: string;
   readonly store: StoreSetting;
-  /** Empty: not encrypted. */
   readonly recipients: readonly string[];
 }
 

@@ -78,8 +78,9 @@ function withConnection<Result>(
   work: (connection: RestoreConnection, directory: string) => Promise<Result>,
 ): Promise<Result> {
   return withTemporaryDirectory(async (directory) => {
+    const terminal = { ...plainTerminal(plan.directory), variables: process.env };
     // On stderr, because the output of a single talosctl command may be piped.
-    const host = { terminal: plainTerminal(plan.directory), directory, print: printNote };
+    const host = { terminal, directory, print: printNote };
     const connection = await connect(plan, host).catch((error: unknown) => {
       if (!hasCode(error, "STACK_FILE_UNUSABLE", "INPUTS_WRONG")) throw error;
       throw error.withAdvice(

@@ -1,6 +1,9 @@
 import { clusterKeyIn } from "../../../provider/backup/encryption/cluster-key";
 import { type Cipher, EncryptionError, type Identities } from "../../../provider/backup/ports";
-import { reasonOf } from "../../../provider/errors/upgrade-error";
+import { messageOf } from "../../../provider/errors/message-of";
+import { render } from "../../../provider/errors/render";
+import { singleLine } from "../../../provider/model/text";
+import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import type { GivenKeys } from "../identities";
 
 /** Where a command gets the keys of a backup. */
@@ -34,19 +37,27 @@ export async function findKeys(
     "your key file": readKeyFile,
     "the cluster's key": async () => cipher.identityFrom(await readClusterKey()),
   };
-  const failures: string[] = [];
+  // A key that is not available may well be the right one. No name is followed by a colon, which would redact what follows.
+  const unavailable: string[] = [];
+  const wrong: string[] = [];
   for (const [name, readIdentities] of Object.entries(sources)) {
     const text = await readIdentities().catch((error: unknown) => {
-      failures.push(`${name}: ${reasonOf(error).replace(/\.$/, "")}`);
+      unavailable.push(`${name} is not available (${causeOf(error)})`);
     });
     if (text === undefined) continue;
     const identities = { identities: text, passphrase: undefined };
     const problem = await tryToDecrypt(cipher, read(), identities);
     if (problem === undefined) return { kind: "found", identities };
     if (!problem.isOtherKey) return { kind: "none", reason: problem.message };
-    failures.push(`${name}: ${problem.message}`);
+    wrong.push(`${name} does not decrypt it (${problem.message})`);
   }
-  return { kind: "none", reason: `no key decrypts it (${failures.join("; ")})` };
+  const lead = unavailable.length === 0 ? "no key decrypts it" : "not every key could be tried";
+  return { kind: "none", reason: `${lead}: ${[...unavailable, ...wrong].join("; ")}` };
+}
+
+function causeOf(error: unknown): string {
+  const text = error instanceof UpgradeError ? render(error.explanation) : messageOf(error);
+  return singleLine(text).replace(/\.$/, "");
 }
 
 /** The text of an identity file, also for a secrets.yaml or a machine configuration. */

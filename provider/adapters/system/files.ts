@@ -13,6 +13,7 @@ import {
 } from "../../ports/waiting";
 import { codeOf, FileError, withFileError } from "../../ports/file-error";
 import { finalNameOfPartial } from "../../model/partial-file";
+import { makeTemporaryDirectory } from "./temporary-directory";
 
 // Timeouts, because a network file system can hang.
 const callMs = 120_000;
@@ -44,6 +45,7 @@ export const systemFiles: Files = {
       // The umask applies to mkdir's mode. An existing directory keeps its permissions.
       if (created !== undefined) await chmod(path, mode);
     }),
+  makePrivateDirectory: (parent) => Promise.try(() => makeTemporaryDirectory(parent)),
   size: (path) => onDisk("read", path, async () => (await unlessAbsent(stat(path)))?.size),
   readBytes: (path, offset, length) => onDisk("read", path, () => readRange(path, offset, length)),
   sha256: (path, length) => onDisk("read", path, () => hashPrefix(path, length), bigFileMs),

@@ -1,4 +1,4 @@
-import { rmSync } from "node:fs";
+import { rmSync, writeFile } from "node:fs";
 
 /**
  * Runs as a separate process and removes the directory given as its argument when stdin closes. The operating system
@@ -15,5 +15,13 @@ function removeOnParentExit(directory: string): void {
   });
 }
 
-const [, , directory] = process.argv;
+const heartbeatMs = 2_000;
+
+/** Updates the file's modification time, and never creates it. The parent cannot, since it may be busy or stopped. */
+function keepFresh(heartbeat: string): void {
+  setInterval(() => writeFile(heartbeat, ".", { flag: "r+" }, () => undefined), heartbeatMs);
+}
+
+const [, , directory, heartbeat] = process.argv;
 if (directory !== undefined) removeOnParentExit(directory);
+if (heartbeat !== undefined) keepFresh(heartbeat);

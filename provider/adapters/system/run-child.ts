@@ -22,8 +22,6 @@ export interface Program {
 /** What to remove if this process is killed while the child runs. */
 export interface Supervision {
   readonly secretsDirectory?: string;
-  /** A file that the child is writing. */
-  readonly unfinishedFile?: string;
 }
 
 export interface ChildOptions extends CommandOptions {
@@ -137,11 +135,11 @@ function launchOf({ path, arguments: args, input, supervision }: Program, graceM
     const settings = { ...stdin, forceKillAfterDelay: graceMs };
     return { file: path, argv: args, settings };
   }
-  const { secretsDirectory = "", unfinishedFile = "" } = supervision;
+  const { secretsDirectory = "" } = supervision;
   const supervisor = join(__dirname, "supervisor.js");
   return {
     file: process.execPath,
-    argv: [supervisor, String(graceMs), secretsDirectory, unfinishedFile, path, ...args],
+    argv: [supervisor, String(graceMs), secretsDirectory, path, ...args],
     // A separate session, so that signals from Pulumi or a terminal do not end the supervisor before its child.
     settings: {
       stdin: "pipe",

@@ -6,17 +6,11 @@ import { rmSync } from "node:fs";
  * operating system closes stdin however the parent exits, including SIGKILL. The supervisor leads its own session, so
  * only the parent can stop it, and exits with the command's exit code or signal. It avoids execa, which is slow to load.
  *
- * Arguments: the grace period after SIGINT in milliseconds; the secrets directory and the partial output file to
- * remove if the parent dies (or empty strings); the executable; its arguments. If the command cannot be started,
+ * Arguments: the grace period after SIGINT in milliseconds; the secrets directory to remove if the parent dies (or an
+ * empty string); the executable; its arguments. If the command cannot be started,
  * prints the error code and exits with 126.
  */
-function supervise([
-  graceText = "",
-  secrets = "",
-  unfinished = "",
-  path = "",
-  ...args
-]: readonly string[]): void {
+function supervise([graceText = "", secrets = "", path = "", ...args]: readonly string[]): void {
   const interrupt = (): void => {
     terminateWithin(child, "SIGINT", Number(graceText));
   };
@@ -36,11 +30,10 @@ function supervise([
   process.stdin.resume();
   process.stdin.once("close", () => {
     remove(secrets);
-    // Remove them again after the command exits: it keeps writing until then, and talosctl recreates a missing
-    // talosconfig and its directory (Talos v1.13 pkg/machinery/client/config/config.go, Open).
+    // Remove it again after the command exits, because talosctl recreates a missing talosconfig and its
+    // directory (Talos v1.13 pkg/machinery/client/config/config.go, Open).
     child.prependOnceListener("exit", () => {
       remove(secrets);
-      remove(unfinished);
     });
     terminateWithin(child, "SIGTERM", orphanGraceMs);
   });

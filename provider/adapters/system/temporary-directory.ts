@@ -6,10 +6,11 @@ import {
   readFileSync,
   readlinkSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from "node:fs";
 import { Socket } from "node:net";
-import { hostname, tmpdir } from "node:os";
+import { hostname, tmpdir, uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { codeOf, FileError, unusableFile } from "../../ports/file-error";
 import { onShutdownSignal } from "./shutdown-handler";
@@ -140,16 +141,21 @@ function stopWatching(): void {
 
 const ownerFileName = "owner";
 
+/** The remover rewrites it for as long as the owner lives, for those who cannot see the owner's process. */
+const heartbeatFileName = "heartbeat";
+
+/** Long enough for the clock of a file server to differ from ours. */
+const maxSilenceMs = 10 * 60_000;
+
 /** Records this process as the directory's owner. Throws Node's file system error. */
 export function writeOwnerFile(directory: string): void {
-  const text = JSON.stringify({ place: pidNamespace(), pid: process.pid });
-  writeFileSync(join(directory, ownerFileName), text, { mode: 0o600, flag: "wx" });
+  const owner = { host: hostname(), boot: bootId(), place: pidNamespace(), pid: process.pid };
+  const options = { mode: 0o600, flag: "wx" };
+  writeFileSync(join(directory, heartbeatFileName), "", options);
+  writeFileSync(join(directory, ownerFileName), JSON.stringify(owner), options);
 }
 
-/**
- * Removes this user's directories whose owner process no longer exists. Only considers those from the same host and
- * PID namespace, where the PID can be checked. Never throws.
- */
+/** Removes this user's directories whose owner process no longer exists. Never throws. */
 export function removeAbandoned(parent: string, prefix: string): void {
   for (const name of unlessThrown(() => readdirSync(parent)) ?? []) {
     const directory = join(parent, name);
@@ -162,8 +168,18 @@ export function removeAbandoned(parent: string, prefix: string): void {
 function isAbandoned(directory: string): boolean {
   const { uid } = lstatSync(directory);
   if (process.getuid !== undefined && uid !== process.getuid()) return false;
-  const { place, pid } = fieldsOf(parseJson(readFileSync(join(directory, ownerFileName), "utf8")));
-  return typeof pid === "number" && place === pidNamespace() && !isAlive(pid);
+  const text = readFileSync(join(directory, ownerFileName), "utf8");
+  const { host, boot = bootId(), place, pid } = fieldsOf(parseJson(text));
+  if (typeof pid === "number" && place === pidNamespace() && boot === bootId())
+    return !isAlive(pid);
+  const silenceMs = Date.now() - statSync(join(directory, heartbeatFileName)).mtimeMs;
+  const isFromEarlierBoot = host === hostname() && boot !== bootId() && silenceMs > uptime() * 1000;
+  return isFromEarlierBoot || silenceMs > maxSilenceMs;
+}
+
+/** After a reboot, another process may have the same PID. Empty on systems other than Linux. */
+function bootId(): string {
+  return unlessThrown(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim()) ?? "";
 }
 
 /** A PID is meaningless in another container, or on another host that shares the directory. */
@@ -186,7 +202,8 @@ function isAlive(pid: number): boolean {
  * directory remains. Returns a function that cancels the removal.
  */
 export function removeAfterDeath(directory: string): () => void {
-  const remover = spawn(process.execPath, [join(__dirname, "remover.js"), directory], {
+  const argv = [join(__dirname, "remover.js"), directory, join(directory, heartbeatFileName)];
+  const remover = spawn(process.execPath, argv, {
     env: {},
     stdio: ["pipe", "ignore", "ignore"],
     // A separate session, so that signals from Pulumi or a terminal do not end the remover first.

@@ -46,7 +46,7 @@ export function talosctl(options: TalosctlOptions): Talosctl {
   let cachedVersion: Promise<Version> | undefined;
   const version = (): Promise<Version> =>
     (cachedVersion ??= readVersion(options.path, options.environment));
-  const { program, supervised, run, target } = commandRunner(options);
+  const { program, run, target } = commandRunner(options);
   const withFile = <T>(text: string, use: (path: string) => Promise<T>): Promise<T> =>
     withPrivateFile(dirname(options.talosconfigPath), text, use);
 
@@ -55,10 +55,7 @@ export function talosctl(options: TalosctlOptions): Talosctl {
     version,
     health: async (node, command) => run(healthArguments(await target(node), command), command),
     etcdSnapshot: async (node, path, command) =>
-      run(etcdSnapshotArguments(await target(node), path), command, {
-        ...supervised,
-        unfinishedFile: unfinishedSnapshot(path),
-      }),
+      run(etcdSnapshotArguments(await target(node), path), command),
     upgrade: async ({ node, image, legacy, rebootMode, wait = true, endpoints }, command) =>
       run(
         upgradeArguments({
@@ -119,25 +116,16 @@ export function talosctl(options: TalosctlOptions): Talosctl {
 
 interface CommandRunner {
   readonly program: Pick<TalosctlOptions, "path" | "environment">;
-  readonly supervised: Supervision;
-  readonly run: (
-    argv: readonly string[],
-    command: ChildOptions,
-    supervision?: Supervision,
-  ) => Promise<CommandResult>;
+  readonly run: (argv: readonly string[], command: ChildOptions) => Promise<CommandResult>;
   readonly target: (node: string, endpoints?: readonly string[]) => Promise<CommandTarget>;
 }
 
 /** What every command that contacts a node needs. */
 export function commandRunner(options: TalosctlOptions): CommandRunner {
   const { secretsDirectory } = options;
-  const supervised = secretsDirectory === undefined ? {} : { secretsDirectory };
+  const supervision: Supervision = secretsDirectory === undefined ? {} : { secretsDirectory };
   const program = { path: options.path, environment: options.environment };
-  const run = async (
-    argv: readonly string[],
-    command: ChildOptions,
-    supervision: Supervision = supervised,
-  ): Promise<CommandResult> =>
+  const run = async (argv: readonly string[], command: ChildOptions): Promise<CommandResult> =>
     withExplanation(await exec({ ...program, arguments: argv, supervision }, command));
   const target = async (
     node: string,
@@ -148,20 +136,12 @@ export function commandRunner(options: TalosctlOptions): CommandRunner {
     node,
     endpoints: endpoints.length > 0 ? endpoints : ((await options.defaultEndpoints?.()) ?? []),
   });
-  return { program, supervised, run, target };
+  return { program, run, target };
 }
 
 function withExplanation(result: CommandResult): CommandResult {
   const explanation = result.exitCode === 0 ? undefined : explainFailure(result);
   return explanation === undefined ? result : { ...result, explanation };
-}
-
-/**
- * Where `etcd snapshot` writes until the file is complete. A killed talosctl leaves it behind (Talos v1.14
- * cmd/talosctl/cmd/talos/etcd.go).
- */
-function unfinishedSnapshot(path: string): string {
-  return `${path}.part`;
 }
 
 /** Throws TALOSCTL_NOT_STARTED, or TALOSCTL_UNREADABLE if the binary prints no version. */

@@ -29,11 +29,10 @@ export function removeFailedSnapshots(ports: CleanupPorts, target: CleanupTarget
   return clear(ports, target, {
     what: "unfinished snapshots",
     why: "it never became a backup, and a newer failed snapshot is kept",
-    choose: (files, now) =>
+    choose: (files) =>
       unfinishedKinds.flatMap((kind) =>
         files
           .filter(({ name }) => unfinishedKindOf(name, target) === kind)
-          .filter(({ modified }) => kind !== "unproven" || now - modified >= leftoverAgeMs)
           .toSorted(byName)
           .slice(0, -1),
       ),

@@ -5,7 +5,7 @@ import { readBack } from "../content";
 import { manifestSuffix } from "../file-names";
 import { type BackupFile, type BackupFiles, type BackupManifest, manifestText } from "../manifest";
 import { type BackupStore, EncryptionError, withStore } from "../ports";
-import { verifiedContent, type Encrypt, encryptInPlace } from "../encryption/encrypt";
+import { verifiedContent, type Encrypt, encryptAndRemove } from "../encryption/encrypt";
 import {
   type BackupStorage,
   nameOf,
@@ -49,14 +49,14 @@ export async function requireStores(
   });
 }
 
-/** A verified backup in the backup directory that has not been stored yet. */
+/** A verified backup that has not been stored yet. */
 export interface PendingBackup {
   /** Absolute path of the backup directory. */
   readonly directory: string;
   /** Common prefix of its file names. */
   readonly base: string;
   readonly files: BackupFiles;
-  /** Undefined if the snapshot is already encrypted, or a scheduled backup has no key. */
+  /** Undefined once the snapshot is encrypted. */
   readonly encrypt: Encrypt | undefined;
   /** The manifest without its file entries. */
   readonly facts: Omit<BackupManifest, "snapshot" | "machineConfigurations">;
@@ -110,11 +110,11 @@ async function finalizeLocally(
   backup: PendingBackup,
 ): Promise<PendingBackup> {
   const { directory, base, files, encrypt, signal } = backup;
-  const clear = { ...files.snapshot, clear: verifiedContent(ports, files.snapshot) };
+  const clear = { ...files.snapshot, directory, clear: verifiedContent(ports, files.snapshot) };
   const snapshot =
     encrypt === undefined
       ? files.snapshot
-      : await encryptInPlace(ports, clear, { encrypt, signal });
+      : await encryptAndRemove(ports, clear, { encrypt, signal });
   const finalized = { ...backup, files: { ...files, snapshot }, encrypt: undefined };
   const text = manifestText(manifestOf(backup, snapshot, files.machineConfigurations));
   await ports.files.writeText(join(directory, `${base}${manifestSuffix}`), text, 0o600);

@@ -1,3 +1,4 @@
+import { storesOf } from "../../model/backup-settings";
 import { basename, dirname, join, relative, sep } from "node:path";
 import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import { type Finding, hasClusterChanges, type Plan } from "../../model/plan";
@@ -191,6 +192,28 @@ export async function usesDirectoryStore(request: Requested, machine: Machine): 
   const { stores, isDefaultLocation } = request.backupStorage;
   if (isDefaultLocation) return !(await assessLocations(request, machine)).isLost;
   return stores.length === 0 || stores.some(({ kind }) => kind === "folder");
+}
+
+/** File systems on a machine's own disks. */
+const localTypes = /^(?:ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|ecryptfs)$/;
+
+/**
+ * Whether every backup is stored on a disk of this machine. A pod's volume may be anywhere. Without the list of mounts,
+ * that is known only of the default directory.
+ */
+export async function isStoredOnlyLocally(
+  { backupDirectory: directory, backupStorage: storage }: Requested,
+  machine: Machine,
+): Promise<boolean> {
+  if (isInPod(machine.inputContext())) return false;
+  const mountinfo = (await machine.readMounts?.()) ?? "";
+  for (const store of storesOf({ directory, storage })) {
+    if (store.kind !== "folder") return false;
+    const { path } = await resolveExisting(store.directory, machine.resolveFile);
+    const type = mountOf(path, mountinfo)?.type;
+    if (type === undefined ? !storage.isDefaultLocation : !localTypes.test(type)) return false;
+  }
+  return true;
 }
 
 interface Mounts {

@@ -46,13 +46,24 @@ const readMs = 20_000;
 
 /** The cluster's key from the first of these control-plane nodes that provides it. Needs no etcd. Never rejects. */
 export function readClusterKey(
-  { talos, clock }: Pick<BackupPorts, "talos" | "clock">,
+  ports: Pick<BackupPorts, "talos" | "clock">,
   addresses: readonly string[],
 ): Promise<Uint8Array | undefined> {
+  return requireClusterKey(ports, addresses).catch(() => undefined);
+}
+
+/** Like `readClusterKey`, but rejects with the first node's error if none provides the key. */
+export function requireClusterKey(
+  { talos, clock }: Pick<BackupPorts, "talos" | "clock">,
+  addresses: readonly string[],
+): Promise<Uint8Array> {
   const reads = addresses.map(async (address) => {
     const key = clusterKeyIn(await talos.machineConfiguration(address));
     if (key === undefined) throw new Error(`${address} has no key of etcd's CA`);
     return key;
   });
-  return withinDeadline(clock, readMs, Promise.any(reads)).catch(() => undefined);
+  const first = Promise.any(reads).catch((error: AggregateError) => {
+    throw error.errors[0] ?? new Error("no control-plane node is known");
+  });
+  return withinDeadline(clock, readMs, first);
 }

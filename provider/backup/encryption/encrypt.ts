@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { messageOf } from "../../errors/message-of";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { BackupPorts } from "../../ports";
@@ -110,37 +110,40 @@ export function encryptionFailed(reason: string, cause?: unknown): UpgradeError 
   return new UpgradeError("BACKUP_NOT_SEALED", { values: { reason }, cause });
 }
 
-/** Content to write to `<name>.age` in the directory of `path`. */
-type EncryptionInput = Pick<LocalFile, "path" | "name"> & { readonly clear: SizedContent };
+/** Content to write to `<name>.age` in a directory. */
+interface EncryptionInput {
+  readonly directory: string;
+  readonly name: string;
+  readonly clear: SizedContent;
+}
 
 /** Writes the encrypted file. No plaintext reaches the disk. */
 export async function encryptFile(
   { files }: Pick<BackupPorts, "files">,
-  { path, name, clear }: EncryptionInput,
+  { directory, name, clear }: EncryptionInput,
   encrypt: Encrypt,
 ): Promise<LocalFile> {
   const encryptedName = `${name}${encryptedSuffix}`;
-  const encrypted = { name: encryptedName, path: join(dirname(path), encryptedName) };
+  const encrypted = { name: encryptedName, path: join(directory, encryptedName) };
   const { chunks } = await encrypt(clear);
   const { content, digest } = withDigest(chunks);
   await files.writeStream(encrypted.path, content, 0o600);
   return { ...encrypted, ...digest() };
 }
 
-/** Replaces the file at `path` with an encrypted copy after reading that back. On failure only the plaintext remains. */
-export async function encryptInPlace(
+/** Moves the file at `path` to an encrypted one, which it reads back first. On failure only the plaintext remains. */
+export async function encryptAndRemove(
   ports: Pick<BackupPorts, "files" | "clock" | "reporter">,
-  { path, name, clear }: EncryptionInput,
+  { path, directory, name, clear }: EncryptionInput & Pick<LocalFile, "path">,
   { encrypt, signal }: { readonly encrypt: Encrypt; readonly signal?: AbortSignal | undefined },
 ): Promise<LocalFile> {
   const transfer = { what: `encrypting ${name}`, total: clear.size };
   const progress = { ...clear, chunks: withProgress(ports, clear.chunks, transfer) };
-  const encrypted = await encryptFile(ports, { path, name, clear: progress }, encrypt);
-  const place = dirname(path);
-  const placeOf = (file: string): string => join(place, file);
+  const encrypted = await encryptFile(ports, { directory, name, clear: progress }, encrypt);
+  const placeOf = (file: string): string => join(directory, file);
   const read = (file: string) => ports.files.stream(placeOf(file));
   try {
-    await readBack(ports, { place, placeOf, read }, { ...encrypted, signal });
+    await readBack(ports, { place: directory, placeOf, read }, { ...encrypted, signal });
   } catch (error) {
     await ports.files.remove(encrypted.path);
     throw error;

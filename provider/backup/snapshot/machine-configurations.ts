@@ -1,4 +1,3 @@
-import { join } from "node:path";
 import { reasonOf } from "../../errors/upgrade-error";
 import type { Node } from "../../model/node";
 import type { BackupPorts } from "../../ports";
@@ -67,7 +66,7 @@ export async function saveMachineConfigurations(
     const name = configurationName(base, node, kind);
     const bytes = Buffer.from(text, "utf8");
     const clear = { size: bytes.length, chunks: once(bytes) };
-    const file = await encryptFile(ports, { name, path: join(directory, name), clear }, encrypt);
+    const file = await encryptFile(ports, { directory, name, clear }, encrypt);
     saved.push({ node, ...file });
   }
   return saved;

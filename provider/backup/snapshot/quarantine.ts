@@ -1,31 +1,35 @@
-import { basename } from "node:path";
+import { basename, dirname } from "node:path";
 import { msg } from "../../errors/message";
 import { type BackupPorts, PortError } from "../../ports";
 import { reasonOf, UpgradeError, withValues } from "../../errors/upgrade-error";
-import { type Encrypt, encryptInPlace } from "../encryption/encrypt";
-import { encryptedSuffix, unverifiedPath, untriedPath } from "../file-names";
+import { type Encrypt, encryptAndRemove } from "../encryption/encrypt";
+import { untriedPath } from "../file-names";
 
-interface WorkingFile {
-  /** Absolute path of the working file, without its suffix. */
+/** A snapshot that is being taken or verified. */
+export interface WorkingFile {
+  /** The snapshot in clear text, in a private directory that does not outlive the backup. */
+  readonly clearPath: string;
+  /** Where it is kept if it does not become a backup: an absolute path without its suffix. */
   readonly base: string;
-  /** Undefined for a scheduled backup without a key. */
-  readonly encrypt: Encrypt | undefined;
+  readonly encrypt: Encrypt;
   readonly signal?: AbortSignal | undefined;
 }
 
+type QuarantinePorts = Pick<BackupPorts, "files" | "clock" | "reporter">;
+
 /**
  * Runs `work`. If it fails after a snapshot was taken, the snapshot is kept as `.untried` and the error includes its
- * path. If it was aborted, the snapshot is removed.
+ * path. It is not kept if `work` was aborted, or if it cannot be encrypted.
  */
 export async function quarantineOnFailure<Result>(
-  ports: Pick<BackupPorts, "files" | "clock" | "reporter">,
+  ports: QuarantinePorts,
   file: WorkingFile,
   work: () => Promise<Result>,
 ): Promise<Result> {
   try {
     return await work();
   } catch (error) {
-    const keptPath = await keepOrRemove(ports, file);
+    const keptPath = await tryToKeep(ports, file);
     if (keptPath === undefined) throw error;
     const kept = `The etcd snapshot was kept at ${keptPath}, but is not a backup`;
     if (error instanceof PortError) {
@@ -35,57 +39,27 @@ export async function quarantineOnFailure<Result>(
     if (!(error instanceof UpgradeError))
       throw new Error(`${reasonOf(error)}. ${kept}`, { cause: error });
     const { path, reason = "it failed" } = error.values;
-    const isAboutFile = path === unverifiedPath(file.base);
+    const isAboutFile = path === file.clearPath;
     throw withValues(error, isAboutFile ? { path: keptPath } : { reason: msg`${reason}. ${kept}` });
   }
 }
 
 /** Returns the path of the snapshot that is kept, if any. */
-async function keepOrRemove(
-  ports: Pick<BackupPorts, "files" | "clock" | "reporter">,
-  { base, encrypt, signal }: WorkingFile,
-): Promise<string | undefined> {
-  const path = unverifiedPath(base);
-  try {
-    if ((await ports.files.size(path)) === undefined) return undefined;
-    if (signal?.aborted !== true) {
-      return await quarantine(ports, { path, as: untriedPath(base), encrypt });
-    }
-    await ports.files.remove(path);
-    return undefined;
-  } catch {
-    // The original error already reports an unwritable directory.
-    return path;
-  }
+async function tryToKeep(ports: QuarantinePorts, file: WorkingFile): Promise<string | undefined> {
+  if (file.signal?.aborted === true) return undefined;
+  // The original error already reports a full disk or a key that does not work.
+  return quarantine(ports, file, untriedPath(file.base)).catch(() => undefined);
 }
 
-interface UnverifiedFile {
-  readonly path: string;
-  /** Its new path, to which encryption adds `.age`. */
-  readonly as: string;
-  /** Undefined for a scheduled backup without a key. */
-  readonly encrypt: Encrypt | undefined;
-}
-
-/**
- * Renames an unverified snapshot, encrypts it, and returns its path. If encryption fails, the plaintext
- * is kept with a warning: it is needed for diagnosis, and may be the cluster's only snapshot.
- */
+/** Moves an unverified snapshot to `<as>.age`, and returns that path. Rejects if there is none. */
 export async function quarantine(
-  ports: Pick<BackupPorts, "files" | "clock" | "reporter">,
-  { path, as, encrypt }: UnverifiedFile,
+  ports: QuarantinePorts,
+  { clearPath: path, encrypt }: Pick<WorkingFile, "clearPath" | "encrypt">,
+  as: string,
 ): Promise<string> {
-  const { files, reporter } = ports;
-  const size = await files.size(path);
-  if (encrypt !== undefined && size !== undefined) {
-    try {
-      const clear = { size, chunks: files.stream(path) };
-      return (await encryptInPlace(ports, { path, name: basename(as), clear }, { encrypt })).path;
-    } catch (error) {
-      reporter.warn(`${as} is left unencrypted, because encryption failed: ${reasonOf(error)}`);
-      await files.remove(`${as}${encryptedSuffix}`);
-    }
-  }
-  if (path !== as) await files.rename(path, as);
-  return as;
+  const size = await ports.files.size(path);
+  if (size === undefined) throw new Error(`${path} does not exist`);
+  const clear = { size, chunks: ports.files.stream(path) };
+  const file = { path, directory: dirname(as), name: basename(as), clear };
+  return (await encryptAndRemove(ports, file, { encrypt })).path;
 }

@@ -1,12 +1,13 @@
 import { join } from "node:path";
+import { UpgradeError } from "../../errors/upgrade-error";
 import { type BackupPorts, timeOfDay } from "../../ports";
 import type { BackupState } from "../../model/state";
 import type { BackupStorage } from "../../model/backup-settings";
 import { withDirectoryErrors, prepareDirectory } from "../directory/backup-directory";
 import { clusterKeyIn } from "../encryption/cluster-key";
-import { type Encryption, encryptionFailed, openEncryption } from "../encryption/encrypt";
+import { type Encryption, openEncryption } from "../encryption/encrypt";
 import { storeBackup, requireStores } from "../archive/store-backup";
-import { backupName, unverifiedPath, workName } from "../file-names";
+import { backupName, workName } from "../file-names";
 import type { BackupFiles, BackupManifest } from "../manifest";
 import { factsOfCluster } from "../subject";
 import {
@@ -18,14 +19,15 @@ import { type VerifiedSnapshotOptions, takeVerifiedSnapshot } from "./take-verif
 import { quarantineOnFailure } from "./quarantine";
 import type { VerifiedSnapshot } from "../verify/verify-snapshot";
 
-export interface BackupOptions extends Omit<VerifiedSnapshotOptions, "base" | "encrypt"> {
+export interface BackupOptions extends Omit<
+  VerifiedSnapshotOptions,
+  "clearPath" | "base" | "encrypt"
+> {
   /** Prefix of the file names: the talosconfig context or the cluster name. */
   readonly clusterName: string;
   /** SHA-256 of the Talos API's CA certificate. Identifies this cluster's manifests. */
   readonly talosAuthority?: string | undefined;
   readonly storage: Pick<BackupStorage, "stores" | "required" | "encryption" | "keyPath">;
-  /** For a scheduled job whose role cannot read the cluster's key: without any key, it stores an unencrypted snapshot. */
-  readonly isKeyOptional?: boolean;
   /** Version of this package. */
   readonly tool: string;
   /** Undefined for a manual or scheduled backup. */
@@ -47,34 +49,49 @@ export async function takeBackup(ports: BackupPorts, options: BackupOptions): Pr
   const takenAt = timeOfDay(ports.clock);
   const cluster = { clusterName: options.clusterName, clusterUid: options.subject.clusterUid };
   const base = join(options.directory, workName(cluster, takenAt));
-  const snapshotOptions = { ...options, base, encrypt: encryption?.encrypt };
-  return quarantineOnFailure(ports, snapshotOptions, async () => {
-    const proof = await takeVerifiedSnapshot(ports, snapshotOptions);
-    return completeBackup(ports, { base, proof, takenAt, encryption, configurations }, options);
-  });
+  const scratch = await withDirectoryErrors(options.directory, () =>
+    ports.files.makePrivateDirectory(options.directory),
+  );
+  const clearPath = join(scratch.path, "snapshot");
+  const snapshotOptions = { ...options, clearPath, base, encrypt: encryption.encrypt };
+  try {
+    return await quarantineOnFailure(ports, snapshotOptions, async () => {
+      const proof = await takeVerifiedSnapshot(ports, snapshotOptions);
+      const verified = { clearPath, proof, takenAt, encryption, configurations };
+      return completeBackup(ports, verified, options);
+    });
+  } finally {
+    scratch.remove();
+  }
 }
 
 async function chooseEncryption(
   ports: BackupPorts,
   configurations: readonly MachineConfiguration[],
-  { storage, isKeyOptional }: BackupOptions,
-): Promise<Encryption | undefined> {
+  { storage }: BackupOptions,
+): Promise<Encryption> {
   const source = configurations.find(({ role }) => role === "controlplane");
   const clusterKey =
     source && storage.encryption === undefined ? clusterKeyIn(source.text) : undefined;
   const encryption = await openEncryption(ports, storage, clusterKey);
-  if (encryption !== undefined || isKeyOptional === true) return encryption;
-  throw encryptionFailed(
-    "no control-plane node provided the machine configuration from which the cluster's key is derived, and there is no other key",
-  );
+  if (encryption !== undefined) return encryption;
+  const reason =
+    source === undefined
+      ? "no control-plane node provided its machine configuration, which needs the role os:admin"
+      : "the machine configuration has no key of etcd's CA";
+  throw new UpgradeError("BACKUP_NOT_SEALED", {
+    values: {
+      reason: `The cluster's key is not available, because ${reason}. There is no other key`,
+      cause: "no-key",
+    },
+  });
 }
 
 interface VerifiedSnapshotFile {
-  /** Absolute path of the working file, without its suffix. */
-  readonly base: string;
+  readonly clearPath: string;
   readonly proof: VerifiedSnapshot;
   readonly takenAt: number;
-  readonly encryption: Encryption | undefined;
+  readonly encryption: Encryption;
   readonly configurations: readonly MachineConfiguration[];
 }
 
@@ -92,7 +109,7 @@ async function completeBackup(
       directory,
       base,
       files: await gatherFiles(ports, { ...verified, name: base }, options),
-      encrypt: verified.encryption?.encrypt,
+      encrypt: verified.encryption.encrypt,
       facts: factsOf(verified, options),
       plain: { size, sha256 },
       storage,
@@ -113,11 +130,11 @@ async function completeBackup(
   };
 }
 
-/** Collects the files in the backup directory. A snapshot that still has to be encrypted keeps its working name. */
+/** Saves the machine configurations. The snapshot is still in clear text. */
 async function gatherFiles(
   ports: BackupPorts,
   {
-    base,
+    clearPath: path,
     proof,
     name,
     encryption,
@@ -125,16 +142,9 @@ async function gatherFiles(
   }: VerifiedSnapshotFile & { readonly name: string },
   { directory }: BackupOptions,
 ): Promise<BackupFiles> {
-  const snapshot = { name: `${name}.snapshot`, size: proof.size, sha256: proof.sha256 };
-  const working = unverifiedPath(base);
-  if (encryption === undefined) {
-    const path = join(directory, snapshot.name);
-    await ports.files.rename(working, path);
-    return { snapshot: { ...snapshot, path }, machineConfigurations: [] };
-  }
   const target = { directory, base: name, encrypt: encryption.encrypt };
   return {
-    snapshot: { ...snapshot, path: working },
+    snapshot: { name: `${name}.snapshot`, size: proof.size, sha256: proof.sha256, path },
     machineConfigurations: await saveMachineConfigurations(ports, configurations, target),
   };
 }
@@ -151,8 +161,8 @@ function factsOf(
     ...(upgrade && { upgrade }),
     etcd: { revision: proof.etcdRevision, keys: proof.keys },
     proof: level,
-    encryption: encryption === undefined ? "none" : "age",
-    sealedTo: encryption?.fingerprint,
+    encryption: "age",
+    sealedTo: encryption.fingerprint,
   };
 }
 
@@ -172,14 +182,10 @@ function logBackup(
 /** A backup with only one of the default keys has no second way to be decrypted. */
 function logOnlyKey(
   { reporter }: Pick<BackupPorts, "reporter">,
-  encryption: Encryption | undefined,
+  encryption: Encryption,
   { keyPath = "" }: BackupOptions["storage"],
 ): void {
-  if (encryption === undefined)
-    reporter.warn(
-      "The backup is NOT encrypted, because this job has no key. Set the recipients of the EtcdBackupSchedule, or backup.encryption.recipients in the file of --config.",
-    );
-  else if (encryption.onlyKey === "user")
+  if (encryption.onlyKey === "user")
     reporter.warn(
       `Only the key in ${keyPath} decrypts this backup: the cluster's key cannot be read.`,
     );

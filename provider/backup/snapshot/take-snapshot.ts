@@ -3,29 +3,23 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { applyLagOf, type EtcdView } from "../../model/snapshot";
 import { lastErrorLines } from "../../ports/file-error";
 import type { BackupSubject } from "../subject";
-import type { Encrypt } from "../encryption/encrypt";
-import { badPath, unverifiedPath } from "../file-names";
+import { badPath } from "../file-names";
 import { withFileProgress } from "../content";
 import { directoryError } from "../directory/backup-directory";
-import { quarantine } from "./quarantine";
+import { quarantine, type WorkingFile } from "./quarantine";
 
 type SnapshotPorts = Pick<BackupPorts, "talosctl" | "files" | "reporter" | "clock">;
 
-export interface SnapshotOptions {
+export interface SnapshotOptions extends WorkingFile {
   readonly subject: BackupSubject;
   /** Absolute path of the backup directory. */
   readonly directory: string;
-  /** Absolute path of the file, without its suffix. */
-  readonly base: string;
   /** Timeout of one etcd snapshot. */
   readonly deadlineMs: number;
-  /** Encrypts a corrupt snapshot that is kept. Undefined for a scheduled backup without a key. */
-  readonly encrypt: Encrypt | undefined;
-  readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Requests an etcd snapshot from each member in turn, writes it to `<base>.unproven`, and returns the member that
+ * Requests an etcd snapshot from each member in turn, writes it to `clearPath`, and returns the member that
  * provided it. Throws BACKUP_FAILED, DISK_FULL and BACKUP_FOLDER_UNWRITABLE.
  */
 export async function takeSnapshot(
@@ -60,7 +54,7 @@ async function saveFrom(
   source: BackupSource,
   options: SnapshotOptions,
 ): Promise<string | undefined> {
-  const path = unverifiedPath(options.base);
+  const path = options.clearPath;
   const running = ports.talosctl.etcdSnapshot(source.address, path, {
     deadlineMs: options.deadlineMs,
     ...(options.signal === undefined ? {} : { signal: options.signal }),
@@ -69,11 +63,11 @@ async function saveFrom(
   const result = await withFileProgress(ports, { what, path: partPath(path) }, running);
   try {
     if (result.exitCode === 0 && (await ports.files.size(path)) !== undefined) return undefined;
-    // A killed talosctl leaves this file, which contains secrets.
+    // A killed talosctl leaves this file, and the next member needs the room.
     await ports.files.remove(partPath(path));
     // talosctl validates the file after writing it. A file that it rejects is kept as `.bad`.
     if ((await ports.files.size(path)) !== undefined)
-      await quarantine(ports, { path, as: badPath(options.base), encrypt: options.encrypt });
+      await quarantine(ports, options, badPath(options.base));
   } catch (error) {
     throw directoryError(options.directory, error);
   }

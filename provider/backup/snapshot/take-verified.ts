@@ -11,7 +11,7 @@ import {
 } from "../verify/verify-snapshot";
 import type { BackupSubject } from "../subject";
 import type { LiveClusterCounts } from "../verify/compare-content";
-import { badPath, unverifiedPath, untriedPath } from "../file-names";
+import { badPath, untriedPath } from "../file-names";
 import { withDirectoryErrors } from "../directory/backup-directory";
 import { withProgress } from "../content";
 import {
@@ -30,7 +30,7 @@ export interface VerifiedSnapshotOptions extends SnapshotOptions {
 }
 
 /**
- * Takes an etcd snapshot as `<base>.unproven` and verifies it. If it is stale because its member lags, tries the next
+ * Takes an etcd snapshot and verifies it. If it is stale because its member lags, tries the next
  * member, the leader last. A snapshot that is not verified is kept as `.bad` or `.untried`. Throws BACKUP_UNPROVEN and
  * the errors of `takeSnapshot` and `countObjects`.
  */
@@ -89,10 +89,16 @@ function warnIfNoSpace({ reporter }: Pick<BackupPorts, "reporter">, { etcd }: Ba
 
 function verify(
   ports: BackupPorts,
-  { directory, base, proof: level, deadlineMs, signal, restorations }: VerifiedSnapshotOptions,
+  {
+    directory,
+    clearPath: path,
+    proof: level,
+    deadlineMs,
+    signal,
+    restorations,
+  }: VerifiedSnapshotOptions,
   around: LiveClusterCounts | undefined,
 ): Promise<SnapshotVerification> {
-  const path = unverifiedPath(base);
   const what = "reading the etcd snapshot back";
   ports.reporter.emit({ kind: "status", text: what });
   return withDirectoryErrors(directory, async () => {
@@ -109,11 +115,9 @@ function verify(
 /** Keeps the snapshot for diagnosis and returns its path. */
 function quarantineUnverified(
   ports: BackupPorts,
-  { directory, base, encrypt }: VerifiedSnapshotOptions,
+  options: VerifiedSnapshotOptions,
   { kind }: Pick<VerificationFailure, "kind">,
 ): Promise<string> {
-  const as = kind === "unproven" ? badPath(base) : untriedPath(base);
-  return withDirectoryErrors(directory, () =>
-    quarantine(ports, { path: unverifiedPath(base), as, encrypt }),
-  );
+  const as = kind === "unproven" ? badPath(options.base) : untriedPath(options.base);
+  return withDirectoryErrors(options.directory, () => quarantine(ports, options, as));
 }

@@ -45,8 +45,10 @@ export const backupErrors = {
   BACKUP_NOT_SEALED: {
     title: "Cannot encrypt the backup.",
     why: ({ reason = "" }) => `${reason}.`,
-    next: () =>
-      msg`Fix the cause, or set backup.encryption: recipients lists age1… keys as age-keygen prints them; passphrasePath names a file on this machine with the passphrase in its first line. Then run ${pulumiUp} again.`,
+    next: ({ cause = optional() }) =>
+      cause === "no-key"
+        ? "Create a key with age-keygen, and keep a copy of it. Set its public key in backup.encryption.recipients, in the stack or in the file of --config. For an EtcdBackupSchedule, set recipients."
+        : msg`Fix the cause, or set backup.encryption: recipients lists age1… keys as age-keygen prints them; passphrasePath names a file on this machine with the passphrase in its first line. Then run ${pulumiUp} again.`,
   },
   BACKUP_NOT_KEPT: {
     title: "The backup was saved to too few stores.",

@@ -44,7 +44,7 @@ export const commandLineErrors = {
     title: "The backup cannot be read.",
     why: ({ place = "", reason = "" }) => `${place}: ${reason}.`,
     next: () =>
-      "Check that it exists and that you have permission to read it. If no key decrypts it, pass --identity with your copy of the key file, the cluster's secrets.yaml or a control-plane machine configuration. Or pass --stack or --talosconfig of its cluster, or --passphrase-file. A bucket may need --endpoint, --region or --path-style.",
+      "Check that it exists and that you have permission to read it. If a key is not available, fix that, or pass --identity with your copy of the key file, the cluster's secrets.yaml or a control-plane machine configuration. After a rotation of etcd's CA, an earlier backup needs the secrets from before it. You can also pass --stack or --talosconfig of its cluster, or --passphrase-file. A bucket may need --endpoint, --region or --path-style.",
   },
   BACKUP_UNTRIED: {
     title: "Could not test the backup.",

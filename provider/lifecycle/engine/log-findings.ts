@@ -55,6 +55,7 @@ export function logFindings(
   const relevant = findings.filter(({ severity }) => severity !== "blocker");
   if (occasion === undefined) {
     for (const finding of mergeFindings(relevant)) logFinding(reporter, finding);
+    logTerminalLines(reporter, relevant);
     return;
   }
   const shown = relevant.filter((finding) => isShown(finding, occasion)).map(withoutRoutineRemedy);
@@ -62,6 +63,7 @@ export function logFindings(
   const headings = 1 + Number(shown.some(isEffect));
   const digest = digestFindings(shown, hasPointer ? maxRows - headings : Infinity);
   for (const finding of digest.decisions) logFinding(reporter, finding);
+  logTerminalLines(reporter, shown);
   if (digest.effects.length > 0)
     reporter.info(joinMessages(["During the upgrade:", ...digest.effects], "\n"));
   for (const finding of digest.notes) logFinding(reporter, finding);
@@ -76,6 +78,12 @@ function logFinding(reporter: Log, finding: Finding): void {
   const text = describeFinding(finding);
   if (finding.severity === "warning") reporter.warn(text);
   else reporter.info(explainsUpdate.includes(finding.code) ? text : msg`note: ${text}`);
+}
+
+/** Warnings are stored with a run's report, and information is not. */
+function logTerminalLines(reporter: Log, findings: readonly Finding[]): void {
+  for (const { terminalOnly } of findings)
+    if (terminalOnly !== undefined) reporter.info(terminalOnly);
 }
 
 function isShown(finding: Finding, occasion: Occasion): boolean {

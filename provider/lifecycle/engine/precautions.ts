@@ -1,3 +1,4 @@
+import { isStoredOnlyLocally, type Machine } from "../../backup/directory/persistent-directory";
 import { openEncryption } from "../../backup/encryption/encrypt";
 import { findReusableBackup } from "../../backup/ensure-backup";
 import { reusableAgeMs } from "../../backup/previous-configurations";
@@ -10,23 +11,29 @@ import { type Occasion, showsNotes } from "./log-findings";
 import type { Preview } from "./preview";
 
 /** Where the run's backup will be stored, or that it would reuse `recent`. */
-export function backupFindings(
-  { backupDirectory: directory, backupStorage: storage }: Request,
+export async function backupFindings(
+  request: Request,
   planned: Planned,
+  machine: Machine,
   recent?: Awaited<ReturnType<typeof findReusableBackup>>,
-): readonly Finding[] {
+): Promise<readonly Finding[]> {
   if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return [];
+  const { backupDirectory: directory, backupStorage: storage } = request;
   const destinations = storesOf({ directory, storage }).map(nameOf).join(" and ");
   const action =
     recent === undefined
       ? `first stores an encrypted etcd backup in ${destinations}`
       : `would reuse the etcd backup ${recent.base} of ${new Date(recent.manifest.takenAt).toISOString()}, which is younger than backup.maxAgeSeconds`;
+  const message = `pulumi up ${action}.`;
+  if (!(await isStoredOnlyLocally(request, machine)))
+    return [{ code: "backup-planned", severity: "note", message, remedy: "No action is needed." }];
   return [
     {
-      code: "backup-planned",
+      code: "backup-only-local",
       severity: "note",
-      message: `pulumi up ${action}.`,
-      remedy: "No action is needed.",
+      message: `${message} Backups are stored only on this machine, and would be lost with it.`,
+      summary: "Backups are stored only on this machine, and would be lost with it.",
+      remedy: "Copy them to another machine, or add a bucket to backup.stores.",
     },
   ];
 }
@@ -61,5 +68,5 @@ export async function previewBackup(
     proof,
     storage: { ...storage, maxAgeMs: reusableAgeMs(storage, snapshot) },
   });
-  return backupFindings(request, planned, recent);
+  return backupFindings(request, planned, dependencies, recent);
 }

@@ -50,7 +50,7 @@ describe("a real Talos 1.12 machine", function () {
     });
   });
 
-  it("is wiped and returns to a backup, but only with ROLL_BACK=yes", async () => {
+  it("returns to a backup, but only with ROLL_BACK=yes", async () => {
     const { upgrades } = real();
     const store = join(upgrades.engine.directory, "by-hand");
     const flags = ["--talosconfig", upgrades.access.talosconfig];
@@ -60,7 +60,7 @@ describe("a real Talos 1.12 machine", function () {
     await kubectl("create configmap after-backup");
     const recover = await generateRecoveryScript(upgrades, { store });
 
-    await assert.rejects(recover(), /Nothing was wiped/);
+    await assert.rejects(recover(), /Code: ETCD_NOT_LOST/);
     await kubectl("get configmap after-backup");
     await recover({ ROLL_BACK: "yes" });
     const configMaps = await kubectl("get configmaps --output=name");

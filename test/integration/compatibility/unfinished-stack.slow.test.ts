@@ -118,7 +118,7 @@ describe("a stack of 0.10.0 that gets today's package", () => {
     const path = join(program, "talos-backups", snapshot);
     assert.ok((await run("list-backups", "--json")).stdout.includes(path), path);
     const { stdout } = await run("restore-help", path);
-    writeFileSync(join(bin, "recover.sh"), stdout.replaceAll("sleep 5", "sleep 0.2"));
+    writeFileSync(join(bin, "recover.sh"), stdout);
     await execa("sh", [join(bin, "recover.sh")], options);
   }
 });

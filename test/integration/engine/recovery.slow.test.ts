@@ -40,6 +40,7 @@ describe("recovery with a secret talosconfig, S3 and age", () => {
       TALOSCONFIG: other.talosconfigPath,
       TMPDIR: temporary,
       ROLL_BACK: "yes",
+      PULUMI_TALOS_UPGRADE_PACE: "0.05",
     };
     return execa("sh", args, { ...options, env, reject: false });
   }
@@ -80,7 +81,7 @@ describe("recovery with a secret talosconfig, S3 and age", () => {
     const listed = (await cli("list-backups", "--stack=dev", "--json")).stdout;
     snapshot = /s3:[^"]+\.snapshot\.age/.exec(listed)?.[0] ?? assert.fail(listed);
     const { stdout } = await cli("restore-help", snapshot, "--identity", identity);
-    writeFileSync(script, stdout.replaceAll("sleep 5", "sleep 0.2"));
+    writeFileSync(script, stdout);
     // Selects that stack.
     await engine.init("other");
   });

@@ -21,3 +21,22 @@ describe("the expression of a failed health check", () => {
       assert.deepEqual([code, ...quoted], ["HEALTH_CHECK_CLOSED", !isSecret, !isSecret]);
     });
 });
+
+describe("the values that a failed health check has read", () => {
+  const value = "host=db correct-horse";
+  for (const [kind, expr] of [
+    ["ConfigMap", 'object.data.dsn.contains("sslmode")'],
+    ["ConfigMap", "int(object.data.dsn) > 0"],
+    ["Secret", 'object.data.dsn.contains("sslmode")'],
+  ] as const)
+    it(`are at most in the terminal, for ${expr} on a ${kind}`, async () => {
+      const stack = await existingStack();
+      const metadata = { namespace: "default", name: "settings" };
+      stack.sim.kubernetes.create({ apiVersion: "v1", kind, metadata, data: { dsn: value } });
+      const healthChecks = [{ apiVersion: "v1", kind, ...metadata, expr, timeout: "30s" }];
+      const { code, text } = await stack.up({ talosVersion: "1.13.4", healthChecks });
+      const stored = [text, JSON.stringify([stack.state, stack.sim.kubernetes.list("Lease")])];
+      assert.deepEqual([code, stored.join().includes(value)], ["HEALTH_CHECK_CLOSED", false]);
+      assert.equal(stack.lines.join().includes(value), kind !== "Secret");
+    });
+});

@@ -141,9 +141,7 @@ function fileTraces(fixture: Fixture): readonly Trace[] {
     .filter((name) => !ofPulumiItself.test(name))
     .map((name) => join("tmp", name));
   const partial = namesBelow(dir).filter((name) => name.endsWith(".part"));
-  const secrets = namesBelow(dir)
-    .filter((name) => !name.endsWith(".unproven"))
-    .filter((name) => containsAny(join(dir, name), keys));
+  const secrets = namesBelow(dir).filter((name) => containsAny(join(dir, name), keys));
   return [
     ...[...scratch, ...partial].map((what) => ({ kind: "scratch" as const, what })),
     ...secrets.map((what) => ({ kind: "secret" as const, what })),

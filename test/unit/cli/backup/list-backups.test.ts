@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import { tempDirectory } from "../../../support/temp-directory";
 import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import {
   describeFailures,
@@ -31,8 +34,23 @@ describe("list-backups", () => {
       plainTerminal(stored.directory),
     );
 
-  it("requires a store or a stack", async () => {
-    assert.match((await run()).stderr, /the store is missing/);
+  it("lists the default directory if there is no stack", async () => {
+    const XDG_STATE_HOME = tempDirectory();
+    cpSync(stored.directory, join(XDG_STATE_HOME, "pulumi-talos-upgrade/backups"), {
+      recursive: true,
+    });
+    for (const flags of [[], ["--talosconfig", "talosconfig"]]) {
+      const { exitCode, stdout } = await executeCommandLine(
+        ["list-backups", ...flags],
+        { commands: [listBackupsCommand], version: "1.2.3" },
+        { ...plainTerminal(tempDirectory()), variables: { XDG_STATE_HOME } },
+      );
+      assert.equal(exitCode, 0);
+      assert.match(stdout, /pulumi-talos-upgrade\/backups: 1 backup\n/);
+    }
+  });
+
+  it("rejects an invalid store or stack", async () => {
     assert.match((await run("https://host/a")).stderr, /store .*not a backup location/);
     assert.match((await run("--stack-file", "nowhere.yaml")).stderr, /Code: STACK_FILE_UNUSABLE/);
   });

@@ -157,6 +157,28 @@ describe("takeAndRetain", () => {
     return { left, warnings };
   }
 
+  it("fails without a key, before it takes a snapshot, if its role cannot read the cluster's", async () => {
+    const { sim, files, dependencies, run } = setUp(request);
+    const refusal = new PortError({ kind: "not-permitted", message: "not authorized" });
+    const open: BackupDependencies["open"] = async (given) => {
+      const cluster = await dependencies.open(given);
+      const talos = { ...cluster.talos, machineConfiguration: () => Promise.reject(refusal) };
+      return { ...cluster, talos };
+    };
+    const job = { ...dependencies, open,
+      inputContext: () => ({ ...dependencies.inputContext(), environment: { CI: "true" } }),
+    };
+    await assert.rejects(run(takeAndRetain(request, job)), {
+      code: "BACKUP_NOT_SEALED",
+      message: /backup\.encryption\.recipients/,
+    });
+    assert.ok(!sim.log.some(({ action }) => action === "etcd-snapshot"));
+    assert.deepEqual(
+      [...files.contents.values()].filter(({ length }) => length > 2),
+      [],
+    );
+  });
+
   it("applies the retention policy", async () => {
     const { left, warnings } = await threeNights(setUp(request), () => Promise.resolve());
     assert.deepEqual(left, [false, false, true]);

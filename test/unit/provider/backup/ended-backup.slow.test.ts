@@ -56,11 +56,10 @@ describe("a backup that is interrupted at any call", () => {
     assert.ok(points.length > 40, String(points.length));
   });
 
-  it("leaves only the unverified snapshot in plaintext in the backup directory when killed", async () => {
+  it("leaves no plaintext in the backup directory when killed", async () => {
     const points = await interruptAtEveryCall({
       stride,
       ...(await inDirectories("work")),
-      mayBePlaintext: (name) => /^demo\.[0-9a-f-]+-[0-9TZ]+\.unproven(\.part)?$/.test(name),
     });
     assert.ok(points.length > 15, String(points.length));
   });

@@ -88,14 +88,7 @@ function backupInputs(
  * Returns the lowest number of complete backups in any store. Fails on an incomplete backup, unless retention was
  * removing it, and on an unexpected plaintext file.
  */
-async function assertComplete(
-  storage: Storage,
-  opened: BackupStores,
-  {
-    at,
-    mayBePlaintext,
-  }: { readonly at: string; readonly mayBePlaintext: (name: string) => boolean },
-): Promise<number> {
+async function assertComplete(storage: Storage, opened: BackupStores, at: string): Promise<number> {
   let fewest = Infinity;
   for (const setting of storage.stores) {
     const store = await opened.open(setting);
@@ -106,7 +99,7 @@ async function assertComplete(
     assert.ok(incomplete <= (complete.length > 0 ? 1 : 0), `${at}: ${String(incomplete)} halves`);
     for (const { name } of await store.list()) {
       const isEncrypted = name.endsWith(".age") || name.endsWith(".manifest.json");
-      const mayBeRead = mayBePlaintext(name) || storage.recipients.length === 0;
+      const mayBeRead = storage.recipients.length === 0;
       assert.ok(isEncrypted || mayBeRead, `${at}: ${name} in plaintext`);
     }
     await store.close();
@@ -148,8 +141,6 @@ export interface Row {
   readonly snapshot?: Uint8Array;
   /** Defaults to killing the process at one of its port calls. */
   readonly victim?: (ports: BackupPorts, killAt: number) => Promise<Killable>;
-  /** Whether the interrupted run may leave this file in plaintext. Defaults to none. */
-  readonly mayBePlaintext?: (name: string) => boolean;
   /** Checks what is left after the next run. */
   readonly assertClean?: (storage: Storage, at: string) => Promise<void>;
   /** Distance between the tested points. Defaults to 1. */
@@ -165,7 +156,6 @@ export async function interruptAtEveryCall({
   opened,
   snapshot: taken = good,
   victim: victimAt = (ports, killAt) => Promise.resolve(killable(ports, killAt)),
-  mayBePlaintext = () => false,
   assertClean = () => Promise.resolve(),
   stride = 1,
 }: Row): Promise<readonly string[]> {
@@ -192,7 +182,7 @@ export async function interruptAtEveryCall({
         await victim.dispose();
         return;
       }
-      assert.ok((await assertComplete(storage, opened(now), { at, mayBePlaintext })) >= 1, at);
+      assert.ok((await assertComplete(storage, opened(now), at)) >= 1, at);
 
       const later = now + 2 * dayMs;
       const second = backupInputs(directory, storage, runAt(later));
@@ -203,7 +193,7 @@ export async function interruptAtEveryCall({
       };
       const backup = await ensureBackup({ ...second.ports, reporter }, second.options);
       assert.equal(backup.etcdRevision, 77);
-      const again = { at: `${at}, and again`, mayBePlaintext: () => false };
+      const again = `${at}, and again`;
       assert.equal(await assertComplete(storage, opened(later), again), 1, at);
       assertNoLeftovers(root, later, at, lines);
       await assertClean(storage, at);

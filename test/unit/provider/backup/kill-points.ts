@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import type { BackupPorts, Files } from "../../../../provider/ports";
+import type { BackupPorts, Files, PrivateDirectory } from "../../../../provider/ports";
 import type { BackupStore } from "../../../../provider/backup/ports";
 import { collect } from "./support";
 
@@ -38,8 +38,19 @@ export function killable(ports: BackupPorts, killAt: number): Killable {
   const killed = new Promise<void>((resolve) => {
     onKilled = resolve;
   });
+  const privateDirectories: PrivateDirectory[] = [];
+  const files: Files = {
+    ...ports.files,
+    makePrivateDirectory: async (parent) => {
+      const directory = await ports.files.makePrivateDirectory(parent);
+      privateDirectories.push(directory);
+      return directory;
+    },
+  };
   const kill = () => {
     isKilled = true;
+    // As the process does that outlives a killed one.
+    for (const directory of privateDirectories) directory.remove();
     onKilled();
   };
   const point: Point = (name) => {
@@ -54,7 +65,7 @@ export function killable(ports: BackupPorts, killAt: number): Killable {
       dispose();
       return Promise.resolve();
     },
-    ports: portsThrough(ports, point),
+    ports: portsThrough({ ...ports, files }, point),
   };
 }
 

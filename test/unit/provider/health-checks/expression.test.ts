@@ -11,7 +11,8 @@ import { assertLike } from "../../../support/assert-like";
 const problemOf = (expression: string, object: Fields): string | undefined => {
   const compiled = compileExpression(expression);
   if (compiled.kind === "invalid") return assert.fail(compiled.reason);
-  return compiled.problemWith(object);
+  const problem = compiled.problemWith(object);
+  return problem && `${problem.verdict}${problem.details}`;
 };
 
 const condition = (type: string, status: string) => ({ type, status });

@@ -52,7 +52,7 @@ describe("runHealthChecks", () => {
       [],
     );
     assert.deepEqual(await of({ labelSelector: "tier=critical" }), [
-      "Deployment other/web: `status.ready == 1` is false: status.ready is 0",
+      "Deployment other/web: `status.ready == 1` is false",
     ]);
   });
 
@@ -104,7 +104,7 @@ describe("runHealthChecks", () => {
       "`q` has 1 result, but none is expected",
     ]);
     assert.deepEqual(await evaluate({ below: 5 }, vector(1, 4)), []);
-    assert.deepEqual(await evaluate({ below: 5 }, vector(1, 5)), ["`q` is 5, not below 5"]);
+    assert.deepEqual(await evaluate({ below: 5 }, vector(1, 5)), ["`q` is not below 5"]);
     assert.deepEqual(await evaluate({ above: 0 }, vector()), ["`q` has no result"]);
     const infinite = JSON.stringify({ data: { resultType: "scalar", result: [0, "+Inf"] } });
     assert.deepEqual(await evaluate({ above: 0 }, infinite), []);

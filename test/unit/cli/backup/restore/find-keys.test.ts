@@ -3,6 +3,8 @@ import { findKeys } from "../../../../../cli/backup/restore/find-keys";
 import { once } from "../../../../../provider/backup/content";
 import { openCipher } from "../../../../../provider/backup/encryption/age";
 import { clusterKeyIn } from "../../../../../provider/backup/encryption/cluster-key";
+import { redact } from "../../../../../provider/errors/redact";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { rowsOf } from "../../../../support/rows-of";
 import { encryptBytes, keyPair } from "../../../provider/backup/encryption/scenarios";
 import { configurationWithKey } from "../../../provider/backup/stored-backups";
@@ -52,6 +54,22 @@ describe("findKeys", () => {
       if (found.kind === "none") assert.doesNotMatch(found.reason, /AGE-SECRET/);
       else assert.equal(await textOf(cipher.decrypt(once(file), found.identities)), "etcd");
     });
+
+  it("reports why a key is not available, and does not call it wrong", async () => {
+    const [cipher, user, stranger] = [await openCipher(), await keyPair(), await keyPair()];
+    const to = { recipients: [user.recipient], passphrase: undefined };
+    const file = await encryptBytes(cipher, Buffer.from("etcd"), to);
+    const values = { path: "the stack prod", problem: "vault.example:8200 refused the connection" };
+    const found = await findKeys(cipher, () => once(file), {
+      identity: undefined,
+      passphrase: undefined,
+      readKeyFile: () => Promise.resolve(stranger.identity),
+      readClusterKey: () => Promise.reject(new UpgradeError("STACK_FILE_UNUSABLE", { values })),
+    });
+    const reason = redact(found.kind === "none" ? found.reason : "");
+    assert.ok(reason.includes(values.problem), reason);
+    assert.doesNotMatch(reason, /no key decrypts|redacted/);
+  });
 
   it("reports a damaged file as such, and contacts no node for it", async () => {
     const [cipher, { identity, recipient }] = [await openCipher(), await keyPair()];

@@ -60,7 +60,7 @@ describe("verifySnapshot", () => {
       assert.match(error.message, reason);
       return true;
     };
-    await assert.rejects(verify(encrypted.path), unreadable(/no key decrypts it/));
+    await assert.rejects(verify(encrypted.path), unreadable(/not available \(no talosconfig\)/));
     const stranger = await keyPair();
     await assert.rejects(verify(encrypted.path, "read", stranger.identity), unreadable(/\.age: /));
     await assert.rejects(verify("/nowhere/a.snapshot"), unreadable(/it does not exist/));

@@ -36,7 +36,6 @@ describe("supervisor", () => {
       environment: { PATH: "/bin:/usr/bin", HOME: directory },
       supervision: {
         secretsDirectory: join(directory, "secrets"),
-        unfinishedFile: join(directory, "half"),
       },
     };
     parent = spawn(
@@ -133,7 +132,7 @@ describe("supervisor", () => {
   for (const signal of ["SIGKILL", "SIGTERM"] as const) {
     it(`terminates a command that ignores signals and removes secrets and partial files if the parent dies of ${signal}`, async () => {
       const pidFile = join(directory, "pid");
-      const script = `trap '' INT TERM HUP; echo $$ > ${pidFile}; echo up; while :; do mkdir -p ${join(directory, "secrets")}; echo more >> ${join(directory, "half")}; sleep 0.05; done`;
+      const script = `trap '' INT TERM HUP; echo $$ > ${pidFile}; echo up; while :; do mkdir -p ${join(directory, "secrets")}; sleep 0.05; done`;
       const other = await runElsewhere("/bin/sh", ["-c", script]);
       await waitUntil(
         "the expected state",
@@ -141,10 +140,7 @@ describe("supervisor", () => {
       );
       other.kill(signal);
       await waitUntilGone(Number(readFileSync(pidFile, "utf8")));
-      await waitUntil(
-        "the expected state",
-        () => !["secrets", "half"].some((name) => existsSync(join(directory, name))),
-      );
+      await waitUntil("the expected state", () => !existsSync(join(directory, "secrets")));
     });
   }
 

@@ -9,9 +9,10 @@ import fs, {
   readFileSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
+import { tmpdir, uptime } from "node:os";
 import { basename, join } from "node:path";
 import {
   makeTemporaryDirectory,
@@ -243,6 +244,37 @@ describe("removeAbandoned", () => {
     removeAbandoned(parent, "ours-");
     const expected = before.filter((name) => name !== "ours-of-a-gone-process");
     assert.deepEqual(readdirSync(parent), expected);
+  });
+
+  const minute = 60_000;
+  const beforeBoot = uptime() * 1000 + minute;
+  const elsewhere = { host: "other", boot: "other", place: "other", pid: gone };
+  const rows: readonly (readonly [string, Record<string, unknown> | string, number, boolean])[] = [
+    ["a live process here that has been stopped", {}, 60 * minute, false],
+    ["a process in another container", { place: "other", pid: gone }, 9 * minute, false],
+    ["a silent process in another container", { place: "other" }, 11 * minute, true],
+    ["a process on another machine", elsewhere, 9 * minute, false],
+    ["a silent process on another machine", elsewhere, 11 * minute, true],
+    ["a process on a machine with the same name", { boot: "other", pid: gone }, 0, false],
+    ["a process from before the boot, whose PID is in use", { boot: "other" }, beforeBoot, true],
+    ["a silent process whose owner file did not reach the disk", "", 11 * minute, true],
+  ];
+  for (const [title, owner, silenceMs, isRemoved] of rows) {
+    it(`${isRemoved ? "removes" : "keeps"} the directory of ${title}`, () => {
+      directory("ours-1", owner);
+      const time = new Date(Date.now() - silenceMs);
+      utimesSync(join(parent, "ours-1", "heartbeat"), time, time);
+      removeAbandoned(parent, "ours-");
+      assert.deepEqual(readdirSync(parent), isRemoved ? [] : ["ours-1"]);
+    });
+  }
+
+  it("can see that the owner of a temporary directory lives", async () => {
+    const { path, remove } = makeTemporaryDirectory(parent);
+    const heartbeat = join(path, "heartbeat");
+    utimesSync(heartbeat, 0, 0);
+    await waitUntil("the heartbeat is updated", () => statSync(heartbeat).mtimeMs > 0);
+    remove();
   });
 
   it("does nothing if the parent directory does not exist", () => {

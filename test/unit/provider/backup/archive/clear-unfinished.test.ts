@@ -70,7 +70,6 @@ function itRemoves(
 
 describe("removeFailedSnapshots", () => {
   const untried = [21, 22, 23].map((day) => at(day, ".untried.age"));
-  const killed = [21, 22, 23].map((day) => at(day, ".unproven"));
   const bad = [21, 22, 23].map((day) => at(day, ".bad"));
   const ofOthers = [
     // Another name, the same name with another UID, and a name without a UID as 0.2.0 wrote it.
@@ -86,19 +85,13 @@ describe("removeFailedSnapshots", () => {
   itRemoves(removeFailedSnapshots, "unfinished snapshots", [
     {
       name: "keeps the newest of each kind",
-      files: [...untried, ...killed, ...bad],
-      kept: [untried, killed, bad].flatMap((kind) => kind.slice(2)),
-    },
-    {
-      name: "keeps a snapshot that may still be in use",
-      files: [...untried, ...killed],
-      kept: [...untried.slice(2), ...killed],
-      ageMs: dayMs - 1,
+      files: [...untried, ...bad],
+      kept: [untried, bad].flatMap((kind) => kind.slice(2)),
     },
     {
       name: "does not count a partial snapshot as the newest",
-      files: [...killed.slice(0, 2), `${killed[2] ?? ""}.part`],
-      kept: [killed[1] ?? "", `${killed[2] ?? ""}.part`],
+      files: [...bad.slice(0, 2), `${bad[2] ?? ""}.part`],
+      kept: [bad[1] ?? "", `${bad[2] ?? ""}.part`],
     },
     {
       name: "keeps a snapshot that an unfinished run relies on",

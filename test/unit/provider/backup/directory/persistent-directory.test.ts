@@ -3,6 +3,7 @@ import { render } from "../../../../../provider/errors/render";
 import {
   checkBackupDirectory,
   checkJobBackup,
+  isStoredOnlyLocally,
   missingMount,
   requirePersistentBackup,
   warnIfBackupEphemeral,
@@ -13,6 +14,8 @@ import { assertLike } from "../../../../support/assert-like";
 import { rowsOf } from "../../../../support/rows-of";
 import { idle, view } from "../../../cli/plan/example-view";
 import { inputContext, minimalInputs } from "../../inputs/minimal-inputs";
+import { buildRequest } from "../../../../support/request-builder";
+import { workstation } from "../stored-backups";
 import { sampleError } from "../../../../support/sample-error";
 import { userDirectoriesIn } from "../../../../support/user-directories";
 import type { UserDirectories } from "../../../../../provider/model/home-directory";
@@ -321,6 +324,44 @@ describe("missingMount", () => {
       const readMounts = () => Promise.resolve(system === "Linux" ? linux : undefined);
       const missing = await missingMount(directory, { files, readMounts, resolveFile });
       assert.equal(missing ?? "", expected);
+    });
+  }
+});
+
+describe("isStoredOnlyLocally", () => {
+  // The mounts, the backup directory (the default one has a star), the stores, and the result.
+  const rows = rowsOf(`
+    laptop | /home/backups*       |                    | yes
+    laptop | /data/backups        |                    | yes
+    laptop | /srv/remote/backups* |                    | no
+    laptop | /data/backups        | /data/a /data/b    | yes
+    laptop | /data/backups        | /data/a /srv/remote | no
+    laptop | /data/backups        | /data/a module     | no
+    none   | /home/backups*       |                    | yes
+    none   | /Volumes/nas         |                    | no
+    pod    | /data/backups        |                    | no
+  `);
+  for (const [mounts = "", directory = "", listed = "", expected] of rows) {
+    it(`is ${expected ?? ""} for ${directory} with the stores [${listed}] and the mounts of ${mounts}`, async () => {
+      const stores = listed
+        .split(" ")
+        .filter(Boolean)
+        .map((each) =>
+          each === "module"
+            ? ({ kind: "module", module: "./store.js", options: {} } as const)
+            : ({ kind: "folder", directory: each } as const),
+        );
+      const isDefaultLocation = directory.endsWith("*") ? (true as const) : undefined;
+      const request = {
+        backupDirectory: directory.replace("*", ""),
+        backupStorage: { ...buildRequest().backupStorage, stores, isDefaultLocation },
+      };
+      const isLocal = await isStoredOnlyLocally(request, {
+        ...workstation,
+        inputContext: () => ({ ...inputContext, environment: mounts === "pod" ? inPod : {} }),
+        readMounts: () => Promise.resolve(mounts === "none" ? undefined : laptop),
+      });
+      assert.equal(isLocal, expected === "yes");
     });
   }
 });

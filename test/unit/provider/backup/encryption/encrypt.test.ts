@@ -9,7 +9,7 @@ import {
   expectedFingerprint,
   encryptFile,
   openEncryption,
-  encryptInPlace,
+  encryptAndRemove,
 } from "../../../../../provider/backup/encryption/encrypt";
 import { once, digestOfBytes } from "../../../../../provider/backup/content";
 import { tempDirectory, withTempDirectory } from "../../../../support/temp-directory";
@@ -124,11 +124,10 @@ const etcd = Buffer.from("etcd");
 describe("encryptFile", () => {
   it("writes only ciphertext, with mode 0600, and returns its size and checksum", async () => {
     await withTempDirectory(async (dir) => {
-      const path = join(dir, "working");
       const clear = { size: etcd.length, chunks: inChunks(etcd) };
       const encrypted = await encryptFile(
         quietPorts,
-        { path, name: "a.snapshot", clear },
+        { directory: dir, name: "a.snapshot", clear },
         invertBytes,
       );
       assert.deepEqual(readdirSync(dir), ["a.snapshot.age"]);
@@ -153,7 +152,7 @@ describe("encryptFile", () => {
         throw new Error("it broke");
       };
       const clear = { size: 8, chunks: broken() };
-      const file = { path: join(dir, "working"), name: "a.snapshot", clear };
+      const file = { directory: dir, name: "a.snapshot", clear };
       await assert.rejects(encryptFile(quietPorts, file, invertBytes), /it broke/);
       assert.deepEqual(readdirSync(dir), []);
     });
@@ -195,14 +194,19 @@ describe("verifiedContent", () => {
   });
 });
 
-describe("encryptInPlace", () => {
+describe("encryptAndRemove", () => {
   it("leaves only the encrypted file, and returns its size and checksum", async () => {
     await withTempDirectory(async (dir) => {
       const path = join(dir, "working");
       const etcd = Buffer.from("etcd");
       writeFileSync(path, etcd);
-      const file = { path, name: "a.snapshot", clear: { size: 4, chunks: once(etcd) } };
-      const encrypted = await encryptInPlace(quietPorts, file, { encrypt: invertBytes });
+      const file = {
+        path,
+        directory: dir,
+        name: "a.snapshot",
+        clear: { size: 4, chunks: once(etcd) },
+      };
+      const encrypted = await encryptAndRemove(quietPorts, file, { encrypt: invertBytes });
       const name = "a.snapshot.age";
       const sums = digestOfBytes(etcd.map((byte) => byte ^ 255));
       assert.deepEqual(encrypted, { name, path: join(dir, name), ...sums });

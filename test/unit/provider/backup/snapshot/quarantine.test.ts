@@ -1,8 +1,6 @@
 import { join } from "node:path";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import assert from "node:assert/strict";
-import type { Message } from "../../../../../provider/errors/message";
-import { render } from "../../../../../provider/errors/render";
 import {
   quarantine,
   quarantineOnFailure,
@@ -10,19 +8,23 @@ import {
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import type { Encrypt } from "../../../../../provider/backup/encryption/encrypt";
 import { once } from "../../../../../provider/backup/content";
-import { withTempDirectory } from "../../../../support/temp-directory";
+import { tempDirectory, withTempDirectory } from "../../../../support/temp-directory";
 import { invertBytes, quietPorts } from "../support";
 
 /** Returns the message and the remaining files when a backup fails after its snapshot was taken. */
-async function failing(error: Error, change: { readonly signal?: AbortSignal } = {}) {
+async function failing(
+  error: Error,
+  change: { readonly signal?: AbortSignal; readonly encrypt?: Encrypt } = {},
+) {
   const seen = { message: "", names: [""], directory: "" };
   await withTempDirectory(async (dir) => {
     const base = join(dir, "demo");
+    const clearPath = join(tempDirectory(), "snapshot");
     const failed = quarantineOnFailure(
       quietPorts,
-      { base, encrypt: invertBytes, ...change },
+      { clearPath, base, encrypt: invertBytes, ...change },
       () => {
-        writeFileSync(`${base}.unproven`, "etcd");
+        writeFileSync(clearPath, "etcd");
         return Promise.reject(error);
       },
     );
@@ -37,7 +39,7 @@ async function failing(error: Error, change: { readonly signal?: AbortSignal } =
 
 describe("quarantineOnFailure", () => {
   it("returns the result", async () => {
-    const place = { base: "/nowhere/demo", encrypt: undefined };
+    const place = { clearPath: "/nowhere/snapshot", base: "/nowhere/demo", encrypt: invertBytes };
     assert.equal(await quarantineOnFailure(quietPorts, place, () => Promise.resolve(7)), 7);
   });
 
@@ -48,49 +50,46 @@ describe("quarantineOnFailure", () => {
     assert.match(message, /ENOSPC\. .*kept at \/demo\.untried\.age, .*not a backup/);
   });
 
-  it("removes the snapshot if aborted, and preserves unexpected errors", async () => {
+  it("keeps no snapshot that cannot be encrypted", async () => {
+    const encrypt = () => Promise.reject(new Error("it broke"));
+    const { message, names } = await failing(new TypeError("x"), { encrypt });
+    assert.deepEqual([message, names], ["x", []]);
+  });
+
+  it("keeps no snapshot if aborted, and preserves unexpected errors", async () => {
     const { message, names } = await failing(new TypeError("x"), { signal: AbortSignal.abort() });
     assert.deepEqual([message, names], ["x", []]);
     assert.match((await failing(new TypeError("y"))).message, /^y\. .*kept at /);
   });
 });
 
-/** Quarantines a snapshot as `.bad`, and returns the remaining files and the warnings. */
-async function left(encrypt: Encrypt | undefined, files = quietPorts.files) {
-  const seen = { names: [""], content: Buffer.alloc(0), warnings: [""].slice(1) };
-  await withTempDirectory(async (dir) => {
-    const path = join(dir, "demo.unproven");
-    writeFileSync(path, "etcd");
-    const reporter = {
-      ...quietPorts.reporter,
-      warn: (line: Message) => void seen.warnings.push(render(line)),
-    };
-    const as = join(dir, "demo.bad");
-    const kept = await quarantine({ ...quietPorts, files, reporter }, { path, as, encrypt });
-    seen.names = readdirSync(dir);
-    seen.content = readFileSync(kept);
-  });
-  return seen;
-}
-
 describe("quarantine", () => {
-  it("renames the snapshot, and encrypts it if configured", async () => {
-    const clear = await left(undefined);
-    assert.deepEqual([clear.names, clear.content.toString()], [["demo.bad"], "etcd"]);
-    const encrypted = await left(invertBytes);
-    assert.deepEqual(encrypted.names, ["demo.bad.age"]);
-    assert.equal(encrypted.content.map((byte) => byte ^ 255).toString(), "etcd");
-    assert.deepEqual([...clear.warnings, ...encrypted.warnings], []);
+  function start(files = quietPorts.files) {
+    const [directory, clearPath] = [tempDirectory(), join(tempDirectory(), "snapshot")];
+    writeFileSync(clearPath, "etcd");
+    const file = { clearPath, encrypt: invertBytes };
+    return {
+      directory,
+      kept: quarantine({ ...quietPorts, files }, file, join(directory, "demo.bad")),
+    };
+  }
+
+  it("keeps the snapshot encrypted", async () => {
+    const { directory, kept } = start();
+    assert.equal(await kept, join(directory, "demo.bad.age"));
+    assert.equal(
+      readFileSync(await kept)
+        .map((byte) => byte ^ 255)
+        .toString(),
+      "etcd",
+    );
   });
 
-  it("keeps the plaintext with a warning if encryption fails", async () => {
-    const broken = await left(() => Promise.reject(new Error("it broke")));
+  it("keeps nothing if the encrypted file does not read back", async () => {
     const stream = (path: string) =>
       path.endsWith(".age") ? once(Buffer.from("rubbish")) : quietPorts.files.stream(path);
-    const altered = await left(invertBytes, { ...quietPorts.files, stream });
-    for (const { names, content, warnings } of [broken, altered]) {
-      assert.deepEqual([names, content.toString()], [["demo.bad"], "etcd"]);
-      assert.match(warnings.join(), /demo\.bad .*unencrypted.*encryption failed: /);
-    }
+    const { directory, kept } = start({ ...quietPorts.files, stream });
+    await assert.rejects(kept);
+    assert.deepEqual(readdirSync(directory), []);
   });
 });

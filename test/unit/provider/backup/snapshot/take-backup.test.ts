@@ -234,19 +234,6 @@ describe("takeBackup", () => {
     });
   });
 
-  it("keeps backing up for a scheduled job that has no key, and warns", async () => {
-    await withTempDirectory(async (dir) => {
-      const given = { members: { [first]: saves(good) }, isForbidden: true };
-      const { backup, left, lines } = await take(dir, {
-        ...given,
-        change: { isKeyOptional: true },
-      });
-      assert.deepEqual(readFileSync(backup?.path ?? ""), good);
-      assert.equal(left.length, 2);
-      assert.match(lines.at(-1) ?? "", /NOT encrypted/);
-    });
-  });
-
   it("compares the snapshot with the cluster's objects before and after it", async () => {
     await withTempDirectory(async (dir) => {
       const writes = ["default", "web"].map((name) => ({ put: `/registry/namespaces/${name}` }));

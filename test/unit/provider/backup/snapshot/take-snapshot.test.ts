@@ -18,30 +18,32 @@ import { withTempDirectory } from "../../../../support/temp-directory";
 import { invertBytes, quietPorts } from "../support";
 
 describe("takeSnapshot", () => {
-  for (const [encrypt, name] of [
-    [invertBytes, "demo.bad.age"],
-    [undefined, "demo.bad"],
-  ] as const) {
-    it(`keeps a file that talosctl rejected as ${name}, and removes the partial file`, async () => {
-      await withTempDirectory(async (directory) => {
-        const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
-          etcdSnapshot: (_node, path) => {
-            writeFileSync(path, "etcd");
-            writeFileSync(`${path}.part`, "half");
-            return Promise.resolve(buildCommandResult({ exitCode: 1, stderr: "the hash differs" }));
-          },
-        };
-        const subject = backupSubjectOf(buildSnapshot());
-        const taking = takeSnapshot(
-          { ...quietPorts, talosctl: talosctl as Talosctl },
-          { subject, directory, base: join(directory, "demo"), deadlineMs: 1_000, encrypt },
-          chooseMembers(subject),
-        );
-        await assert.rejects(taking, /Code: BACKUP_FAILED/);
-        assert.deepEqual(readdirSync(directory), [name]);
-      });
+  it("keeps a file that talosctl rejected, and removes the partial file", async () => {
+    await withTempDirectory(async (directory) => {
+      const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
+        etcdSnapshot: (_node, path) => {
+          writeFileSync(path, "etcd");
+          writeFileSync(`${path}.part`, "half");
+          return Promise.resolve(buildCommandResult({ exitCode: 1, stderr: "the hash differs" }));
+        },
+      };
+      const subject = backupSubjectOf(buildSnapshot());
+      const taking = takeSnapshot(
+        { ...quietPorts, talosctl: talosctl as Talosctl },
+        {
+          subject,
+          directory,
+          clearPath: join(directory, "snapshot"),
+          base: join(directory, "demo"),
+          deadlineMs: 1_000,
+          encrypt: invertBytes,
+        },
+        chooseMembers(subject),
+      );
+      await assert.rejects(taking, /Code: BACKUP_FAILED/);
+      assert.deepEqual(readdirSync(directory), ["demo.bad.age"]);
     });
-  }
+  });
 });
 
 function namesOf(snapshot = buildSnapshot()): string {

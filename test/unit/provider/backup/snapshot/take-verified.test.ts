@@ -8,7 +8,7 @@ import { buildCommandResult } from "../../../../support/command-result-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { buildEtcdDatabase, withChecksum } from "../../../../support/bbolt-builder";
 import { withTempDirectory } from "../../../../support/temp-directory";
-import { quietPorts } from "../support";
+import { invertBytes, quietPorts } from "../support";
 
 const unexpected = () => Promise.reject(new Error("unexpected call"));
 
@@ -31,7 +31,8 @@ function take(directory: string, saved: Uint8Array) {
       directory,
       base: join(directory, "demo"),
       deadlineMs: 1_000,
-      encrypt: undefined,
+      clearPath: join(directory, "snapshot"),
+      encrypt: invertBytes,
       proof: "checksum",
       restorations: { assertReady: unexpected, restore: unexpected },
       countObjects: unexpected,
@@ -44,9 +45,9 @@ describe("takeVerifiedSnapshot", () => {
     await withTempDirectory(async (directory) => {
       const good = withChecksum(buildEtcdDatabase(77));
       assert.equal((await take(directory, good)).etcdRevision, 77);
-      assert.deepEqual(readdirSync(directory), ["demo.unproven"]);
-      await assert.rejects(take(directory, good.subarray(0, 4_128)), /demo\.bad: /);
-      assert.deepEqual(readdirSync(directory), ["demo.bad"]);
+      assert.deepEqual(readdirSync(directory), ["snapshot"]);
+      await assert.rejects(take(directory, good.subarray(0, 4_128)), /demo\.bad\.age: /);
+      assert.deepEqual(readdirSync(directory), ["demo.bad.age"]);
     });
   });
 });

@@ -10,7 +10,7 @@ import { makePlan } from "../../../../../provider/plan/make-plan";
 import { assertLike } from "../../../../support/assert-like";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
-import { controlPlaneIn, disk, backupDir, put } from "../../backup/stored-backups";
+import { controlPlaneIn, disk, backupDir, put, workstation } from "../../backup/stored-backups";
 import { expectedFingerprint } from "../../../../../provider/backup/encryption/encrypt";
 
 const now = 10_000_000;
@@ -35,7 +35,7 @@ async function found(change: Partial<Request>): Promise<readonly string[]> {
     ...change,
   });
   const planned = makePlan(snapshot, request);
-  const dependencies = ports as unknown as Dependencies;
+  const dependencies = { ...ports, ...workstation } as unknown as Dependencies;
   const progress: Progress = {
     ...ports.reporter,
     overview: () => undefined,
@@ -49,13 +49,15 @@ async function found(change: Partial<Request>): Promise<readonly string[]> {
 describe("previewBackup", () => {
   it("names the backup that would be reused", async () => {
     assertLike(await found({}), [
-      "backup-planned: … reuse … demo-7-young of 1970-01-01T02:46:39.000Z…",
+      "backup-only-local: … reuse … demo-7-young of 1970-01-01T02:46:39.000Z…",
     ]);
   });
 
   it("names the destinations of a new backup", async () => {
     const { backupStorage } = buildRequest();
-    assertLike(await found({ backupStorage }), [`backup-planned: … ${backupDir}…`]);
+    assertLike(await found({ backupStorage }), [
+      `backup-only-local: … ${backupDir}. … only on this machine…`,
+    ]);
     const stores = [
       { kind: "folder", directory: "/mnt/nas" },
       { kind: "module", module: "./vault.js", options: {} },
