@@ -165,7 +165,9 @@ describe("takeAndRetain", () => {
       const talos = { ...cluster.talos, machineConfiguration: () => Promise.reject(refusal) };
       return { ...cluster, talos };
     };
-    const job = { ...dependencies, open,
+    const job = {
+      ...dependencies,
+      open,
       inputContext: () => ({ ...dependencies.inputContext(), environment: { CI: "true" } }),
     };
     await assert.rejects(run(takeAndRetain(request, job)), {

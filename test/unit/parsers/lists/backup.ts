@@ -6,6 +6,7 @@ import {
   storeAround,
   textOf,
 } from "../../../../cli/backup/restore/location";
+import { parsePlan } from "../../../../cli/backup/recover/plan";
 import { readGivenKeys } from "../../../../cli/backup/identities";
 import { openCipher } from "../../../../provider/backup/encryption/age";
 import { describeFailure } from "../../../../provider/backup/snapshot/take-snapshot";
@@ -24,6 +25,7 @@ import { readBackupConfig } from "../../../../cli/backup/backup-config";
 import { readScheduleSettings } from "../../../../components/backup-schedule/schedule-settings";
 import { scheduleObjects } from "../../../../components/backup-schedule/schedule-objects";
 import { observeForBackup } from "../../../../provider/observe/observe-for-backup";
+import { restorableCluster } from "../../../simulation/restores/simulated-restore";
 import { buildManifest } from "../../../support/manifest-builder";
 import { allArguments, minimalArguments } from "../../components/support/schedule-arguments";
 import {
@@ -72,6 +74,7 @@ const fileWith = (text: string) => ({ readText: () => Promise.resolve(text) });
 export const backupParsers = ({ sealed }: Samples): readonly Parser[] => [
   ...storeParsers,
   ...sealingParsers(sealed),
+  readsJson("parsePlan", [JSON.parse(JSON.stringify(restorableCluster().planNow()))], parsePlan),
   readsText(
     "describeFailure",
     ["error: rpc error: code = Unavailable desc = a\n", "open /srv/a: permission denied\n"],
