@@ -306,6 +306,7 @@ describe("a single node", () => {
       // The pods that the reboot has terminated are removed afterwards.
       assert.ok(!actions.slice(0, actions.indexOf("down")).includes("evict"));
       assert.deepEqual(cordonedNodes(cluster.sim), []);
-      assert.ok(cluster.clock.now() < 5 * minute);
+      // The last watch takes two of these minutes.
+      assert.ok(cluster.clock.now() < 7 * minute);
     });
 });
