@@ -243,7 +243,8 @@ export interface WorkersArgs {
   /**
    * Maximum number of workers to upgrade at once: a positive number, or a percentage of all workers such as `"25%"`
    * (rounded down, at least 1). Workers go in waves of 1, 2, 4, … up to this number, and one always stays available.
-   * Default `"25%"`, or 1 with a node hook that runs a command, or with storage that cannot be checked.
+   * Default `"25%"`, or 1 with a node hook that runs a command, or with storage that cannot be checked. Unless you set it,
+   * a wave stays within one zone.
    */
   parallel?: pulumi.Input<number | string>;
   /**

@@ -24,7 +24,7 @@ export type Parallelism = (
   | { readonly kind: "count"; readonly count: number }
   | { readonly kind: "percent"; readonly percent: number }
 ) & {
-  /** The user has set none, so storage that cannot be checked lowers it to 1. */
+  /** The user has set none, so a wave stays within one zone, and storage that cannot be checked lowers it to 1. */
   readonly isDefault?: true;
 };
 

@@ -1,5 +1,10 @@
 import { knownAddOns } from "../add-ons/catalogue";
-import { findEmptiedPool, type PoolView } from "../disruption/waves/node-pools";
+import {
+  findEmptiedPool,
+  findLastDaemonSet,
+  type PoolView,
+  spansZones,
+} from "../disruption/waves/node-pools";
 import { podsWithoutRoom } from "../disruption/waves/room";
 import { statefulGroups } from "../disruption/waves/stateful-groups";
 import { getOrCreate } from "../model/memoize";
@@ -93,12 +98,17 @@ function conflictCheck(facts: Facts): Conflict {
   const exhausted = (facts.pdbs ?? []).filter(({ disruptionsAllowed }) => disruptionsAllowed < 1);
   const blocked = new Set(hostsOfPdbs(facts, exhausted).flatMap((hosts) => [...hosts]));
   const nodes = facts.snapshot.nodes.map((node) => ({ ...node, ready: true }));
-  const zones: PoolView = { nodes, loadBalancers: [], pods: [] };
+  const pods = (facts.pods ?? []).filter(({ controller }) => controller?.kind === "DaemonSet");
+  const pools: PoolView = { nodes, loadBalancers: [], pods };
+  const named = new Map(nodes.map((node) => [node.name, node]));
+  const nodesOf = (names: readonly string[]) => names.flatMap((name) => named.get(name) ?? []);
   return (worker, wave) =>
     blocked.has(worker) ||
     [worker, ...wave].some((each) => alone.has(each)) ||
     wave.some((other) => sharesGroup(worker, other)) ||
-    findEmptiedPool(new Set([worker, ...wave]), zones) !== undefined;
+    spansZones(nodesOf([worker, ...wave]), facts.request.workersParallel) ||
+    findEmptiedPool(new Set([worker, ...wave]), pools) !== undefined ||
+    findLastDaemonSet(worker, wave, pools) !== undefined;
 }
 
 /** Their last replicas are down for their whole turns. */

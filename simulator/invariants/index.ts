@@ -37,7 +37,13 @@ import {
 import { replacementFirst } from "./replacements";
 import { atMostOneApiServerDown } from "./api-servers";
 import { localDataKept } from "./local-data";
-import { wavesEmptyNoZone, wavesGrowGradually, wavesShareNoStatefulSet } from "./waves";
+import {
+  wavesEmptyNoDaemonSet,
+  wavesEmptyNoZone,
+  wavesGrowGradually,
+  wavesShareNoStatefulSet,
+  wavesStayInOneZone,
+} from "./waves";
 
 /** Every invariant that the checker evaluates. */
 export const invariants: readonly Invariant[] = [
@@ -56,6 +62,8 @@ export const invariants: readonly Invariant[] = [
   wavesGrowGradually,
   wavesShareNoStatefulSet,
   wavesEmptyNoZone,
+  wavesEmptyNoDaemonSet,
+  wavesStayInOneZone,
   noUnsupportedPair,
   oneMinorAtATime,
   noUnrequestedDowngrade,
@@ -95,6 +103,7 @@ const defaults: Required<InvariantOptions> = {
   mayUndo: false,
   talosMayLeave: [],
   controlPlaneMayStop: false,
+  wavesKeepToZone: false,
   forcedBudgets: [],
   dataMayGo: [],
   droppedExtensions: [],

@@ -19,6 +19,8 @@ export interface InvariantOptions {
   readonly forcedBudgets?: readonly string[];
   /** The workloads, as `namespace/name`, that may lose the data on their node. Default none. */
   readonly dataMayGo?: readonly string[] | "all";
+  /** The workers that are down together must be in one zone. Default false. */
+  readonly wavesKeepToZone?: boolean;
   /** The extensions that nodes may lose. Default none. */
   readonly droppedExtensions?: readonly string[];
   /** A corrupted snapshot counts as the backup. Default false. */

@@ -149,10 +149,7 @@ export const wavesEmptyNoZone: Invariant = {
   name: "waves-empty-no-zone",
   watch: (sim, report) => ({
     onChange: watchWaves(sim, (wave) => {
-      const zoneOf = ({ name }: SimulatedNode): string | undefined => {
-        const object = internalsOf(sim).store.peek("Node", undefined, name);
-        return object?.metadata.labels?.["topology.kubernetes.io/zone"];
-      };
+      const zoneOf = (node: SimulatedNode): string | undefined => zoneOfNode(sim, node);
       const down = wave.map(({ node }) => node);
       const up = workersOf(sim).filter((node) => !down.includes(node));
       const remaining = new Set(up.map(zoneOf));
@@ -161,4 +158,48 @@ export const wavesEmptyNoZone: Invariant = {
           report(`${namesOf(wave)} are down, and the zone ${zone} has no other worker`);
     }),
   }),
+};
+
+function zoneOfNode(sim: SimulatedCluster, { name }: SimulatedNode): string | undefined {
+  const object = internalsOf(sim).store.peek("Node", undefined, name);
+  return object?.metadata.labels?.["topology.kubernetes.io/zone"];
+}
+
+/** With `wavesKeepToZone`, the workers that are down together are in one zone. */
+export const wavesStayInOneZone: Invariant = {
+  name: "waves-stay-in-one-zone",
+  watch: (sim, report, { wavesKeepToZone }) => ({
+    onChange: watchWaves(sim, (wave) => {
+      const zones = new Set(wave.map(({ node }) => zoneOfNode(sim, node)));
+      if (wavesKeepToZone && zones.size > 1) report(`${namesOf(wave)} are down, in several zones`);
+    }),
+  }),
+};
+
+/** Several workers that are down together are not all the nodes that a DaemonSet has run on. */
+export const wavesEmptyNoDaemonSet: Invariant = {
+  name: "waves-empty-no-daemon-set",
+  watch(sim, report) {
+    const hosts = new Map<string, Set<string>>();
+    const noteHosts = (): void => {
+      for (const pod of internalsOf(sim).store.peekAll("Pod")) {
+        const [owner, node] = [controllerOf(pod), nodeNameOf(pod)];
+        if (owner?.kind !== "DaemonSet" || node === undefined || !isPodReady(pod)) continue;
+        const set = `${pod.metadata.namespace ?? ""}/${owner.name}`;
+        hosts.set(set, (hosts.get(set) ?? new Set()).add(node));
+      }
+    };
+    const onWave = watchWaves(sim, (wave) => {
+      const down = new Set(wave.map(({ node }) => node.name));
+      for (const [set, nodes] of hosts)
+        if (nodes.size > 1 && nodes.isSubsetOf(down))
+          report(`${namesOf(wave)} are down, and the DaemonSet ${set} has no other node`);
+    });
+    return {
+      onChange(change) {
+        if (ourMutationOf(change)?.action === "cordon") noteHosts();
+        onWave(change);
+      },
+    };
+  },
 };

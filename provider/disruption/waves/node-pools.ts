@@ -1,8 +1,10 @@
 import { isSelected } from "../../model/kubernetes-objects";
 import { exclusionLabel, ownExclusionKeys } from "../../model/node";
+import type { Parallelism } from "../../model/request";
 import { groupBy, nameOf } from "../../model/text";
 import type { KubernetesNodeFacts } from "../../ports";
-import type { PodFacts } from "../../workloads/pod";
+import { isServing, type PodFacts } from "../../workloads/pod";
+import { workloadName } from "../../workloads/workload";
 import { isBackend, type LoadBalancer } from "../load-balancers";
 
 const zoneLabel = "topology.kubernetes.io/zone";
@@ -36,6 +38,40 @@ export function findEmptiedPool(wave: ReadonlySet<string>, view: PoolView): stri
   return pools.find(({ members }) => members.some(isInWave) && !members.some(remains))?.title;
 }
 
+/**
+ * The DaemonSet whose last serving pod the node would take down as it joins the others. No drain evicts such a pod, so no
+ * PDB protects it. Only the joining node's pods are needed, because a node that is down may have none at the moment.
+ */
+export function findLastDaemonSet(
+  node: string,
+  others: readonly string[],
+  { nodes, pods }: Pick<PoolView, "nodes" | "pods">,
+): string | undefined {
+  const serving = pods.filter((pod) => pod.controller?.kind === "DaemonSet" && isServing(pod));
+  const own = new Set(serving.filter((pod) => pod.node === node).map(workloadName));
+  const down = new Set([
+    node,
+    ...others,
+    ...nodes.flatMap(({ name, ready }) => (ready ? [] : name)),
+  ]);
+  for (const pod of serving) {
+    if (own.size === 0) break;
+    if (!down.has(pod.node)) own.delete(workloadName(pod));
+  }
+  return [...own][0];
+}
+
+/**
+ * Whether these workers must not be down together. An application may replicate across zones with one workload in each, which
+ * no rule can see. A user who sets `workers.parallel` decides that. Workers without a zone count as one more.
+ */
+export function spansZones(
+  workers: readonly Pick<PoolNode, "labels">[],
+  { isDefault }: Pick<Parallelism, "isDefault">,
+): boolean {
+  return isDefault === true && new Set(workers.map(({ labels }) => labels[zoneLabel])).size > 1;
+}
+
 /** A control-plane node does not count, because it usually takes no pods. */
 function zonesOf(nodes: readonly PoolNode[]): readonly NodePool[] {
   const workers = nodes.filter(({ role, labels }) => role === "worker" && zoneLabel in labels);
@@ -53,11 +89,19 @@ function poolsOf(service: LoadBalancer, { nodes, pods }: PoolView): readonly Nod
     targets.filter(({ labels }) => selectors.some((selector) => isSelected(selector, labels))),
   );
   const title = `the load balancer of Service ${nameOf(service)}`;
-  return [targets, ...groups].map((members) => ({ title, members }));
+  // Kubernetes keeps a node whose label is `false` (cloud-provider/controllers/service/controller.go), but others ignore the value.
+  return [targets, ...groups]
+    .flatMap((members) => [members, members.filter((node) => !hasLabelOfOthers(node))])
+    .map((members) => ({ title, members }));
+}
+
+function isExcludedByOthers(node: PoolNode): boolean {
+  // The spellings of Go's strconv.ParseBool.
+  return hasLabelOfOthers(node) && !/^(?:false|f|0)$/i.test(node.labels[exclusionLabel.key] ?? "");
 }
 
 /** A node that a run has excluded returns to its load balancers. */
-function isExcludedByOthers({ labels }: PoolNode): boolean {
+function hasLabelOfOthers({ labels }: PoolNode): boolean {
   const { key } = exclusionLabel;
   return key in labels && !ownExclusionKeys(labels).includes(key);
 }

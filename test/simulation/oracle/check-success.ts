@@ -192,6 +192,7 @@ export function invariantOptions(request: Properties): InvariantOptions {
   const allow = allowedEntries(request);
   return {
     workersDown: workersDown(request),
+    wavesKeepToZone: (request["workers"] as Properties | undefined)?.["parallel"] === undefined,
     talosMinorsPerUpgrade: allow.includes("skip-talos-minor") ? 4 : 1,
     talosMayGoBack: allow.includes("downgrade"),
     talosMayLeave: allow.flatMap((name) => /^downgrade-from:(.+)/.exec(name)?.[1] ?? []),

@@ -1,4 +1,6 @@
 import { lockAnnotation } from "../../../provider/model/node";
+import { pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
+import { workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { memberOf, moveLeaderTo } from "../../../simulator/cluster/etcd/membership";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
@@ -44,6 +46,8 @@ export function performAction(
       return label(sim, action.node, { pool: action.pool });
     case "zone":
       return label(sim, action.node, { "topology.kubernetes.io/zone": action.zone });
+    case "daemon-set":
+      return addDaemonSet(sim, action.nodes);
     case "budget":
       return addPdb(sim, action);
     case "bare-pod":
@@ -237,6 +241,17 @@ function addPdb(sim: SimulatedCluster, { workload, minAvailable }: ActionOf<"bud
 }
 
 /** A running pod without a controller. */
+function addDaemonSet(sim: SimulatedCluster, nodes: readonly string[]): Undo {
+  for (const node of nodes) label(sim, node, { edge: "true" });
+  const ingress = {
+    namespace: "default",
+    name: "ingress",
+    image: pauseImage,
+    pod: { nodeSelector: { edge: "true" } },
+  };
+  return injectObjects(sim, [workloadObject("DaemonSet", ingress)]);
+}
+
 function addBarePod(sim: SimulatedCluster, node: string): Undo {
   const machine = sim.nodes.get(node);
   if (machine === undefined) return () => undefined;

@@ -23,7 +23,7 @@ export function withWaveCluster(options: CreateClusterOptions, seed: number): Cr
   return { ...options, workers, workloads: [...(options.workloads ?? []), ...added] };
 }
 
-/** In half of these scenarios, every two workers are a zone. */
+/** In half of these scenarios, every two workers are a zone. In the others, the last two run a DaemonSet. */
 export function withDefaultWaves(scenario: Scenario, workers: readonly string[]): Scenario {
   if (!hasWaves(scenario.seed)) return scenario;
   const { parallel: _, ...settings } = scenario.request["workers"] as Properties;
@@ -31,9 +31,13 @@ export function withDefaultWaves(scenario: Scenario, workers: readonly string[])
     action: { kind: "zone", node, zone: `zone-${Math.floor(index / 2)}` },
     begins: { kind: "time", ms: 0 },
   }));
+  const daemonSet: PlannedAction = {
+    action: { kind: "daemon-set", nodes: workers.slice(-2) },
+    begins: { kind: "time", ms: 0 },
+  };
   return {
     ...scenario,
     request: { ...scenario.request, workers: settings },
-    actions: [...(scenario.actions ?? []), ...zones],
+    actions: [...(scenario.actions ?? []), ...(zones.length > 0 ? zones : [daemonSet])],
   };
 }

@@ -67,6 +67,8 @@ export type ExternalAction =
   | { readonly kind: "label"; readonly node: string; readonly pool: string }
   /** The node gets the label of a zone. */
   | { readonly kind: "zone"; readonly node: string; readonly zone: string }
+  /** A DaemonSet runs on just these nodes. */
+  | { readonly kind: "daemon-set"; readonly nodes: readonly string[] }
   /** A second PDB for the pods of a workload. */
   | { readonly kind: "budget"; readonly workload: string; readonly minAvailable: number }
   /** A pod without a controller on the node. */

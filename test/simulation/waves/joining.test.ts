@@ -47,4 +47,25 @@ describe("a worker joins others", () => {
     assert.equal((await stack.up(parallel)).code, "done");
     assert.equal(widest(record), 1);
   });
+
+  it("only if a DaemonSet keeps a node", async () => {
+    const stack = await waveCluster({ workers: 3, hasApps: false });
+    for (const name of workersOf(stack).slice(1)) labelNode(stack, name, { edge: "true" });
+    const pod = { nodeSelector: { edge: "true" } };
+    installObjects(stack.sim, [application("DaemonSet", "ingress", { pod })]);
+    const record = recordWaves(stack);
+    assert.equal((await stack.up(parallel)).code, "done");
+    assert.equal(widest(record), 1);
+  });
+
+  it("by default only within their zone, also if their names alternate between zones", async () => {
+    const stack = await waveCluster({ workers: 9, hasApps: false });
+    const zoneOf = (name: string): number => workersOf(stack).indexOf(name) % 3;
+    for (const name of workersOf(stack))
+      labelNode(stack, name, { "topology.kubernetes.io/zone": `zone-${zoneOf(name)}` });
+    const record = recordWaves(stack);
+    assert.equal((await stack.up({ ...talosPatch, workers: {} })).code, "done");
+    assert.equal(widest(record), 2);
+    for (const wave of record.waves) assert.equal(new Set(wave.map(zoneOf)).size, 1, wave.join());
+  });
 });

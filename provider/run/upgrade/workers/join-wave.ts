@@ -1,5 +1,9 @@
 import { knownAddOns } from "../../../add-ons/catalogue";
-import { findEmptiedPool } from "../../../disruption/waves/node-pools";
+import {
+  findEmptiedPool,
+  findLastDaemonSet,
+  spansZones,
+} from "../../../disruption/waves/node-pools";
 import { podsWithoutRoom } from "../../../disruption/waves/room";
 import { statefulGroups } from "../../../disruption/waves/stateful-groups";
 import { isInPlace } from "../../../model/changes/parts";
@@ -103,8 +107,12 @@ async function poolObstacle(
 ): Promise<string | undefined> {
   const running = nodesOf(wave);
   const nodes = await watched(run.ports.kubernetes).nodes();
+  const together = new Set([change.node, ...running]);
+  const workers = nodes.filter(({ name }) => together.has(name));
+  if (spansZones(workers, run.request.workersParallel))
+    return `no worker of another zone starts ${whileDown(running)}`;
   const view = { nodes, pods, loadBalancers: await currentLoadBalancers(run) };
-  const pool = findEmptiedPool(new Set([change.node, ...running]), view);
+  const pool = findEmptiedPool(together, view) ?? findLastDaemonSet(change.node, running, view);
   return pool && `${pool} would have no node left ${whileDown(running)}`;
 }
 

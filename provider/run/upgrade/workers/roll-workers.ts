@@ -243,6 +243,7 @@ function chooseNext(
     running: lanes.map(({ change }) => change),
     waiting,
     limit,
+    parallel: request.workersParallel,
     nodes: snapshot.nodes,
     booted,
     groups: request.workerGroups,

@@ -1,6 +1,8 @@
+import { spansZones } from "../../../disruption/waves/node-pools";
 import { runsImage } from "../../../model/images";
 import type { Node } from "../../../model/node";
 import type { UpgradeNode } from "../../../model/plan";
+import type { Parallelism } from "../../../model/request";
 import type { ClusterSnapshot } from "../../../model/snapshot";
 import { groupReader } from "../../../plan/requested";
 
@@ -13,6 +15,8 @@ export interface Turns {
   readonly waiting?: readonly UpgradeNode[];
   /** Maximum number of parallel upgrades; at least 1. */
   readonly limit: number;
+  /** Default: one that the user has set. */
+  readonly parallel?: Parallelism;
   readonly nodes: ClusterSnapshot["nodes"];
   /** Images that a worker has booted in this run. A node's image cannot always be derived from what it runs. */
   readonly booted: ReadonlySet<string>;
@@ -24,7 +28,7 @@ export interface Turns {
 
 /**
  * The worker to start now; undefined if none may. Each group finishes before the next starts, its workers with primaries
- * go last, and a new image is first tried on a single worker.
+ * go last, and a new image is first tried on a single worker. Workers of other zones are passed over, so that waves still form.
  */
 export function nextWorker(turns: Turns): UpgradeNode | undefined {
   const { pending, running, waiting = [], limit, nodes } = turns;
@@ -34,12 +38,19 @@ export function nextWorker(turns: Turns): UpgradeNode | undefined {
   const count = ({ node }: UpgradeNode): number => turns.primaries?.get(node) ?? 0;
   const left = pending.filter(({ node }) => !names.has(node));
   const [first] = left;
+  if (first === undefined) return undefined;
+  const inFlight = running.map(({ node }) => nodeNamed(node, nodes));
+  const mayJoin = ({ node }: UpgradeNode): boolean =>
+    !spansZones([nodeNamed(node, nodes), ...inFlight], turns.parallel ?? {});
   const next =
-    first === undefined || count(first) === 0
+    count(first) === 0 && mayJoin(first)
       ? first
       : left
           .filter((change) => groupIndexOf(change) === groupIndexOf(first))
-          .toSorted((a, b) => count(a) - count(b))[0];
+          .toSorted((a, b) => count(a) - count(b))
+          .find(
+            (change, _, [fewest = change]) => count(change) === count(fewest) && mayJoin(change),
+          );
   if (next === undefined || running.length >= limit) return undefined;
   if (running.length === 0) return next;
   if (![next, ...running].every((change) => isImageTested(change, turns))) return undefined;

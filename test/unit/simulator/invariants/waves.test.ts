@@ -1,12 +1,15 @@
+import { installObjects } from "../../../../simulator/cluster/add-ons/install-objects";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { recordMutation } from "../../../../simulator/cluster/record";
 import type { WorkloadOptions } from "../../../../simulator/cluster/types";
 import {
+  wavesEmptyNoDaemonSet,
   wavesEmptyNoZone,
+  wavesStayInOneZone,
   wavesGrowGradually,
   wavesShareNoStatefulSet,
 } from "../../../../simulator/invariants/waves";
-import { labelNode } from "../../../simulation/waves/wave-cluster";
+import { application, labelNode } from "../../../simulation/waves/wave-cluster";
 import type { SmallCluster } from "../cluster/fixtures/small-cluster";
 import { describeInvariant } from "./fixture";
 
@@ -83,4 +86,26 @@ const inZones = {
 describeInvariant(wavesEmptyNoZone, {
   "holds for one worker of each zone": { ...inZones, act: upgrade([1, 3]) },
   "fails for both workers of a zone": { ...inZones, act: upgrade([1, 2]), found: [/zone a/] },
+});
+
+const keepsToZone = { ...inZones, options: { wavesKeepToZone: true } };
+
+describeInvariant(wavesStayInOneZone, {
+  "holds for the workers of one zone": { ...keepsToZone, act: upgrade([1, 2]) },
+  "holds for two zones if the user has set the limit": { ...inZones, act: upgrade([1, 3]) },
+  "fails for two zones": { ...keepsToZone, act: upgrade([1, 3]), found: [/several zones/] },
+});
+
+const onEdge = {
+  sim: { workers: 3, workloads: [] },
+  before: (at: SmallCluster): void => {
+    for (const number of [1, 2]) labelNode(at, at.worker(number).name, { edge: "true" });
+    const pod = { nodeSelector: { edge: "true" } };
+    installObjects(at.sim, [application("DaemonSet", "ingress", { pod })]);
+  },
+};
+
+describeInvariant(wavesEmptyNoDaemonSet, {
+  "holds for one of its nodes": { ...onEdge, act: upgrade([1, 3]) },
+  "fails for both": { ...onEdge, act: upgrade([1, 2]), found: [/default\/ingress/] },
 });
