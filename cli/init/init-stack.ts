@@ -6,7 +6,6 @@ import { render } from "../../provider/errors/render";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { dependencies } from "../../provider/lifecycle";
 import { readTalosconfig } from "../../provider/lifecycle/connect/read-access";
-import { lowestVersions } from "../../provider/observe/summary";
 import type { CommandResult, ParsedArguments, PreparedCommand } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { withoutArguments } from "../lease";
@@ -16,6 +15,7 @@ import { changeStackConfig } from "../plan/run-pulumi";
 import { accessSettings, findProject, type Project, readStackSettings } from "../plan/stack-file";
 import { openStackCluster } from "../plan/stored-cluster";
 import { onlyContext } from "./only-context";
+import { describeInitialVersion, initialVersion, type VersionName } from "./running-versions";
 import { contextNames } from "../../provider/adapters/talos/talosconfig";
 
 interface Init extends CommandRequest {
@@ -165,8 +165,6 @@ function portablePath(path: string, programDirectory: string): string {
     : relative(programDirectory, path);
 }
 
-type VersionName = "talosVersion" | "kubernetesVersion";
-
 function wantedVersions(settings: Init["settings"]): readonly VersionName[] {
   // A setting in the stack would override the profile's.
   if (settings.has("profile")) return [];
@@ -175,17 +173,17 @@ function wantedVersions(settings: Init["settings"]): readonly VersionName[] {
   return type === "k8s" ? ["kubernetesVersion"] : ["talosVersion", "kubernetesVersion"];
 }
 
-/** Of nodes that differ it takes the lowest version, so that the first `pulumi up` upgrades none. */
 async function storeRunningVersions(init: Init, names: readonly VersionName[]): Promise<string[]> {
   const cluster = await dependencies.openCluster(init.request);
   const snapshot = await cluster.observe().finally(() => {
     cluster.close();
   });
-  const versions = lowestVersions(snapshot);
-  for (const name of names) await configure(init, ["set", "--plaintext", name], versions[name]);
+  const versions = names.map((name) => [name, initialVersion(snapshot, name)] as const);
+  for (const [name, { version }] of versions)
+    await configure(init, ["set", "--plaintext", name], version);
   const unreadable = snapshot.unreadable.map(({ name }) => name).join(", ");
   return [
-    ...names.map((name) => `Set ${name} to ${versions[name]}, which the cluster runs.`),
+    ...versions.flatMap(([name, initial]) => describeInitialVersion(name, initial)),
     ...(unreadable === "" ? [] : [`warning: cannot read the versions of ${unreadable}.`]),
   ];
 }
