@@ -1,6 +1,7 @@
 import type { AddOn } from "../model/add-on";
 import type { Request } from "../model/request";
 import actionsRunnerController from "./data/actions-runner-controller.json";
+import alertmanager from "./data/alertmanager.json";
 import argo from "./data/argo.json";
 import certManager from "./data/cert-manager.json";
 import cilium from "./data/cilium.json";
@@ -33,6 +34,7 @@ import zalandoPostgres from "./data/zalando-postgres.json";
 /** Not validated here, so that no preview pays for it. A test checks each file against the schema. */
 export const bundledAddOns = [
   actionsRunnerController,
+  alertmanager,
   argo,
   certManager,
   cilium,

@@ -19,14 +19,21 @@ interface PreviewInput {
   readonly plan: Pick<Plan, "changes">;
   readonly request: Request;
   readonly kubernetes: Pick<KubernetesApi, "objects">;
+  /** The nodes that are drained for a kubelet. */
+  readonly drained?: readonly string[];
+  /** Every hop that drains has begun, or is a revert or a repair. */
+  readonly isWayOut?: boolean;
   /** Lists all pods. */
   readonly pods: () => Promise<readonly PodFacts[]>;
 }
 
-/** Findings for the applications of known add-ons that have pods on a node with a pending reboot. */
+/** Findings for the applications of known add-ons that have pods on a node with a pending reboot or drain. */
 export async function previewApplications(input: PreviewInput): Promise<readonly Finding[]> {
-  const { plan, request, kubernetes } = input;
-  const nodes = new Set(plan.changes.flatMap((change) => ("image" in change ? change.node : [])));
+  const { plan, request, kubernetes, drained = [], isWayOut = false } = input;
+  const nodes = new Set([
+    ...plan.changes.flatMap((change) => ("image" in change ? change.node : [])),
+    ...drained,
+  ]);
   if (nodes.size === 0) return [];
   const addOns = knownAddOns(request);
   try {
@@ -48,7 +55,7 @@ export async function previewApplications(input: PreviewInput): Promise<readonly
         summary:
           "An application whose replication cannot be checked may lose a replica while another is still resynchronizing.",
         objects: [{ name: application.title, reason: application.reason }],
-        ...uncheckedAdvice(application, request),
+        ...uncheckedAdvice(application, request, { onlyWarns: isWayOut }),
       })),
       ...unreadable.map(({ kind, error }) => ({
         code: "application-unchecked",

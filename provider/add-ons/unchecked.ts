@@ -1,5 +1,5 @@
-import { configSetCommand } from "../errors/commands";
-import { msg } from "../errors/message";
+import { chain, configSetCommand } from "../errors/commands";
+import { type Message, msg } from "../errors/message";
 import type { AddOn, Unchecked } from "../model/add-on";
 import type { Finding } from "../model/plan";
 import type { Request } from "../model/request";
@@ -12,6 +12,7 @@ import { isHealthIgnored } from "../workloads/resource-health";
 interface UncheckedApplication extends Unchecked {
   /** Such as `Dragonfly cache/sessions`. */
   readonly title: string;
+  readonly addOn: AddOn;
   readonly pods: readonly NamedPod[];
 }
 
@@ -36,6 +37,7 @@ export function findUncheckedApplications(
       ...addOn.unchecked,
       ...(remedy !== undefined && { remedy: fillIn(remedy, application) }),
       title,
+      addOn,
       pods: [...(found.get(title)?.pods ?? []), pod],
     });
   }
@@ -45,12 +47,24 @@ export function findUncheckedApplications(
 /** The Service that the Prometheus Operator creates, in the namespace that its charts suggest. */
 const prometheusUrl = "http://prometheus-operated.monitoring.svc:9090";
 
-/** What to set for data that cannot be checked. A note if the user has set it, and otherwise a warning. */
+type Settings = Pick<Request, "nodePauseMs" | "healthChecks" | "addOns">;
+
+interface UncheckedSystem extends Omit<Unchecked, "reason"> {
+  /** Undefined if it is not known to replicate. */
+  readonly addOn?: AddOn | undefined;
+}
+
+/**
+ * What to set for data that cannot be checked. A note once the user has set the system's own query or a pause. Until then
+ * a system that is known to replicate is a blocker, unless `onlyWarns`.
+ */
 export function uncheckedAdvice(
-  { remedy, query }: Omit<Unchecked, "reason">,
-  { nodePauseMs, healthChecks }: Pick<Request, "nodePauseMs" | "healthChecks">,
+  system: UncheckedSystem,
+  request: Settings,
+  { onlyWarns }: { readonly onlyWarns: boolean },
 ): Pick<Finding, "severity" | "remedy"> {
-  if (healthChecks.some((check) => check.kind === "prometheus" && check.query === query))
+  const { nodePauseMs, healthChecks } = request;
+  if (healthChecks.some((check) => check.kind === "prometheus" && check.query === system.query))
     return {
       severity: "note",
       remedy: "No action is needed. Your health check waits for the replicas.",
@@ -59,16 +73,38 @@ export function uncheckedAdvice(
     const advice = "Make sure that a resynchronization takes less than drain.pauseSeconds.";
     return { severity: "note", remedy: advice };
   }
+  const { addOn } = system;
+  const remedy = waitAdvice(system, request);
+  if (addOn === undefined) return { severity: "warning", remedy };
+  return {
+    severity: onlyWarns ? "warning" : "blocker",
+    remedy:
+      healthChecks.length === 0
+        ? remedy
+        : msg`${remedy} Or, if one of your health checks already waits for these replicas, declare that: ${declareOwnCheck(addOn, request)}.`,
+  };
+}
+
+function waitAdvice({ remedy, query }: UncheckedSystem, { healthChecks }: Settings): Message {
   const pause = msg`upgrade one node at a time from now on, and pause after each for longer than a resynchronization takes: ${configSetCommand("drain.pauseSeconds", 1800)}.`;
-  if (remedy !== undefined) return { severity: "warning", remedy: msg`${remedy} Or ${pause}` };
+  if (remedy !== undefined) return msg`${remedy} Or ${pause}`;
+  if (query === undefined)
+    return msg`Add a health check that passes only while all replicas are in sync, or ${pause}`;
   // Unlike `expect: empty`, this fails if the metric is not collected.
   const check = { prometheus: { url: prometheusUrl, query, expect: { below: 1 } }, timeout: "1h" };
   const add = configSetCommand(`healthChecks[${healthChecks.length}]`, JSON.stringify(check));
-  return {
-    severity: "warning",
-    remedy:
-      query === undefined
-        ? msg`Add a health check that passes only while all replicas are in sync, or ${pause}`
-        : msg`Add a health check, with the URL of your Prometheus: ${add}. Or ${pause}`,
-  };
+  return msg`Add a health check, with the URL of your Prometheus: ${add}. Or ${pause}`;
+}
+
+/** The entry of `addOns` that replaces this one. It has the user's query if their only check is one, and otherwise no `unchecked`. */
+function declareOwnCheck(addOn: AddOn, { healthChecks, addOns = [] }: Settings): Message {
+  const { sources: _sources, unchecked, ...rest } = addOn;
+  const [only, ...others] = healthChecks;
+  const query = only?.kind === "prometheus" && others.length === 0 ? only.query : undefined;
+  const entry = query === undefined ? rest : { ...rest, unchecked: { ...unchecked, query } };
+  const index = addOns.includes(addOn) ? addOns.indexOf(addOn) : addOns.length;
+  const set = configSetCommand(`addOns[${index}]`, JSON.stringify(entry));
+  // Only `unchecked` keeps a wave from taking two replicas of a volume, which no health check could prevent.
+  const needsLimit = query === undefined && addOn.csiDrivers !== undefined;
+  return chain([set, ...(needsLimit ? [configSetCommand("workers.parallel", 1)] : [])]);
 }

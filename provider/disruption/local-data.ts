@@ -5,8 +5,8 @@ import { type AllowFields, allows, dataLossEntry } from "../model/allow";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Request } from "../model/request";
 import { nameOf } from "../model/text";
-import { isActive, isWithin, type Mount, type PodFacts } from "../workloads/pod";
-import { isNodeBound, isReplicated, workloadOf } from "../workloads/workload";
+import { isActive, isServing, isWithin, type Mount, type PodFacts } from "../workloads/pod";
+import { isNodeBound, isReplicated, workloadName, workloadOf } from "../workloads/workload";
 
 type DataSettings = AllowFields & Pick<Request, "drain">;
 
@@ -19,7 +19,9 @@ export interface DataLoss {
 }
 
 export interface DataView<Pod extends PodFacts> {
-  readonly request: Pick<Request, "addOns">;
+  readonly request: Pick<Request, "addOns" | "unevictedPods">;
+  /** At least the pods of its namespace, if the pod has `replicatedDirectories`. */
+  readonly pods: readonly PodFacts[];
   /** The directory of a claim's volume, by `namespace/name`, if that is a hostPath volume. */
   readonly hostPathOf: (claim: string) => string | undefined;
   /** Whether the pod's replacement may start on another node. */
@@ -29,18 +31,52 @@ export interface DataView<Pod extends PodFacts> {
 /** The known data that is lost if the pod is evicted, or shuts down with its node. */
 export function findDataLosses<Pod extends PodFacts>(
   pod: Pod,
-  { request, hostPathOf, mayMove }: DataView<Pod>,
+  view: DataView<Pod>,
 ): readonly DataLoss[] {
+  const { request, hostPathOf, mayMove } = view;
   const hasRun = pod.phase !== "Pending" || pod.containers.some(({ lastRunMs }) => lastRunMs);
   if (!isActive(pod) || pod.isMirror || !hasRun) return [];
   const addOns = knownAddOns(request);
-  const deleted = emptyDirData(pod, addOns);
+  const replicated = replicatedDirectories(pod, addOns);
+  const kept = replicated.length > 0 && keepsMember(pod, view) ? replicated : [];
+  const deleted = emptyDirData(pod, addOns).filter((path) => !isAmong(path, kept));
   const onHost = hostPathData(pod, addOns, hostPathOf);
   const leftBehind = onHost.length > 0 && mayMove(pod) ? onHost : [];
   return [
     ...[...new Set(deleted)].map((path) => ({ kind: "emptyDir", path }) as const),
     ...[...new Set(leftBehind)].map((path) => ({ kind: "hostPath", path }) as const),
   ];
+}
+
+/** The pod's emptyDir directories of which its add-on says that the other members have a copy. */
+export function replicatedDirectories(pod: PodFacts, addOns: readonly AddOn[]): readonly string[] {
+  if (pod.emptyDirMounts === undefined) return [];
+  return (findPodRule(addOns, pod)?.replicatedDirectories ?? []).filter((directory) =>
+    pod.emptyDirMounts?.some((mount) => stores(mount, directory)),
+  );
+}
+
+/** The other pods of its workload that are ready. */
+export function otherMembers(pod: PodFacts, pods: readonly PodFacts[]): readonly PodFacts[] {
+  const workload = workloadName(pod);
+  return pods.filter(
+    (each) => each.uid !== pod.uid && isServing(each) && workloadName(each) === workload,
+  );
+}
+
+/** Of the members on one node, the drain keeps the last until another is ready elsewhere. */
+function keepsMember<Pod extends PodFacts>(
+  pod: Pod,
+  { request, pods, mayMove }: DataView<Pod>,
+): boolean {
+  const others = otherMembers(pod, pods);
+  if (others.some(({ node }) => node !== pod.node)) return true;
+  const isEvicted = !pod.toleratesCordon && !isSelected(request.unevictedPods, pod.labels);
+  return others.length > 0 && isEvicted && mayMove(pod);
+}
+
+function isAmong(path: string, directories: readonly string[]): boolean {
+  return directories.some((directory) => isWithin(path, directory));
 }
 
 /** A Deployment's volume that only looks like data is usually a cache: Flux keeps one in /data. */
@@ -50,7 +86,12 @@ function emptyDirData(pod: PodFacts, addOns: readonly AddOn[]): readonly string[
     pod.emptyDirMounts?.some((mount) => stores(mount, directory)),
   );
   if (declared.length > 0) return declared;
-  return workloadOf(pod).kind === "StatefulSet" ? likelyDataDirectories(pod) : [];
+  // The database of a Job is meant to end with it.
+  const databases = (willFinish(addOns, pod) ? [] : pod.emptyDirMounts)
+    .map(({ path }) => path)
+    .filter((path) => databasePath.test(path) && !scratch.test(path));
+  const isMember = workloadOf(pod).kind === "StatefulSet";
+  return [...(isMember ? likelyDataDirectories(pod) : []), ...databases];
 }
 
 function hostPathData(
@@ -63,14 +104,19 @@ function hostPathData(
   if (ofClaims.length + hostPathMounts.length === 0) return [];
   const workload = workloadOf(pod);
   if (isNodeBound(workload) || willFinish(addOns, pod)) return [];
-  // Operators bind the pods that they create to a node by name, and a storage system looks after its own directories.
+  // Operators bind the pods that they create to a node by name.
   const isScheduled = isReplicated(workload) || ["Rollout", "StatefulSet"].includes(workload.kind);
-  if (!isScheduled || findAddOn(addOns, pod)?.csiDrivers !== undefined) return ofClaims;
+  return isScheduled ? [...ofClaims, ...hostDirectories(pod, addOns)] : ofClaims;
+}
+
+/** The directories of its node in which the pod keeps data, whatever their names. A storage system looks after its own. */
+export function hostDirectories(pod: PodFacts, addOns: readonly AddOn[]): readonly string[] {
+  if (pod.hostPathMounts === undefined || findAddOn(addOns, pod)?.csiDrivers !== undefined)
+    return [];
   const declared = declaredDirectories(pod, addOns);
   const holdsData = (mount: Mount & { readonly hostPath: string }): boolean =>
-    declared.some((directory) => stores(mount, directory)) ||
-    (!systemDirectory.test(mount.hostPath) && looksLikeData(mount, mount.hostPath));
-  return [...ofClaims, ...hostPathMounts.filter(holdsData).map(({ hostPath }) => hostPath)];
+    !systemDirectory.test(mount.hostPath) || declared.some((directory) => stores(mount, directory));
+  return pod.hostPathMounts.filter(holdsData).map(({ hostPath }) => hostPath);
 }
 
 function declaredDirectories(pod: PodFacts, addOns: readonly AddOn[]): readonly string[] {
@@ -93,13 +139,9 @@ const scratch =
 const systemDirectory =
   /^\/(?:$|(?:dev|etc|lib|proc|run|sys|system|tmp|usr|var\/(?:log|run|lib\/(?:containerd|kubelet)))(?:\/|$))/;
 
-function looksLikeData({ name, path }: Mount, hostPath = ""): boolean {
+function looksLikeData({ name, path }: Mount): boolean {
   if (scratch.test(name) || scratch.test(path)) return false;
-  return (
-    dataName.test(name) ||
-    databasePath.test(path) ||
-    [path, hostPath].some((each) => dataPath.test(each))
-  );
+  return dataName.test(name) || databasePath.test(path) || dataPath.test(path);
 }
 
 /** The pod's emptyDir volumes that are named or mounted like data. */
@@ -107,6 +149,12 @@ export function likelyDataDirectories({
   emptyDirMounts = [],
 }: Pick<PodFacts, "emptyDirMounts">): readonly string[] {
   return [...new Set(emptyDirMounts.filter((each) => looksLikeData(each)).map(({ path }) => path))];
+}
+
+/** Those of `likelyDataDirectories` that no add-on explains. */
+export function guessedDataDirectories(pod: PodFacts, addOns: readonly AddOn[]): readonly string[] {
+  const replicated = replicatedDirectories(pod, addOns);
+  return likelyDataDirectories(pod).filter((path) => !isAmong(path, replicated));
 }
 
 /** Whether the user has given up the local data of the pod's workload. */

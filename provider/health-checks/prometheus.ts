@@ -1,10 +1,11 @@
 import { redact } from "../errors/redact";
 import { type Fields, fieldsOf, isFields, parseJson, textIn } from "../model/fields";
 import type { Expectation, PrometheusCheck } from "../model/request";
-import { describeDuration, counted } from "../model/text";
+import { counted, describeDuration, listed } from "../model/text";
 import { PortError, isPortError } from "../ports";
 import type { ExternalResponse } from "../ports/external";
 import type { HttpClients } from "../ports/services";
+import { alertNamesIn, isSkewAlert, withoutSkewAlert } from "./alerts";
 
 export interface CheckFailure {
   /** One clause without a full stop. */
@@ -28,7 +29,7 @@ const unavailableStatuses: readonly number[] = [429, 502, 503, 504];
 /** Evaluates the query once. With `detectRestart`, a pass that may be due to a restart of Prometheus is a failure. */
 export async function runPrometheusCheck(
   check: PrometheusCheck,
-  clients: HttpClients & { readonly detectRestart?: boolean },
+  clients: HttpClients & { readonly detectRestart?: boolean; readonly hasSkew?: boolean },
 ): Promise<CheckFailure | undefined> {
   const get: Get = async (path) => {
     const { href } = new URL(`${check.url.replace(/\/+$/, "")}/api/v1/`);
@@ -40,10 +41,11 @@ export async function runPrometheusCheck(
     } as const;
     return (await clients.kubernetes?.callService?.(request)) ?? clients.external.send(request);
   };
+  const evaluated = { ...check, hasSkew: clients.hasSkew === true };
   try {
-    const failure = await evaluate(get, check);
+    const failure = await evaluate(get, evaluated);
     if (failure !== undefined || clients.detectRestart !== true) return failure;
-    return await checkWarmUp(get, check);
+    return await checkWarmUp(get, evaluated);
   } catch (error) {
     if (!isPortError(error, "unreachable")) throw error;
     return { reason: error.message, monitoring: "unavailable" };
@@ -53,13 +55,22 @@ export async function runPrometheusCheck(
 /** Requests a path below `/api/v1/`. Throws PortError. */
 type Get = (path: string) => Promise<ExternalResponse>;
 
+interface Evaluation extends Pick<PrometheusCheck, "query" | "expect"> {
+  /** The alert on version skew does not count. */
+  readonly hasSkew: boolean;
+}
+
 async function evaluate(
   get: Get,
-  { query, expect }: Pick<PrometheusCheck, "query" | "expect">,
+  { query, expect, hasSkew }: Evaluation,
 ): Promise<CheckFailure | undefined> {
-  const { status, text } = await get(`query?query=${encodeURIComponent(query)}`);
+  const sent = hasSkew ? withoutSkewAlert(query) : query;
+  const { status, text } = await get(`query?query=${encodeURIComponent(sent)}`);
   const body = fieldsOf(parseJson(text));
-  const samples = samplesIn(body);
+  const { resultType, result: all } = fieldsOf(body["data"]);
+  // A recording rule may repeat the alert under another metric's name.
+  const result = hasSkew && Array.isArray(all) ? all.filter((each) => !isSkewAlert(each)) : all;
+  const samples = samplesIn({ data: { resultType, result } });
   if (status !== 200 || samples === undefined) {
     return {
       reason: `Prometheus returned status ${status} for \`${query}\`${detailOf(body["error"])}`,
@@ -71,7 +82,14 @@ async function evaluate(
     const reason = `the result of \`${query}\` may be incomplete${detailOf(warning)}`;
     return { reason, monitoring: "unavailable" };
   }
-  return compare(samples, expect, query);
+  const failure = compare(samples, expect, query);
+  return failure === undefined ? undefined : withAlertNames(failure, result);
+}
+
+function withAlertNames(failure: CheckFailure, samples: unknown): CheckFailure {
+  const names = alertNamesIn(samples);
+  if (names.length === 0) return failure;
+  return { ...failure, reason: `${failure.reason} (alerts${detailOf(listed(names, 10))})` };
 }
 
 /**
@@ -94,10 +112,8 @@ const onlyFiring = /\balertstate\s*(?:=~?\s*(["'`])firing\1|![=~]\s*(["'`])pendi
  * A Prometheus without a volume loses its samples and alerts with its pod. At first every query is empty, and then an
  * alert that would be firing is pending until its `for` has passed again.
  */
-async function checkWarmUp(
-  get: Get,
-  { query, expect }: PrometheusCheck,
-): Promise<CheckFailure | undefined> {
+async function checkWarmUp(get: Get, evaluation: Evaluation): Promise<CheckFailure | undefined> {
+  const { query, expect } = evaluation;
   if (expect.kind !== "empty" && !/\bALERTS\b/.test(query)) return undefined;
   const uptimeMs = await readUptime(get);
   if (uptimeMs === undefined || uptimeMs >= warmUpMs) return undefined;
@@ -107,7 +123,7 @@ async function checkWarmUp(
   }
   const withPending = query.replace(onlyFiring, 'alertstate=~"pending|firing"');
   if (withPending === query) return undefined;
-  const failure = await evaluate(get, { query: withPending, expect });
+  const failure = await evaluate(get, { ...evaluation, query: withPending });
   if (failure === undefined) return undefined;
   const reason = `Prometheus has restarted, so pending alerts count too: ${failure.reason}`;
   return { ...failure, reason, monitoring: "warming-up" };

@@ -17,6 +17,8 @@ interface Clients {
   readonly signal?: AbortSignal;
   /** Fail queries while a restarted Prometheus warms up. Default: false. */
   readonly detectRestart?: boolean;
+  /** See `hasVersionSkew`. Default: false. */
+  readonly hasSkew?: boolean;
 }
 
 /** A health check that failed or could not be evaluated. */

@@ -18,6 +18,8 @@ const pattern = text.refine(
 
 const flag = z.boolean({ error: "must be true or false" }).optional();
 
+const directories = z.array(text.regex(/^\//, "must be an absolute path")).optional();
+
 const podRule = z
   .strictObject({
     labels: selector.optional(),
@@ -28,7 +30,8 @@ const podRule = z
     stopsEarly: flag,
     idle: flag,
     leavesOnEviction: flag,
-    dataDirectories: z.array(text.regex(/^\//, "must be an absolute path")).optional(),
+    dataDirectories: directories,
+    replicatedDirectories: directories,
     carries: z.enum(["kubernetes-api", "network"]).optional(),
   })
   .refine((rule) => (rule.labels ?? rule.ownerKind) !== undefined, "needs labels or ownerKind")

@@ -20,8 +20,13 @@ export interface PodRule extends PodMatcher {
   readonly idle?: boolean;
   /** A refused eviction makes its operator move it, so the drain keeps waiting. */
   readonly leavesOnEviction?: boolean;
-  /** Mount paths at which it keeps data. The preview warns if one of them is an emptyDir volume. */
+  /** Mount paths at which it keeps data. The preview refuses to delete an emptyDir volume with one of them. */
   readonly dataDirectories?: readonly string[];
+  /**
+   * Mount paths that the ready pods of one workload copy from each other. An emptyDir volume there needs no consent while
+   * another of them is ready and stays.
+   */
+  readonly replicatedDirectories?: readonly string[];
   /** Clients may reach the cluster through it: as a proxy of the Kubernetes API, or as a router for both APIs. */
   readonly carries?: "kubernetes-api" | "network";
 }

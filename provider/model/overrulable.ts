@@ -67,6 +67,7 @@ export const findingOverruling: Readonly<Record<string, Overruling>> = {
   "pod-cannot-restart": { protects: "data", ownEntry: "lose-workload" },
   "webhook-blocks-upgrade": "overrulable",
 
+  "application-unchecked": { protects: "data" },
   "storage-unchecked": { protects: "data" },
   "volume-with-last-copy": { protects: "data" },
   "volume-with-one-copy": { protects: "data" },

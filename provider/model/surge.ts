@@ -15,6 +15,7 @@ export const surgeObstacles = {
   rollout: "its rollout has not finished",
   failing: "another of its replicas cannot start",
   volume: "it has a volume or device that only one node can use",
+  "host-path": "it writes to a hostPath, which a second pod could share",
   "single-writer": "it has one replica, which writes to a shared volume",
   "fixed-address": "it has one replica, which has a fixed address",
   "stops-first": "it has one replica, which its own rollout stops before the new one is ready",

@@ -1,7 +1,7 @@
 import { knownAddOns } from "../add-ons/catalogue";
 import { findDriverAddOn } from "../add-ons/match";
 import { uncheckedAdvice } from "../add-ons/unchecked";
-import type { Unchecked } from "../model/add-on";
+import type { AddOn, Unchecked } from "../model/add-on";
 import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
 import type { Finding } from "../model/plan";
 import type { Request } from "../model/request";
@@ -10,8 +10,8 @@ import type { StorageReads } from "./attached-volumes";
 
 /** A CSI driver with volumes whose replicas cannot be checked. */
 interface UncheckedStorage extends Unchecked {
-  /** It is known to replicate between the nodes. */
-  readonly isReplicated: boolean;
+  /** Present if it is known to replicate between the nodes. */
+  readonly addOn?: AddOn | undefined;
 }
 
 /** The storage that may keep replicas on the nodes, other than Longhorn and Ceph. Throws PortError. */
@@ -34,7 +34,7 @@ async function findUncheckedStorage(
     const reason = addOn?.unchecked
       ? `the replicas of ${addOn.name} volumes (${name}) cannot be checked, because ${addOn.unchecked.reason}`
       : `the CSI driver ${name} is unknown, and any replicas that it keeps on the nodes cannot be checked`;
-    return [{ ...addOn?.unchecked, reason, isReplicated }];
+    return [{ ...addOn?.unchecked, reason, addOn }];
   });
 }
 
@@ -54,7 +54,7 @@ export function readUncheckedStorage(
   return findUncheckedStorage(kubernetes, request).catch((error: unknown) => {
     if (!(error instanceof PortError)) throw error;
     const reason = `storage other than Longhorn and Ceph cannot be detected (${error.message})`;
-    return request.storage === "wait" ? [{ reason, isReplicated: false }] : [];
+    return request.storage === "wait" ? [{ reason }] : [];
   });
 }
 
@@ -64,20 +64,12 @@ export function readUncheckedStorage(
  */
 export function uncheckedFinding(
   unchecked: UncheckedStorage,
-  request: Pick<Request, "storage" | "nodePauseMs" | "healthChecks">,
+  request: Pick<Request, "storage" | "nodePauseMs" | "healthChecks" | "addOns">,
   isWayOut: boolean,
 ): Finding {
-  const { severity, remedy } = uncheckedAdvice(unchecked, request);
-  const isBlocker =
-    !isWayOut &&
-    severity === "warning" &&
-    unchecked.isReplicated &&
-    request.storage === "wait" &&
-    request.healthChecks.length === 0;
   return {
     code: "storage-unchecked",
-    severity: isBlocker ? "blocker" : severity,
     message: `A node may go down while another is still resynchronizing: ${unchecked.reason}.`,
-    remedy,
+    ...uncheckedAdvice(unchecked, request, { onlyWarns: isWayOut || request.storage !== "wait" }),
   };
 }

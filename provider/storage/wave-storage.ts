@@ -39,7 +39,7 @@ export async function needsOneAtATime(
   if (request.storage === "off") return false;
   // With `wait`, a failed read counts as unchecked storage.
   const unchecked = await readUncheckedStorage(kubernetes, { ...request, storage: "wait" });
-  return unchecked.some(({ isReplicated }) => isReplicated || request.workersParallel.isDefault);
+  return unchecked.some(({ addOn }) => addOn !== undefined || request.workersParallel.isDefault);
 }
 
 /** Throws PortError. */

@@ -6,6 +6,7 @@ import { groupBy } from "../../model/text";
 import type { PdbFacts } from "../../ports";
 import { canBeBlockedBy, isCoveredBy, type PlacedPodFacts } from "../../ports/inspection";
 import type { ClusterView } from "../assess-node";
+import { hostDirectories } from "../local-data";
 import { isReleasedByOperator } from "../pdb-outlook";
 import type { Scheduler } from "../scheduling/scheduler";
 import { namesPods } from "./singletons";
@@ -118,6 +119,7 @@ export function findOwnObstacle(
   const deployment = deployments.get(workloadName(pod));
   if (deployment === undefined) return "unreadable";
   if (deployment.obstacle !== undefined) return deployment.obstacle;
+  if (hostDirectories(pod, knownAddOns(request)).length > 0) return "host-path";
   if (deployment.singleton && !namesPods(request.drain.surge)) return deployment.singleton;
   if (pod.toleratesCordon) return "cordon";
   const isFailing = (each: PodFacts): boolean =>

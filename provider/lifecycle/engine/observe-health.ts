@@ -1,4 +1,5 @@
 import { redact } from "../../errors/redact";
+import { hasVersionSkew } from "../../health-checks/alerts";
 import { runHealthChecks } from "../../health-checks/run-health-checks";
 import { findEtcdProblems } from "../../model/etcd-health";
 import { disables } from "../../model/node";
@@ -75,6 +76,7 @@ async function observeHealth(
       : await runHealthChecks(evaluated, {
           kubernetes: cluster.kubernetes,
           external: withAccess(dependencies.external, cluster.readAccess),
+          hasSkew: hasVersionSkew(snapshot),
         });
   const problems = [
     ...nodeProblems(snapshot),

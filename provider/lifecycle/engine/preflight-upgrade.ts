@@ -2,6 +2,7 @@ import { previewApplications } from "../../add-ons/preview-applications";
 import { explain } from "../../errors/catalogue";
 import { render } from "../../errors/render";
 import { UpgradeError } from "../../errors/upgrade-error";
+import { hasVersionSkew } from "../../health-checks/alerts";
 import {
   previewChecks,
   previewExecutables,
@@ -76,6 +77,7 @@ export async function preflightUpgrade(
   const drained = kubeletDrainNames(input.plan.changes, input);
   const drainsNodes = ({ changes }: Hop): boolean =>
     rebootedNames(changes).length + kubeletDrainNames(changes, input).length > 0;
+  const isWayOut = areAllOnWayOut(input, input.plan.hops.filter(drainsNodes));
   const recorder = { unread: new Array<FailedRead>(), clock: dependencies.clock };
   const ofStorage = {
     kubernetes: watchReads(
@@ -108,9 +110,13 @@ export async function preflightUpgrade(
     network,
   ] = await Promise.all([
     checkWithTalosctl({ ...input, cluster: { ...cluster, inspection: shared } }, dependencies),
-    previewApplications({ ...input, kubernetes: cluster.kubernetes, pods }),
+    previewApplications({ ...input, kubernetes: cluster.kubernetes, pods, drained, isWayOut }),
     checkReleases({ ...input, isGood }, dependencies.images),
-    previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, external }, input.repair),
+    previewChecks(
+      request.healthChecks,
+      { kubernetes: cluster.kubernetes, external, hasSkew: hasVersionSkew(input.snapshot) },
+      input.repair,
+    ),
     previewExecutables(request, external),
     previewStorage({
       ...input,
@@ -118,7 +124,7 @@ export async function preflightUpgrade(
       now,
       drained,
       readStaying,
-      isWayOut: areAllOnWayOut(input, input.plan.hops.filter(drainsNodes)),
+      isWayOut,
     }),
     clusterAdvisories(input),
     recordFailedReads(recorder)({

@@ -1,11 +1,12 @@
+import { knownAddOns } from "../../add-ons/catalogue";
 import { obstaclesOfKind } from "../../disruption/assess-node";
 import {
   consentFor,
   type DataLoss,
   describeLosses,
   findDataLosses,
+  guessedDataDirectories,
   keepDataAdvice,
-  likelyDataDirectories,
   mayLoseData,
 } from "../../disruption/local-data";
 import { configMergeCommand } from "../../errors/commands";
@@ -28,18 +29,23 @@ const maxListed = 20;
 /** What each pod loses. */
 type Losses = ReadonlyMap<PodFacts, readonly DataLoss[]>;
 
-/** Data that a drain or a reboot deletes or leaves behind. Further replicas do not help, since each loses its own in turn. */
+/** Data that a drain or a reboot deletes or leaves behind. Further replicas help only if they copy it from each other. */
 export function localData(facts: Facts): readonly Finding[] {
   const { request } = facts;
   const known = knownLosses(facts);
   const refused = [...known.keys()].filter((pod) => !mayLoseData(pod, request));
   const blocked = new Set([...refused, ...protectedBySetting(facts)]);
-  const announced = disruptedPods(facts).filter(
-    (pod) => !blocked.has(pod) && (known.has(pod) || likelyDataDirectories(pod).length > 0),
-  );
+  const addOns = knownAddOns(request);
+  const announced = new Map<PodFacts, readonly DataLoss[]>();
+  for (const pod of disruptedPods(facts).filter((each) => !blocked.has(each))) {
+    const losses =
+      known.get(pod) ??
+      guessedDataDirectories(pod, addOns).map((path) => ({ kind: "emptyDir", path }) as const);
+    if (losses.length > 0) announced.set(pod, losses);
+  }
   return [
     ...(blocked.size === 0 ? [] : [refusal([...blocked], known, facts)]),
-    ...(announced.length === 0 ? [] : [announcement(announced, known)]),
+    ...(announced.size === 0 ? [] : [announcement(announced)]),
   ];
 }
 
@@ -67,6 +73,7 @@ function knownLosses(facts: Facts): Losses {
   const scheduler = facts.capacities && schedulerFor(facts, { needsReady: false });
   const view = {
     request: facts.request,
+    pods: facts.pods ?? [],
     hostPathOf: (claim: string) => volumes.get(claim)?.hostPath,
     mayMove: (pod: PlacedPodFacts) => scheduler?.mayMove(pod) ?? !isSingleNode(facts),
   };
@@ -97,9 +104,9 @@ function refusal(pods: readonly PodFacts[], known: Losses, { request }: Facts): 
 }
 
 /** An accepted loss, or only a guess. Both are a row in the table of effects. */
-function announcement(pods: readonly PodFacts[], known: Losses): Finding {
-  const lossesOf = (pod: PodFacts): readonly DataLoss[] =>
-    known.get(pod) ?? likelyDataDirectories(pod).map((path) => ({ kind: "emptyDir", path }));
+function announcement(losses: Losses): Finding {
+  const pods = [...losses.keys()];
+  const lossesOf = (pod: PodFacts): readonly DataLoss[] => losses.get(pod) ?? [];
   return {
     code: "emptydir-deleted",
     severity: "note",

@@ -3,7 +3,9 @@ import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { pauseImage as image } from "../../../simulator/cluster/add-ons/install-objects";
 import { workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { injectObjects, localVolume } from "../../../simulator/cluster/defects/workload-defects";
+import { isPodReady, nodeNameOf } from "../../../simulator/cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
+import { actAs } from "../../../simulator/cluster/record";
 import { pastedSettings } from "../../support/paste";
 import {
   type ApplicationStack,
@@ -76,6 +78,8 @@ describe("data that a pod keeps on its node", () => {
     ["the same in a rolling reboot", database, "1+2", { talosVersion: "1.13.0", rebootRequest: "now" }],
     ["a generic ephemeral volume", { ...database, volume: { ephemeral: { volumeClaimTemplate: {} } } }, "1+0"],
     ["a hostPath", notes, "1+2"],
+    ["a hostPath at /config", { ...notes, mountPath: "/config" }, "1+2"],
+    ["a Deployment's database", { kind: "Deployment", volume: emptyDir, mountPath: "/var/lib/postgresql/data" }, "1+2"],
     ["a hostPath in a PersistentVolume", onVolume, "1+2"],
     ["a cache with drain.localData: refuse", { kind: "Deployment", volume: emptyDir }, "1+2", { drain: { localData: "refuse" } }],
   ];
@@ -106,6 +110,16 @@ describe("data that a pod keeps on its node", () => {
       const stack = await stackWithApplications(shape, settings);
       install(stack, application);
       assert.deepEqual(await stack.nextJob(), { code: "done", text: "" });
+    });
+
+  for (const [title, pod] of Object.entries({ "a movable pod": {}, "a pinned pod": pinned }))
+    it(`gets no second pod in the test of a kubelet: the hostPath of ${title}`, async () => {
+      const stack = await stackWithApplications("1+2", { ...kubelets, drain: {} });
+      install(stack, { ...notes, mountPath: "/config", pod });
+      const before = uids(stack);
+      assert.deepEqual(await stack.nextJob(), { code: "done", text: "" });
+      assert.ok(!stack.lines.join().includes("a new pod of Deployment default/app"));
+      assert.deepEqual(uids(stack), before);
     });
 
   const arriving = Object.entries({ database, notes, onVolume });
@@ -178,4 +192,62 @@ describe("data that a pod keeps on its node", () => {
     const stack = await stackWithApplications("1+2", { drain: { localData: "refused" } });
     assert.match((await stack.nextJob()).text, /drain\.localData/);
   });
+});
+
+describe("the data of Alertmanager", () => {
+  async function stackWithMembers(shape: Shape, replicas: number) {
+    const stack = await stackWithApplications(shape);
+    const labels = { app: "app", "app.kubernetes.io/name": "alertmanager" };
+    const pod = {
+      containers: [
+        { name: "app", image, volumeMounts: [{ name: "main-db", mountPath: "/alertmanager" }] },
+      ],
+      volumes: [{ name: "main-db", ...emptyDir }],
+    };
+    const members = { namespace: "default", name: "app", image, labels, pod, replicas };
+    injectObjects(stack.sim, [workloadObject("StatefulSet", members)]);
+    return stack;
+  }
+
+  it("needs no consent, and keeps a ready member even if a drain has gathered all on one node", async () => {
+    const stack = await stackWithMembers("1+2", 2);
+    let [fewest, wereGathered] = [Infinity, false];
+    stack.sim.listeners.add(() => {
+      const ready = stack
+        .pods()
+        .filter((pod) => isPodReady(pod) && !pod.metadata.deletionTimestamp);
+      fewest = Math.min(fewest, ready.length);
+      wereGathered ||= ready.length === 2 && new Set(ready.map(nodeNameOf)).size === 1;
+    });
+    assert.deepEqual(await stack.nextJob(), { code: "done", text: "" });
+    assert.deepEqual({ fewest, wereGathered }, { fewest: 1, wereGathered: true });
+    assert.ok(!stack.lines.join().includes("emptydir-deleted"));
+  });
+
+  it("keeps its last member if the replacement of the other finds no node", async () => {
+    const stack = await stackWithMembers("1+2", 2);
+    const { sim } = stack;
+    sim.listeners.add((change) => {
+      const { action, node, detail } = change.kind === "log" ? change.entry : {};
+      if (action !== "evict" || node !== stack.host(1) || !detail?.startsWith("default/")) return;
+      sim.clock.after(1, () => {
+        const other = sim.kubernetes.get("Node", undefined, stack.host(0)) ?? assert.fail();
+        actAs(sim, "a user", () =>
+          sim.kubernetes.update({ ...other, spec: { unschedulable: true } }),
+        );
+      });
+    });
+    const { code, text } = await stack.nextJob();
+    assert.equal(code, "DRAIN_TIMED_OUT", text);
+    assert.ok(stack.pods().some((pod) => isPodReady(pod) && nodeNameOf(pod) === stack.host(1)));
+  });
+
+  for (const [shape, replicas] of [
+    ["1+2", 1],
+    ["1+0", 3],
+  ] as const)
+    it(`needs consent with ${replicas} members on ${shape} nodes`, async () => {
+      const stack = await stackWithMembers(shape, replicas);
+      assert.equal((await stack.nextJob()).code, "local-data");
+    });
 });

@@ -97,7 +97,7 @@ describe("two Kafka pods that cannot leave their node, under Strimzi's PDB", () 
           startPod(sim, { namespace, name: `${role}-${node.name}`, labels, owner, template, node });
         }
     });
-    const outcome = await up(request);
+    const outcome = await up({ ...request, drain: { pauseSeconds: 60 } });
     assert.equal(outcome.kind !== "done" && outcome.reasons[0]?.code, "drain-has-no-place");
     assert.equal(hasChanged(sim), false);
   });

@@ -222,10 +222,18 @@ describe("drain.surge", () => {
   });
 
   const pinned = { nodeSelector: { "kubernetes.io/hostname": "demo-worker-1" } };
+  const onHost = {
+    ...pinned,
+    containers: [
+      { name: "web", image: pauseImage, volumeMounts: [{ name: "files", mountPath: "/config" }] },
+    ],
+    volumes: [{ name: "files", hostPath: { path: "/var/mnt/web" } }],
+  };
   for (const [obstacle, web, setting] of [
     ["recreate", { spec: { strategy: { type: "Recreate" } } }, true],
     ["placement", { pod: pinned }, "true"],
     ["unselected", {}, "app!=web"],
+    ["host-path", { pod: onHost }, "app=web"],
     ["single-writer", { pod: onNfs }, true],
     ["single-writer", { pod: onNfs }, "app notin (other)"],
   ] as const) {

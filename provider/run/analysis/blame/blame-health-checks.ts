@@ -8,6 +8,7 @@ import { unchangedNodes } from "../../job/hop/changed-nodes";
 import type { ObservedRegression } from "../../job/owners/judge";
 import type { RunState } from "../../job/run-state";
 import { outcomeOf } from "../../upgrade/node/changed-turns";
+import { checkClients } from "../../job/check-clients";
 
 /** Without nodes, it concerns what a Kubernetes hop has changed for the whole cluster. */
 export function healthCheckRegression(nodes: readonly string[]): ObservedRegression {
@@ -42,7 +43,7 @@ function failingChecks(run: RunState): Promise<readonly FailedCheck[]> {
   const checks = run.request.healthChecks
     .filter(({ guardOnly }) => guardOnly !== true)
     .filter(({ skipAfterHooks }) => !(skipAfterHooks && run.progress.areHooksOpen));
-  return runHealthChecks(checks, { ...run.ports, signal: run.stopping.signal });
+  return runHealthChecks(checks, checkClients(run));
 }
 
 /** Whether such a check was evaluated, and its failure has no explanation on an unchanged node. */

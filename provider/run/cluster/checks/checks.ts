@@ -47,6 +47,7 @@ import { isRecoveringFromReboot } from "../workloads/still-recovering";
 import { oneAtATime } from "./shared-observations";
 import { allowedSubjects } from "../../../model/allow";
 import { dueKubelets } from "../../job/hop/deferred-kubelets";
+import { checkClients } from "../../job/check-clients";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -410,8 +411,7 @@ export async function healthChecksPass(
     confirmMs: isLastWait ? checkIntervalMs : confirmMs,
     probe: async ({ blockedMs: now }) => {
       const failed = await runHealthChecks(checks, {
-        ...ports,
-        signal: run.stopping.signal,
+        ...checkClients(run),
         detectRestart: true,
       });
       const since = new Map(

@@ -20,6 +20,7 @@ import { addOnsAreSafe, resourcesAreHealthy } from "../workloads/workload-safety
 import { pressureHasEnded } from "./node-pressure";
 import { nodesAreHealthy, otherNodesAreHealthy } from "./other-nodes";
 import { stagedConfigurationIsChecked } from "./staged-configuration";
+import { checkClients } from "../../job/check-clients";
 
 /**
  * When the conditions are read: before the cordon, before the first eviction, and before the reboot. The only node of a
@@ -245,7 +246,7 @@ async function readHookEffects(subject: ConditionSubject): Promise<void> {
   const checks = run.request.healthChecks.filter(
     (check) => !check.skipAfterHooks && !effects.checks.has(check),
   );
-  const failed = await runHealthChecks(checks, { ...run.ports, signal: run.stopping.signal });
+  const failed = await runHealthChecks(checks, checkClients(run));
   for (const { check } of failed) effects.checks.add(check);
 }
 

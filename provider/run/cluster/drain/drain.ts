@@ -46,6 +46,7 @@ import type { ReplacedPods } from "../../job/owners/turns";
 import { assessLive, type LiveView, namespacesOf, viewOfNodes } from "./assess";
 import { evictFailingPod } from "./evict-failing";
 import type { Predecessors } from "./eviction-order";
+import { type MemberTask, withoutLastMembers } from "./last-member";
 import { blockedError, noPlaceError, overlapError, overruledError, pdbsOf } from "./obstacles";
 import { evictablePods, isReplacement, podsToEvict, recordEviction } from "./pods";
 import { createReplicaTurns, podsInTurn, type ReplicaTurns } from "./replica-turns";
@@ -66,7 +67,7 @@ export function allowancesOf({ allow, allowScope }: AllowFields): AllowFields {
 }
 
 /** A node to drain. It must already be cordoned. */
-export interface DrainTask extends AllowFields {
+export interface DrainTask extends AllowFields, MemberTask {
   readonly node: string;
   readonly settings: DrainRequest;
   /** Replicas that are not expected to become ready, and therefore do not extend the drain. */
@@ -351,7 +352,10 @@ async function duePods(
   // A replica of a webhook that never becomes ready must not use up the whole timeout.
   const awaitsReplicas = clock.now() - started < settings.timeoutMs / 2;
   const released = (await withoutTraffic?.(staying)) ?? staying;
-  const inTurn = await podsInTurn(state.turns, staying).catch((error: unknown) => {
+  const inTurn = await podsInTurn(
+    state.turns,
+    await withoutLastMembers(kubernetes, staying, drain),
+  ).catch((error: unknown) => {
     state.turnFailure = asWaiting(error).reason;
     throw error;
   });
@@ -534,7 +538,7 @@ async function timeoutError(
 /** The pod's name, with the known reasons why it is still on the node. */
 function describePod(
   pod: PodFacts,
-  { replaced, volumeClients }: DrainTask,
+  { replaced, volumeClients, needsOtherMember }: DrainTask,
   backoffs: Backoffs,
 ): string {
   const refusal = backoffs.get(pod.uid);
@@ -542,6 +546,7 @@ function describePod(
     ...(pod.terminating ? ["terminating"] : []),
     ...(isReplacement(pod, replaced) ? ["rescheduled here because it tolerates the cordon"] : []),
     ...(volumeClients?.has(pod.uid) ? ["leaves after the pods whose volumes it serves"] : []),
+    ...(needsOtherMember?.(pod) ? ["leaves once another member is ready elsewhere"] : []),
     ...(pod.finalizers.length === 0 ? [] : [`finalizers: ${pod.finalizers.join(", ")}`]),
     ...(refusal === undefined ? [] : [`eviction: ${refusal.reason}`]),
   ];

@@ -1,3 +1,4 @@
+import { knownAddOns } from "../../../add-ons/catalogue";
 import {
   consentFor,
   type DataLoss,
@@ -5,6 +6,7 @@ import {
   findDataLosses,
   keepDataAdvice,
   mayLoseData,
+  replicatedDirectories,
 } from "../../../disruption/local-data";
 import { permittedListing, readVolumeSpec } from "../../../disruption/volume-servers";
 import { msg } from "../../../errors/message";
@@ -40,11 +42,14 @@ async function readLosses(run: RunState, pods: readonly PodFacts[]): Promise<Los
   const losses = new Map<PodFacts, readonly DataLoss[]>();
   for (const pod of pods) {
     const claims = await readHostPaths(run, pod);
-    const view = { request, hostPathOf: (claim: string) => claims.get(claim) };
-    let found = findDataLosses(pod, { ...view, mayMove: () => true });
+    const hasMembers = replicatedDirectories(pod, knownAddOns(request)).length > 0;
+    const pods = hasMembers ? await run.ports.kubernetes.podsIn(pod.namespace) : [];
+    const view = { request, pods, hostPathOf: (claim: string) => claims.get(claim) };
+    const ifMoved = findDataLosses(pod, { ...view, mayMove: () => true });
+    const ifPinned = findDataLosses(pod, { ...view, mayMove: () => false });
     // Few pods need the scheduler, which reads all nodes.
-    if (found.some(({ kind }) => kind === "hostPath") && !(await mayMove(run, pod)))
-      found = found.filter(({ kind }) => kind !== "hostPath");
+    const isSame = describeLosses(ifMoved) === describeLosses(ifPinned);
+    const found = isSame || (await mayMove(run, pod)) ? ifMoved : ifPinned;
     if (found.length > 0) losses.set(pod, found);
   }
   return losses;
@@ -114,6 +119,12 @@ export async function requireDataConsent(run: RunState, disruption: Disruption):
   const remedy = msg`${keepDataAdvice(refused.flatMap(([, each]) => each))} ${offer}.`;
   const reason = `it would lose ${describeLosses(lost)}`;
   throw new UpgradeError("DRAIN_REFUSED", { values: { node, pod: nameOf(pod), reason, remedy } });
+}
+
+/** Whether a drain must not evict the pod while no other member has a copy of its data. */
+export function needsOtherMember(run: RunState, pod: PodFacts): boolean {
+  const isReplicated = replicatedDirectories(pod, knownAddOns(run.request)).length > 0;
+  return isReplicated && !isReverting(run) && !mayLoseData(pod, run.request);
 }
 
 /** For the result, which says what each entry of `allow` has permitted. */

@@ -154,7 +154,7 @@ export async function parallelStorageRisks(
   if (risks.length > 0) return describeRisks(risks);
   // Any two nodes may have all replicas of such a volume.
   const unchecked = await readUncheckedStorage(run.ports.kubernetes, run.request);
-  return unchecked.find(({ isReplicated }) => isReplicated)?.reason;
+  return unchecked.find(({ addOn }) => addOn !== undefined)?.reason;
 }
 
 /** Turns a failed read into an `unclear` risk, except with `storage: wait`, where it is thrown. */

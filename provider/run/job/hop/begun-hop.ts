@@ -44,6 +44,7 @@ import { pendingHop } from "../progress";
 import type { KnownFacts, RunState } from "../run-state";
 import { isStop } from "../stopping";
 import { hopPolicy, pendingRepair, repairFacts } from "./hop-policy";
+import { checkClients } from "../check-clients";
 
 type Run = Pick<RunState, "planned" | "hopRecord">;
 
@@ -366,12 +367,12 @@ function newlyStagedDigests({
 }
 
 async function failingChecks(
-  { ports, stopping }: RunState,
+  run: RunState,
   checks: readonly HealthCheck[],
 ): Promise<readonly HealthCheck[]> {
-  const failed = await runHealthChecks(checks, { ...ports, signal: stopping.signal });
+  const failed = await runHealthChecks(checks, checkClients(run));
   // The failure of an interrupted check is meaningless.
-  return stopping.signal.aborted ? [] : failed.map(({ check }) => check);
+  return run.stopping.signal.aborted ? [] : failed.map(({ check }) => check);
 }
 
 function checkIds(

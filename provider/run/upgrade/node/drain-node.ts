@@ -30,7 +30,11 @@ import { awaitDetached } from "../../cluster/workloads/protect-storage";
 import { storeBeforeEviction } from "../../cluster/workloads/stored-baselines";
 import { readUndrainedPods } from "../../cluster/workloads/terminated-pods";
 import type { NodeTurn } from "./node-turn";
-import { requireDataConsent, noteAcceptedLosses } from "../../cluster/drain/local-data";
+import {
+  needsOtherMember,
+  noteAcceptedLosses,
+  requireDataConsent,
+} from "../../cluster/drain/local-data";
 import { isPatch } from "../../../model/changes/parts";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
@@ -152,6 +156,7 @@ async function drainNode(
     // Until its replacements on the changed nodes work, or are tested.
     mustStay: ({ uid }: PodFacts) => !isReverting(run) && facts.lastWorking.has(uid),
     isFailing: (pod: PodFacts) => failsWithChange(run, pod),
+    needsOtherMember: (pod: PodFacts) => needsOtherMember(run, pod),
   };
   const evictOnly = ({ uid }: PodFacts): Promise<void> => {
     const podsOnNode: KubernetesApi["podsOnNode"] = async (name) =>

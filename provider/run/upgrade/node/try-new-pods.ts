@@ -1,5 +1,6 @@
 import { knownAddOns } from "../../../add-ons/catalogue";
 import { findAddOn } from "../../../add-ons/match";
+import { hostDirectories } from "../../../disruption/local-data";
 import { UpgradeError } from "../../../errors/upgrade-error";
 import { fieldsOf, listOf } from "../../../model/fields";
 import { groupBy, listed } from "../../../model/text";
@@ -190,6 +191,8 @@ async function isProtected(run: RunState, reads: CachedReads, pod: PodFacts): Pr
     (await whyProtected(run, pod)) !== undefined ||
     excuseOf(run, pod) !== undefined ||
     findAddOn(knownAddOns(run.request), pod) !== undefined ||
+    // A replacement may start while the old pod still has the same files open.
+    hostDirectories(pod, knownAddOns(run.request)).length > 0 ||
     (isKind(workload, "StatefulSet") && (pod.hasLocalData || (await hasOperator())))
   );
 }

@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
 import { render } from "../../../../provider/errors/render";
+import { openScreen } from "../../../../provider/errors/screen";
 import { previewApplications } from "../../../../provider/add-ons/preview-applications";
 import { parseRequest } from "../../../../provider/inputs/parse-request";
 import type { Fields } from "../../../../provider/model/fields";
 import type { Plan } from "../../../../provider/model/plan";
 import type { Request } from "../../../../provider/model/request";
 import { type ObjectSelection, PortError } from "../../../../provider/ports";
-import { withConfigCommands } from "../../../simulation/runner/config-commands";
+import { withConfigCommands, withSettings } from "../../../simulation/runner/config-commands";
+import { pastedSettings } from "../../../support/paste";
 import { buildRequest } from "../../../support/request-builder";
 import { inputContext, minimalInputs } from "../inputs/minimal-inputs";
 import type { PodFacts } from "../../../../provider/workloads/pod";
@@ -25,6 +27,7 @@ async function preview(
   pods: readonly PodFacts[],
   resource?: Fields | PortError,
   request: Partial<Request> = {},
+  plan: Partial<Parameters<typeof previewApplications>[0]> = {},
 ) {
   const listed: string[] = [];
   const objects = ({ kind }: ObjectSelection) => {
@@ -39,6 +42,7 @@ async function preview(
     request: buildRequest(request),
     kubernetes: { objects },
     pods: () => Promise.resolve(pods),
+    ...plan,
   });
   return { findings, listed, codes: findings.map(({ code, severity }) => `${severity} ${code}`) };
 }
@@ -59,7 +63,7 @@ describe("previewApplications", () => {
       "Dragonfly without its gate",
       podsOf(dragonfly),
       { spec: {} },
-      ["warning application-unchecked"],
+      ["blocker application-unchecked"],
     ],
     [
       "Dragonfly with its gate",
@@ -101,9 +105,9 @@ describe("previewApplications", () => {
   });
 
   for (const argument of ["healthChecks", "pauseSeconds"])
-    it(`prints a command for ${argument} that turns the warning into a note`, async () => {
+    it(`prints a command for ${argument} that turns the blocker into a note`, async () => {
       const [warning] = (await preview(kafka)).findings;
-      assert.equal(warning?.severity, "warning");
+      assert.equal(warning?.severity, "blocker");
       const advice =
         render(warning.remedy)
           .split(" Or ")
@@ -113,5 +117,36 @@ describe("previewApplications", () => {
       assert.deepEqual((await preview(kafka, undefined, parsed.request)).codes, [
         "note application-unchecked",
       ]);
+    });
+
+  for (const [title, plan, severity] of [
+    ["a way out", { isWayOut: true }, "warning"],
+    ["a drain for a kubelet", { plan: { changes: [] }, drained: ["w-0"] }, "blocker"],
+  ] as const)
+    it(`reports a ${severity} for unchecked replicas in ${title}`, async () => {
+      assert.deepEqual((await preview(kafka, undefined, {}, plan)).codes, [
+        `${severity} application-unchecked`,
+      ]);
+    });
+
+  const ownQuery = {
+    prometheus: { url: "http://prometheus.invalid", query: "lag > 0", expect: "empty" },
+  };
+  for (const [title, check, codes] of [
+    ["query", ownQuery, ["note application-unchecked"]],
+    ["command", { command: ["true"] }, []],
+  ] as const)
+    it(`blocks despite a ${title} of the user, until the printed entry declares it`, async () => {
+      const previewWith = (inputs: Fields) => {
+        const parsed = parseRequest(inputs, inputContext);
+        assert.ok(parsed.kind === "request", JSON.stringify(parsed));
+        return preview(kafka, undefined, parsed.request);
+      };
+      const inputs = { ...minimalInputs, healthChecks: [check] };
+      const [blocker] = (await previewWith(inputs)).findings;
+      assert.equal(blocker?.severity, "blocker");
+      const pasted = pastedSettings(openScreen(undefined)(blocker.remedy));
+      const entry = [...pasted].filter(([path]) => path.startsWith("addOns"));
+      assert.deepEqual((await previewWith(withSettings(inputs, entry))).codes, codes);
     });
 });

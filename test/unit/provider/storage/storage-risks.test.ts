@@ -432,11 +432,11 @@ describe("previewStorage", () => {
     ["LINSTOR in a revert, a repair or a begun hop", linstor, {}, {}, "warning", true],
     ["LINSTOR with a pause", linstor, {}, { storage: "wait", nodePauseMs: 1 }, "note"],
     [
-      "LINSTOR with a health check",
+      "LINSTOR with an unrelated health check",
       linstor,
       {},
       { storage: "wait", healthChecks: [check] },
-      "warning",
+      "blocker",
     ],
     ["LINSTOR without volumes", linstor, { csi: undefined }, {}, undefined],
     ["an unknown driver with storage: wait", "csi.example.org", {}, { storage: "wait" }, "warning"],
