@@ -1,6 +1,7 @@
 import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
 import { pdbObject, workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
+import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import {
   deployment,
   injectObjects,
@@ -52,15 +53,20 @@ export function onNewTalos(behavior: ContainerBehavior) {
   return (start: ContainerStart): ContainerBehavior => (isNew(start) ? behavior : {});
 }
 
+interface StackOptions extends StackHooks, Pick<CreateClusterOptions, "documents"> {
+  readonly running?: typeof versions;
+}
+
 /** A stack whose applications a test programs. Its jobs start an hour apart, with the default timeouts. */
 export async function stackWithApplications(
   shape: Shape,
   settings: Properties = {},
   seed = 1,
-  { running = versions, ...hooks }: StackHooks & { readonly running?: typeof versions } = {},
+  { running = versions, documents = {}, ...hooks }: StackOptions = {},
 ) {
   const { controlPlanes, workers, parallel } = shapes[shape];
-  const stack = await existingStack({ seed, controlPlanes, workers, ...running }, running, hooks);
+  const options = { seed, controlPlanes, workers, documents, ...running };
+  const stack = await existingStack(options, running, hooks);
   const { sim, names, clock } = stack;
   const { store } = internalsOf(sim);
   /** The nodes that run applications. */

@@ -39,6 +39,7 @@ const exceptions: readonly Exception[] = [
     promise: "way out",
     reason: "etcd's old minor does not start once every member has run the new one.",
     applies: ({ row, stack }) =>
+      row.talosMinor === "1.13" &&
       row.next !== "fixed release" &&
       (row.culprit === "Talos" || row.next === "reverted commit") &&
       controlPlanesOf(stack.sim).every(({ running }) =>

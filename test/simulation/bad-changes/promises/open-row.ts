@@ -3,7 +3,9 @@ import type { Properties } from "../../../../provider/lifecycle/engine/propertie
 import { disableKubeProxy } from "../../../../simulator/cluster/add-ons/disabled-components";
 import { pauseImage } from "../../../../simulator/cluster/add-ons/install-objects";
 import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
+import { changeFactory } from "../../../../simulator/cluster/factory/releases";
 import { isActive, isPodReady } from "../../../../simulator/cluster/kubernetes/read-objects";
+import { generatedKinds } from "../../../../simulator/cluster/machine-configuration/layout";
 import { connectionOf } from "../../../../simulator/in-process/connection";
 import { taintedNodes } from "../../../../simulator/invariants/conduct";
 import { imposeCondition } from "../../connection/conditions";
@@ -23,7 +25,7 @@ import { culprits } from "./culprits";
 import { withDelayAndExtent } from "./delay-and-extent";
 import { type Exposure, trackExposure } from "./exposure";
 import { changedImages, type Image, readImages } from "./images";
-import { initialVersions, settingsOf } from "./requests";
+import { fixedVersions, initialVersions, settingsOf } from "./requests";
 import type { Row } from "./row";
 import type { IsShowing, Scene } from "./scene";
 import { symptoms } from "./symptoms";
@@ -65,8 +67,11 @@ export async function openRow(row: Row, log?: Log, { isCut = false } = {}): Prom
   let failsCheck = (): boolean => false;
   const talosctl: OpenRow["talosctl"] = { fails: () => false };
   const failedCommands: string[] = [];
+  const running = initialVersions(row);
+  const kinds = generatedKinds(running.talosVersion);
   const stack = await stackWithApplications(row.shape, settingsOf(row), 1, {
-    running: initialVersions(row),
+    running,
+    documents: { controlplane: kinds, worker: kinds },
     isCut,
     onLine: ({ at, text }) => log?.(`${Math.round(at / 1_000)}s ${text}`),
     commandFails: () => failsCheck(),
@@ -76,6 +81,7 @@ export async function openRow(row: Row, log?: Log, { isCut = false } = {}): Prom
       return fails;
     },
   });
+  changeFactory(stack.sim, { published: [fixedVersions(row).talosVersion] });
   if (!row.hasKubeProxy && row.culprit !== "kube-proxy") disableKubeProxy(stack.sim);
   addApplication(stack, row);
   if (row.shape === largeShape) addBystanders(stack.sim);
@@ -105,7 +111,7 @@ export async function openRow(row: Row, log?: Log, { isCut = false } = {}): Prom
 
 /** Later dimensions are left out, so that a seed keeps its dropped calls and the times of its outages. */
 function conditionSeed(row: Row): number {
-  const later = ["lag", "faultyFrom", "delayMinutes", "extent", "offset"];
+  const later = ["lag", "faultyFrom", "delayMinutes", "extent", "offset", "talosMinor"];
   const keys = Object.keys(row).filter((key) => !later.includes(key));
   return createHash("sha256").update(JSON.stringify(row, keys)).digest().readUInt16BE();
 }

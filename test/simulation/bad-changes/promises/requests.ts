@@ -4,16 +4,36 @@ import type { Row } from "./row";
 
 export type Versions = typeof versions;
 
-type Releases = Record<keyof Versions, Record<Row["otherStep"], string>>;
+type Steps = Readonly<Record<Row["otherStep"], string>>;
 
-const requested: Releases = {
-  talosVersion: { none: versions.talosVersion, patch: "1.13.4", minor: "1.14.6" },
-  kubernetesVersion: { none: versions.kubernetesVersion, patch: "1.35.5", minor: "1.36.3" },
+interface Releases {
+  /** Without a step, it is the running version. */
+  readonly requested: Steps;
+  readonly fixed: Steps;
+}
+
+const kubernetesReleases: Releases = {
+  requested: { none: versions.kubernetesVersion, patch: "1.35.5", minor: "1.36.3" },
+  fixed: { none: "1.35.6", patch: "1.35.6", minor: "1.36.4" },
 };
 
-const fixed: Releases = {
-  talosVersion: { none: "1.13.6", patch: "1.13.6", minor: "1.14.8" },
-  kubernetesVersion: { none: "1.35.6", patch: "1.35.6", minor: "1.36.4" },
+/** The releases after 1.15.0 are invented. A row's factory publishes them. */
+const talosReleases: Readonly<Record<Row["talosMinor"], Releases & { latestPatch: string }>> = {
+  "1.13": {
+    requested: { none: versions.talosVersion, patch: "1.13.4", minor: "1.14.6" },
+    fixed: { none: "1.13.6", patch: "1.13.6", minor: "1.14.8" },
+    latestPatch: "1.13.14",
+  },
+  "1.14": {
+    requested: { none: "1.14.6", patch: "1.14.7", minor: "1.15.0" },
+    fixed: { none: "1.14.8", patch: "1.14.8", minor: "1.15.1" },
+    latestPatch: "1.14.9",
+  },
+  "1.15": {
+    requested: { none: "1.15.0", patch: "1.15.1", minor: "1.16.0" },
+    fixed: { none: "1.15.2", patch: "1.15.2", minor: "1.16.1" },
+    latestPatch: "1.15.0",
+  },
 };
 
 /** The settings of stacks/template. */
@@ -68,10 +88,10 @@ function forgottenEntries(row: Row): readonly string[] {
   );
 }
 
-function versionsIn(releases: Releases, { culprit, step, otherStep }: Row): Versions {
+function versionsIn(kind: keyof Releases, { culprit, step, otherStep, talosMinor }: Row): Versions {
   const at = (talos: Row["otherStep"], kubernetes: Row["otherStep"]): Versions => ({
-    talosVersion: releases.talosVersion[talos],
-    kubernetesVersion: releases.kubernetesVersion[kubernetes],
+    talosVersion: talosReleases[talosMinor][kind][talos],
+    kubernetesVersion: kubernetesReleases[kind][kubernetes],
   });
   // A Kubernetes upgrade would discard what is staged.
   if (culprit === "staged configuration") return at(otherStep, "none");
@@ -79,15 +99,19 @@ function versionsIn(releases: Releases, { culprit, step, otherStep }: Row): Vers
 }
 
 export function initialVersions(row: Row): Versions {
-  const isMinor = requestedVersions(row).talosVersion === requested.talosVersion.minor;
-  return isMinor && row.hasLatestPatch ? { ...versions, talosVersion: "1.13.14" } : versions;
+  const { requested, latestPatch } = talosReleases[row.talosMinor];
+  const isMinor = requestedVersions(row).talosVersion === requested.minor;
+  return {
+    ...versions,
+    talosVersion: isMinor && row.hasLatestPatch ? latestPatch : requested.none,
+  };
 }
 
 export function requestedVersions(row: Row): Versions {
-  return versionsIn(requested, row);
+  return versionsIn("requested", row);
 }
 
 /** A later patch of each requested version. */
 export function fixedVersions(row: Row): Versions {
-  return versionsIn(fixed, row);
+  return versionsIn("fixed", row);
 }

@@ -104,6 +104,8 @@ const optionalDimensions = {
   lag: lagSeconds,
   /** Where a guilty Talos or kubelet begins to fail, in the order in which the nodes that run applications get it. */
   faultyFrom: ["first node", "second host", "half of the hosts", "last host"],
+  /** What the cluster was created with, which decides the documents of its configurations. */
+  talosMinor: ["1.13", "1.14", "1.15"],
 } as const;
 
 type OptionalDimension = keyof typeof optionalDimensions;
@@ -152,6 +154,13 @@ const variants = {
     faultyFrom: draw("faultyFrom", optionalDimensions.faultyFrom.slice(1)),
     shape: row.shape === "1+0" ? "3+3" : row.shape,
   }),
+  "newer-talos": (row, draw) => {
+    const talosMinor = draw("talosMinor", optionalDimensions.talosMinor.slice(1));
+    const step = row.culprit.endsWith("Talos") ? "step" : "otherStep";
+    // No minor follows the newest.
+    const lacksMinor = talosMinor === "1.15" && row[step] === "minor";
+    return { talosMinor, ...(lacksMinor && { [step]: "patch" }) };
+  },
   large: () => ({ shape: largeShape }),
   /** Draws neither `faultDimensions` nor `furtherSymptoms`, nor 3+1 nodes. */
   prompt: () => ({}),

@@ -363,6 +363,24 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
     rollsBack,
     installs("Talos", 1),
   ],
+  "a Talos 1.15 that breaks the network goes back to 1.14": [
+    { talosMinor: "1.14", step: "minor", symptom: "breaks the network", next: "reverted commit" },
+    rollsBack,
+    installs("Talos", 1),
+  ],
+  "a patch of Talos 1.15 that never starts gives way to a fixed one": [
+    { talosMinor: "1.15", next: "fixed release" },
+    rollsBack,
+    installs("Talos", 1),
+  ],
+  "a kubelet that never starts is rolled back in the documents of Talos 1.15": [
+    { talosMinor: "1.15", culprit: "kubelet", next: "fixed release" },
+    rollsBack,
+  ],
+  "a scheduler that crashes is rolled back in the documents of Talos 1.14": [
+    { talosMinor: "1.14", culprit: "kube-scheduler", symptom: "crashes later" },
+    rollsBack,
+  ],
   "the user's own broken rollout reverts nothing": [
     { culprit: "coincidence with Kubernetes", onsetSeconds: 150, outageMinutes: 15, shape: "3+3" },
     revertsNothing,
@@ -382,6 +400,14 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
 const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   // A CNI reboots nodes. Only the boots of nodes with a new kubelet or Talos are observed, and only Talos is suspected.
   8: ["rolled back"],
+  // A CoreDNS reboots nodes after the run, and still does after an upgrade to the Talos that ships its fix.
+  9_700_001: ["way out"],
+  // A CoreDNS that fails only on workers gets the kubelet held, which then blocks the Talos that ships its fix.
+  9_700_006: ["rolled back", "way out"],
+  // A scheduler breaks the network after the run, and the preview refuses its fix with `pod-network-unchecked`.
+  9_700_007: ["way out"],
+  // A Talos fails on a third of the nodes while talosctl fails too, and the printed remedies do not end the fault.
+  9_700_013: ["way out"],
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
@@ -406,6 +432,13 @@ describe("the table of promises", () => {
     it(`npm run simulate -- --promise-seed ${seed} --with prompt`, async () => {
       const { verdicts } = await runRow(promptRow(seed));
       assert.deepEqual(verdicts.filter(isBroken), []);
+    });
+
+  for (const seed of sample(3, seedsFrom(9_700_001, 13)))
+    it(`npm run simulate -- --promise-seed ${seed} --with newer-talos`, async () => {
+      const { verdicts } = await runRow(drawRow(seed, ["newer-talos"]));
+      const broken = verdicts.filter(isBroken).map(({ promise }) => promise);
+      assert.deepEqual(broken, knownFailures[seed] ?? []);
     });
 
   for (const seed of [...sample(6, seedsFrom(9_600_001, 15)), 8])
