@@ -1,5 +1,5 @@
 import { reasonOf } from "../../../errors/upgrade-error";
-import { unlessPortError } from "../../../ports";
+import { pacedMs, unlessPortError } from "../../../ports";
 import { hasFinished, type PodFacts } from "../../../workloads/pod";
 import {
   chooseKubeletImage,
@@ -15,6 +15,8 @@ import { findNode } from "../cordon/cordon";
 import type { RunState } from "../../job/run-state";
 
 const intervalMs = 500;
+/** A pod with checks takes about two seconds, so an earlier poll would only load the API server. */
+const minRunMs = 1_500;
 /** A pod that takes longer is kept, and the next probe of its node waits for it again. */
 const startMs = 30_000;
 
@@ -102,27 +104,37 @@ export async function runChecks(
   const { kubernetes, clock } = run.ports;
   const notRun = (reason: string): UntestedPath => ({ kind: "not-run", reason });
   const known = run.snapshot.nodes.find(({ name }) => name === node);
-  if (known === undefined || (await findNode(kubernetes, node))?.ready !== true)
-    return notRun("the node is not Ready");
+  if (known === undefined) return notRun("the node is not Ready");
   const image = chooseKubeletImage(known, await listImages(run, node));
   const created = await createPod(run, { node, image, checks });
   if ("reason" in created) return notRun(created.reason);
   const until = clock.now() + startMs;
+  await clock.sleep(pacedMs(clock, minRunMs));
   for (;;) {
     await clock.sleep(intervalMs);
     const pod = (await kubernetes.listProbePods()).find(({ name }) => name === created.name);
     if (pod === undefined) return notRun("someone else has deleted the temporary pod");
     const output = pod.probeOutput;
-    const reason =
-      findPullFailure(pod) ??
-      (hasFinished(pod) ? "the kubelet has rejected the temporary pod" : undefined) ??
-      (clock.now() >= until ? "the temporary pod did not finish in time" : undefined);
+    const reason = output === undefined ? await findObstacle(run, pod, until) : undefined;
     const result =
       output === undefined ? reason && notRun(reason) : parseOutcomes(output, checks.length);
     if (!result) continue;
     await unlessPortError(kubernetes.deletePod(pod));
     return result;
   }
+}
+
+/** A clause, if a pod without results will not deliver them by that time. Throws PortError. */
+async function findObstacle(
+  { ports }: RunState,
+  pod: PodFacts,
+  until: number,
+): Promise<string | undefined> {
+  const pullFailure = findPullFailure(pod);
+  if (pullFailure !== undefined) return pullFailure;
+  if (hasFinished(pod)) return "the kubelet has rejected the temporary pod";
+  if ((await findNode(ports.kubernetes, pod.node))?.ready !== true) return "the node is not Ready";
+  return ports.clock.now() >= until ? "the temporary pod did not finish in time" : undefined;
 }
 
 /** Removes the pods of this run, and those that a killed one has left. Never throws: it prints the command instead. */
