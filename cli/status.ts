@@ -45,6 +45,8 @@ import type { PendingInstallation } from "../provider/model/fallback";
 import { installationFindings } from "../provider/plan/pending-installations";
 import { isContained } from "../provider/model/containment";
 import { describeImage, heldChanges, holdsInForce } from "../provider/plan/fallbacks";
+import { summarizePlan } from "../provider/plan/lines/describe";
+import { describeVersionCounts } from "../provider/plan/lines/version-counts";
 import { withAllowScope } from "../provider/plan/allow-scope";
 
 /** For people: the last failure, what runs, who is at work, what is pending, and the last backup. */
@@ -65,7 +67,7 @@ export function describeStatus(status: Status, now: number, stack?: CurrentStack
   return renderScreen(joinMessages(sections, ""), stack);
 }
 
-function runningText({ snapshot }: Status): string {
+function runningText({ snapshot, versionCounts }: Status): string {
   const { nodes, unreadable } = snapshot;
   const talos = nodes.map(({ talosVersion }) => talosVersion);
   const kubelets = nodes.map(({ kubeletVersion }) => kubeletVersion);
@@ -77,6 +79,7 @@ function runningText({ snapshot }: Status): string {
   const notReady = nodes.filter((node) => !node.kubernetesReady).map(({ name }) => name);
   return [
     `Running: ${versions.join(", ")} on ${counted(nodes.length, "node")}.`,
+    ...(versionCounts === undefined ? [] : [`${versionCounts}.`]),
     ...(down.length === 0 ? [] : [`Unreachable: ${listed(down)}.`]),
     ...(notReady.length === 0 ? [] : [`Not Ready: ${listed(notReady, 10)}.`]),
   ]
@@ -122,11 +125,15 @@ function pendingText(status: Status, now: number): Message {
       ? ""
       : msg`Refused: ${mapText(joinMessages(reasons, " "), indentContinuation)}\n`;
   if (planned?.kind !== "plan") return refused;
-  const [summary] = status.pending;
+  const summary = pendingSummary(status);
   if (summary !== undefined) return msg`Pending: ${summary}.\n${refused}`;
   return status.held.length === 0
     ? "Nothing is pending.\n"
     : "No upgrade is planned, but not every node runs the requested versions.\n";
+}
+
+function pendingSummary({ planned, pending }: Status): string | undefined {
+  return (planned && summarizePlan(planned.plan)) ?? pending[0];
 }
 
 /** The planner's refusals, or else the blockers of the preflight checks. */
@@ -201,7 +208,7 @@ export function statusAsJson(status: Status, now: number): object {
     nodes: nodeStatuses(snapshot),
     clusterUid: snapshot.clusterUid,
     verdict,
-    pending: planned?.kind === "refused" ? null : (status.pending[0] ?? null),
+    pending: planned?.kind === "refused" ? null : (pendingSummary(status) ?? null),
     lastFailure: lastFailure
       ? {
           code: lastFailure.errorCode ?? null,
@@ -248,7 +255,9 @@ export interface Status {
   readonly unknownRecord?: UnknownRecord | undefined;
   /** Undefined where the wanted versions are not given. */
   readonly planned: Planned | undefined;
-  /** What `pulumi up` would do, summary first. */
+  /** How much of the cluster runs the requested versions. Absent without them. */
+  readonly versionCounts?: string | undefined;
+  /** What `pulumi up` would do. */
   readonly pending: readonly string[];
   /** Empty unless `withPreflight` has found any. */
   readonly blockers: readonly Finding[];
@@ -308,6 +317,7 @@ export async function readStatus(
       unfinished: state.unfinished,
       unknownRecord: state.unknownRecord,
       planned,
+      versionCounts: hasVersions ? describeVersionCounts(snapshot, request) : undefined,
       pending: planned ? pendingLines(planned.plan, unresolved.isUnverified && !isActive) : [],
       blockers: [],
       warnings: [

@@ -8,6 +8,7 @@ import { describeDiagnosis, type Diagnosis } from "../model/diagnosis";
 import { describeMove, hasClusterChanges, type Hop, rebootedNames } from "../model/plan";
 import { withCorrectedManifests } from "../observe/corrected-manifests";
 import { withAllowScope } from "../plan/allow-scope";
+import { describeVersionCounts } from "../plan/lines/version-counts";
 import { describeCondition } from "../report/cluster-condition";
 import { isRollback, suspectNodes } from "../state/repair";
 import {
@@ -16,8 +17,8 @@ import {
   withAcceptingEntries,
 } from "./recovery/advice/accepting-entries";
 import {
-  changedEarlier,
   changedSoFar,
+  changesForError,
   observeAfterFailure,
   rememberRollouts,
 } from "./recovery/advice/changed-so-far";
@@ -338,14 +339,18 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   const described = withWayBackFirst(cause, wayBack)
     .withHeadline(isOwnCause ? diagnosis.headline : undefined)
     .withAllowed(allowEntries(run.request), run.request.allowScope)
-    .withCondition(isObserved ? describeCondition(run.snapshot) : "unknown, it cannot be read")
+    .withCondition(isObserved ? describeCluster(run) : "unknown, it cannot be read")
     .withAdvice(joinMessages(notes, "\n"))
-    .withChanged(facts.changed.length > 0 ? facts.changed : changedEarlier(run), nodes);
+    .withChanged(changesForError(facts.changed, run), nodes);
   const complete = withEvidence(run, described);
   await notifyFailure(run, factsOfEnd(run, complete), complete);
   // No later job can read the Lease either, so Pulumi's state must have the advice.
   const silentChange = isObserved ? undefined : (next ?? silence);
   return { kind: "failed", error: complete, ...facts, ...(silentChange && { silentChange }) };
+}
+
+function describeCluster({ snapshot, request }: RunState): string {
+  return `${describeCondition(snapshot)}.\n${describeVersionCounts(snapshot, request)}`;
 }
 
 /** Not a part of the error, because a job that stops at a closed window succeeds. */

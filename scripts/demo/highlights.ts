@@ -3,7 +3,7 @@ const patterns = [
   /^\s*\+ +\[\d+\]: "(.*)"$/,
   /(\S+: runs Talos \S+)/,
   /^\s*(Done in .*)/,
-  /^\s*((?:Why|Changed so far|Cluster now|Code): .*)/,
+  /^\s*((?:Why|Changed so far|Cluster now|On the requested versions|Code): .*)/,
 ];
 
 /** Returns a function that takes a run's output in any chunks, and prints each of its important lines once. */

@@ -81,42 +81,37 @@ function differs(subject: string, found: string | undefined, wanted: string): re
   return found === wanted ? [] : [`${subject} ${found ?? "nothing"} instead of ${wanted}`];
 }
 
-/** Starts recording. The returned function lists the cluster-wide version changes so far. */
+/** Starts recording. The returned function lists the hops so far, in the order in which they ran. */
 export function watchHops(sim: SimulatedCluster): () => readonly string[] {
   const seen: string[] = [];
-  let last = pairOf(sim);
+  const last = commonVersions(sim);
   sim.listeners.add((change) => {
     if (change.kind !== "node") return;
-    const now = pairOf(sim);
-    if (now === undefined) return;
-    if (last !== undefined) seen.push(...movesBetween(last, now));
-    last = now;
+    for (const [component, version] of commonVersions(sim)) {
+      const before = last.get(component) ?? version;
+      if (before !== version) seen.push(`${component} ${before} → ${version}`);
+      last.set(component, version);
+    }
   });
   return () => seen;
 }
 
-interface Pair {
-  readonly Talos: string;
-  readonly Kubernetes: string;
-}
-
-/** Undefined unless all nodes run the same versions. */
-function pairOf(sim: SimulatedCluster): Pair | undefined {
+/** The components that have one version on all nodes. Kubelets are left out: most change in the next Talos hop. */
+function commonVersions(sim: SimulatedCluster): Map<string, string> {
   const nodes = [...sim.nodes.values()];
-  const talos = new Set(nodes.map(({ running }) => running.talosVersion));
-  const kubernetes = new Set(
-    nodes.flatMap(kubernetesVersionsOf).map(({ version }) => version ?? "nothing"),
-  );
-  const [Talos] = talos;
-  const [Kubernetes] = kubernetes;
-  if (Talos === undefined || Kubernetes === undefined) return undefined;
-  return talos.size > 1 || kubernetes.size > 1 ? undefined : { Talos, Kubernetes };
-}
-
-function movesBetween(before: Pair, now: Pair): readonly string[] {
-  return (["Talos", "Kubernetes"] as const)
-    .filter((component) => before[component] !== now[component])
-    .map((component) => `${component} ${before[component]} → ${now[component]}`);
+  const running = {
+    Kubernetes: nodes
+      .flatMap(kubernetesVersionsOf)
+      .filter(({ component }) => component !== "kubelet")
+      .map(({ version }) => version),
+    Talos: nodes.map((node) => node.running.talosVersion),
+  };
+  const common = new Map<string, string>();
+  for (const [component, versions] of Object.entries(running)) {
+    const [first] = versions;
+    if (first !== undefined && new Set(versions).size === 1) common.set(component, first);
+  }
+  return common;
 }
 
 /** The Kubernetes versions that a simulated node actually runs, by component. */

@@ -67,6 +67,7 @@ import { readStoredState, type StoredState } from "./stored-state";
 import {
   logFromState,
   logPending,
+  logVersionCounts,
   logUnknownInputs,
   warnUnreachable,
   warnUpdateWillFail,
@@ -319,6 +320,7 @@ async function checkRequest(
     const problems = findProblems({ ...preview, findings });
     const occasion = occasionOf(checked, preview, problems);
     logPending(progress, preview, { storedUid });
+    if (isPreview) logVersionCounts(progress, preview, request);
     const backup = await previewBackup(request, preview, {
       dependencies,
       progress,

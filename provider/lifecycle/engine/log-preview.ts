@@ -10,6 +10,7 @@ import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
 import { unusedRetryWarnings } from "../../plan/fallbacks";
 import { fullSummary } from "../../plan/lines/describe";
 import { rowNames } from "../../plan/lines/row-names";
+import { describeVersionCounts } from "../../plan/lines/version-counts";
 import { windowsClosed } from "../../preflight/rules/nodes";
 import type { Dependencies, Progress } from "../connect/dependencies";
 import { isLeaseHeldByOther } from "../../model/concurrent-run";
@@ -50,6 +51,17 @@ export function logPending(
       `The first pulumi up UPGRADES A RUNNING CLUSTER: ${summary}.${adoptionAdvice(snapshot)}`,
     );
   }
+}
+
+/** Only for a preview: an update prints its log again when it ends, and the counts would be outdated by then. */
+export function logVersionCounts(
+  progress: Pick<Progress, "info">,
+  { snapshot, planned }: Pick<Preview, "snapshot" | "planned">,
+  request: Request,
+): void {
+  const { hops, waiting = [] } = planned.plan;
+  if ([...hops, ...waiting].some(({ kind }) => kind !== "reboot"))
+    progress.info(`${describeVersionCounts(snapshot, request)}.`);
 }
 
 /** Empty for a cluster with mixed versions, which no single version describes. */

@@ -8,6 +8,7 @@ import {
   type RestoreCordon,
 } from "../../model/plan";
 import type { StepDurations } from "../../model/state";
+import { lowestVersion } from "../../model/version";
 import type { PlanInput } from "../plan-hops";
 import { describeHop, type Detail, type HopPosition } from "./describe-hop";
 import { describeDrift, describeLocks } from "./drift";
@@ -107,13 +108,18 @@ function leaderLines(hops: readonly HopPosition[]): readonly string[] {
 
 /** `upgrade workers in waves of 1, 2, 4 and then up to 6`. The run narrows a wave wherever the workloads require it. */
 function waveLines(hops: readonly Hop[], pace: Pace): readonly string[] {
-  const workers = Math.max(0, ...hops.map((hop) => workerTurns(hop, pace).length));
-  const sizes = waveSizes(workers, pace.workerConcurrency);
+  const sizes = wavesOf(hops, pace);
   const widest = Math.max(1, ...sizes);
   if (widest === 1) return [];
   const growing = sizes.slice(0, sizes.indexOf(widest));
   const verb = hops.every(({ kind }) => kind === "reboot") ? "reboot" : "upgrade";
   return [`${verb} workers in waves of ${growing.join(", ")} and then up to ${String(widest)}`];
+}
+
+/** The sizes of the waves in the hop that changes the most workers. */
+function wavesOf(hops: readonly Hop[], pace: Pace): readonly number[] {
+  const workers = Math.max(0, ...hops.map((hop) => workerTurns(hop, pace).length));
+  return waveSizes(workers, pace.workerConcurrency);
 }
 
 function hopPositions(
@@ -194,31 +200,62 @@ function profileLines(changes: readonly PendingChange[]): readonly string[] {
     });
 }
 
-/** `10 hops, 20 reboots of 5 nodes, ~1 h 10 min: Kubernetes 1.30.4 → 1.36.1, Talos 1.9.5 → 1.13.0`. */
+/** `2 hops, 15 reboots, ~44 min, up to 3 workers at once: Kubernetes 1.35.1 → 1.36.8, Talos 1.13.4 → 1.13.14`. */
 export function describeSummary(hops: readonly Hop[], pace: Pace): string {
-  const duration = hops.reduce((sum, hop) => sum + hopDuration(hop, pace), 0);
-  return summaryWith(hops, duration);
+  const widest = Math.max(1, ...wavesOf(hops, pace));
+  const parts = [
+    ...(hops.length === 1 ? [] : [counted(hops.length, "hop")]),
+    ...rebootsOf(hops),
+    approximately(hops.reduce((sum, hop) => sum + hopDuration(hop, pace), 0)),
+    ...(widest === 1 ? [] : [`up to ${String(widest)} workers at once`]),
+  ];
+  const moves = [
+    ...moveOf(hops, "kubernetes"),
+    ...remainingKubelets(hops),
+    ...moveOf(hops, "talos"),
+    ...moveOf(hops, "reboot"),
+  ];
+  return fitLine(`${parts.join(", ")}: ${moves.join(", ")}`);
+}
+
+/** What a plan without hops does, whichever run has left that work. */
+const cleanUps: Readonly<Partial<Record<PendingChange["kind"], string>>> = {
+  "roll-back": "finish a rollback",
+  "restore-cordon": "undo a run's cordons",
+  "remove-taints": "remove a run's taints",
+  "restore-autoscaler-annotations": "restore autoscaler annotations",
+  "lift-fallback": "remove the annotations of earlier upgrades",
+  "finish-hooks": "run the afterRun hooks",
+  "update-profile": "update the profile",
+};
+
+/** The whole plan in one line. Undefined if it changes nothing. */
+export function summarizePlan({ hops, changes, lines }: Plan): string | undefined {
+  if (hops.length > 0) return lines[0];
+  const steps = new Set(changes.flatMap(({ kind }) => cleanUps[kind] ?? []));
+  return steps.size === 0 ? undefined : [...steps].join(", ");
 }
 
 /** The plan's first line, with the time that the findings add to its estimate. */
 export function fullSummary(
-  { hops, lines: [summary = ""], estimatedMs }: Plan,
+  { lines: [summary = ""], estimatedMs }: Plan,
   findings: readonly Finding[],
 ): string {
-  const added = addedDuration(findings);
-  return estimatedMs === undefined || added === 0
-    ? summary
-    : summaryWith(hops, estimatedMs + added);
+  if (estimatedMs === undefined) return summary;
+  const totalMs = estimatedMs + addedDuration(findings);
+  return summary.replace(approximately(estimatedMs), approximately(totalMs));
 }
 
-function summaryWith(hops: readonly Hop[], duration: number): string {
-  const parts = [
-    ...(hops.length === 1 ? [] : [counted(hops.length, "hop")]),
-    ...rebootsOf(hops),
-    approximately(duration),
-  ];
-  const moves = (["kubernetes", "talos", "reboot"] as const).flatMap((kind) => moveOf(hops, kind));
-  return fitLine(`${parts.join(", ")}: ${moves.join(", ")}`);
+/** The kubelets that a finished Kubernetes hop has left to the reboots. */
+function remainingKubelets(hops: readonly Hop[]): string[] {
+  if (hops.some(({ kind }) => kind === "kubernetes")) return [];
+  const kubelets = hops
+    .flatMap(({ changes }) => changes)
+    .flatMap((change) => ("node" in change ? (change.kubelet ?? []) : []));
+  const from = lowestVersion(kubelets.map((kubelet) => kubelet.from));
+  const to = kubelets.at(-1)?.to;
+  if (from === undefined || to === undefined) return [];
+  return [`${counted(kubelets.length, "kubelet")} ${from} → ${to}`];
 }
 
 function rebootsOf(hops: readonly Hop[]): string[] {

@@ -18,10 +18,10 @@ export interface RowName {
   readonly target: string;
 }
 
-/** The row of each node that gets a Talos upgrade, in the order of the plan, or else only a kubelet. */
+/** The row of each node that gets a Talos upgrade or a kubelet: the control plane first, then by name, as in `status --watch`. */
 export function rowNames(
   { changes }: Pick<Plan, "changes">,
-  nodes: readonly Pick<Node, "name" | "kubeletVersion">[] = [],
+  nodes: readonly Pick<Node, "name" | "role" | "kubeletVersion">[] = [],
 ): ReadonlyMap<string, RowName> {
   const targets = new Map<string, readonly string[]>();
   const add = (node: string, target: string): void => {
@@ -36,15 +36,21 @@ export function rowNames(
         if (kubeletVersion !== change.to && (nodes.length <= maxRows || targets.has(name)))
           add(name, `→${change.to}`);
   if (targets.size > maxRows) return new Map();
+  const rank = (name: string): number =>
+    nodes.find((node) => node.name === name)?.role === "controlplane" ? 0 : 1;
+  const compareRows = (left: string, right: string): number =>
+    rank(left) - rank(right) || left.localeCompare(right, "en", { numeric: true });
   const isUnique = new Set([...targets.keys()].map(shorten)).size === targets.size;
   return new Map(
-    [...targets].map(([node, own]) => [
-      node,
-      {
-        label: isUnique ? shorten(node) : node,
-        target: own.length > 1 ? `${own.length} hops` : own.join(),
-      },
-    ]),
+    [...targets]
+      .toSorted(([left], [right]) => compareRows(left, right))
+      .map(([node, own]) => [
+        node,
+        {
+          label: isUnique ? shorten(node) : node,
+          target: own.length > 1 ? `${own.length} hops` : own.join(),
+        },
+      ]),
   );
 }
 

@@ -78,10 +78,7 @@ export function describeChanges(
       const talosVersion = booted.get(earlier.name)?.to ?? earlier.talosVersion;
       return { earlier, node: { ...earlier, talosVersion } };
     });
-  const proxies = kubeProxyChanges(before, now);
-  const moves = [...stayed, ...unread].flatMap((pair) =>
-    movesOf(pair, proxies.get(pair.node.name)),
-  );
+  const moves = movesOf([...stayed, ...unread], before, now);
   return [
     ...describeMoves(moves, names.size),
     ...stayed.flatMap(({ earlier, node }) => cordonChanges(earlier, node)),
@@ -112,77 +109,72 @@ function cordonChanges(earlier: Node, now: Node): readonly string[] {
   return [`${now.name} is ${now.unschedulable ? "cordoned" : "schedulable again"}`];
 }
 
-/** A version change on a node. */
-interface Move extends Part {
-  readonly node: string;
-}
-
-function movesOf({ earlier, node }: Pair, proxy: Part | undefined): readonly Move[] {
-  const parts: readonly Part[] = [
-    { name: "Talos", from: earlier.talosVersion, to: node.talosVersion },
-    { name: "schematic", from: earlier.schematic?.id ?? "none", to: node.schematic?.id ?? "none" },
-    ...kubernetesParts(earlier, node, proxy),
-  ];
-  return parts.filter(({ from, to }) => from !== to).map((part) => ({ ...part, node: node.name }));
-}
-
-/** A component on one node, with its versions before and after. */
-interface Part {
+/** The change of one component on one node. */
+interface Move {
   readonly name: string;
-  readonly from: string;
-  readonly to: string;
+  readonly node: string;
+  readonly from: string | undefined;
+  readonly to: string | undefined;
 }
 
-/** The kube-proxy pods whose version has changed, by node name. */
-function kubeProxyChanges(
+type Versions = Pick<Move, "from" | "to">;
+
+/** By component, in the order in which an upgrade changes them. */
+function movesOf(
+  pairs: readonly Pair[],
   before: ClusterSnapshot,
   now: ClusterSnapshot,
-): ReadonlyMap<string, Part> {
-  const earlier = new Map(before.kubeProxy.map(({ node, version }) => [node, version]));
-  const latest = new Map(now.kubeProxy.map(({ node, version }) => [node, version]));
-  const changes = new Map<string, Part>();
-  for (const [node, to] of latest) {
-    const from = earlier.get(node);
-    if (from !== undefined && from !== to) changes.set(node, { name: "kube-proxy", from, to });
-  }
-  return changes;
-}
-
-/** Merged into one part named Kubernetes if all of the node's components made the same version change. */
-function kubernetesParts(earlier: Node, now: Node, proxy: Part | undefined): readonly Part[] {
-  const parts = controlPlaneNames.flatMap((name) => componentPart(name, earlier, now));
-  if (proxy !== undefined) parts.push(proxy);
-  parts.push(...componentPart("kubelet", earlier, now));
-  const isOne = new Set(parts.map(describeVersions)).size === 1;
-  return isOne ? parts.slice(0, 1).map((part) => ({ ...part, name: "Kubernetes" })) : parts;
+): readonly Move[] {
+  const [earlierProxies, proxies] = [before, now].map(
+    ({ kubeProxy }) => new Map(kubeProxy.map(({ node, version }) => [node, version])),
+  );
+  const of = (name: string, versionsOf: (pair: Pair) => Versions): readonly Move[] =>
+    pairs.map((pair) => ({ name, node: pair.node.name, ...versionsOf(pair) }));
+  return [
+    ...controlPlaneNames.flatMap((name) => of(name, (pair) => componentVersions(name, pair))),
+    ...of("kube-proxy", ({ node: { name } }) => ({
+      from: earlierProxies?.get(name),
+      to: proxies?.get(name),
+    })),
+    ...of("kubelet", (pair) => componentVersions("kubelet", pair)),
+    ...of("Talos", ({ earlier, node }) => ({ from: earlier.talosVersion, to: node.talosVersion })),
+    ...of("schematic", ({ earlier, node }) => ({
+      from: earlier.schematic?.id ?? "none",
+      to: node.schematic?.id ?? "none",
+    })),
+  ].filter(({ from, to }) => from !== undefined && to !== undefined && from !== to);
 }
 
 /** A component that does not start reports its old version, or none. Its machine configuration has changed all the same. */
-function componentPart(name: ConfiguredComponent, earlier: Node, now: Node): readonly Part[] {
+function componentVersions(name: ConfiguredComponent, { earlier, node: now }: Pair): Versions {
   const configured = [earlier, now].map((node) => configuredVersion(node, name));
   const [ran, runs] = [earlier, now].map(({ kubeletVersion, components }) =>
     name === "kubelet" ? kubeletVersion : components.find((pod) => pod.name === name)?.version,
   );
   const [from = ran, to = runs] = configured[0] === configured[1] ? [ran, runs] : configured;
-  return from === undefined || to === undefined ? [] : [{ name, from, to }];
+  return { from, to };
 }
 
-function describeVersions({ from, to }: Part): string {
+function describeVersions({ from = "", to = "" }: Versions): string {
   return `${from} → ${to}`;
 }
 
-/** Components that made the same change on as many nodes share a sentence. */
+/** Each component is counted by itself. Those that made the same change on the same nodes share a sentence. */
 function describeMoves(moves: readonly Move[], total: number): readonly string[] {
   const groups = groupBy(moves, (move) => `${move.name} ${describeVersions(move)}`);
-  const clauses = [...groups.values()].map((same) => {
-    const [first] = same;
-    const all = same.length === total ? "all " : "";
-    const where = same.length === 1 ? first.node : `${all}${same.length} nodes`;
-    return { name: first.name, change: `${describeVersions(first)} on ${where}` };
+  const changes = [...groups.values()].map((same) => ({
+    name: same[0].name,
+    versions: describeVersions(same[0]),
+    nodes: same.map(({ node }) => node),
+  }));
+  const shared = groupBy(changes, ({ versions, nodes }) => [versions, ...nodes].join());
+  return [...shared.values()].map((same) => {
+    const [{ versions, nodes }] = same;
+    const names = same.map(({ name }) => name).join(", ");
+    const all = nodes.length === total ? "all " : "";
+    const where = nodes.length === 1 ? nodes.join() : `${all}${nodes.length} nodes`;
+    return `${names.replace(controlPlaneNames.join(", "), "control plane")} ${versions} on ${where}`;
   });
-  return [...groupBy(clauses, ({ change }) => change)].map(
-    ([change, same]) => `${same.map(({ name }) => name).join(", ")} ${change}`,
-  );
 }
 
 /** One sentence for all drains; none if they have evicted nothing. `counts` is by node name. */

@@ -135,8 +135,11 @@ describe("engine: a run that fails in the middle", () => {
     assert.match(next, /read-backup .*demo-worker-1/);
     assert.equal(title, "A node did not upgrade.");
     assert.match(why, /^Why: demo-worker-1 has not rebooted into Talos 1\.13\.9 /);
-    assert.match(changed, /^Changed so far: Talos 1\.13\.0 → 1\.13\.9 on demo-control-plane-1;/);
-    assert.match(changed, /; Kubernetes 1\.35\.0 → 1\.36\.0 on 2 nodes[;.]/);
+    assert.match(
+      changed,
+      /^Changed so far: .*; Talos 1\.13\.0 → 1\.13\.9 on demo-control-plane-1;/,
+    );
+    assert.match(changed, /; kubelet 1\.35\.0 → 1\.36\.0 on 2 nodes[;.]/);
     assert.match(next, /^ +pulumi up --stack dev$/m);
     assert.equal(code, "Code: NODE_NOT_UPGRADED");
   });

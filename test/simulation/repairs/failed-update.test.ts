@@ -225,7 +225,10 @@ describe("a version that has broken the only API server", () => {
       const upgrade = { kubernetesVersion: version };
       stack.inject({ kind: "component-crashes", component: "kube-apiserver", ...upgrade });
       const error = await stack.ends(upgrade, "COMPONENT_NOT_READY");
-      assert.match(error, new RegExp(`^Changed so far: kube-apiserver.* ${version}`, "m"));
+      assert.match(
+        error,
+        new RegExp(`^Changed so far: (?:kube-apiserver|control plane).* ${version}`, "m"),
+      );
       await stack.fails(upgrade);
       for (const [, patch = ""] of error.matchAll(/--patch '([^']*)'/g))
         byHand(stack, () => patchImages(stack.sim, stack.node("demo-control-plane-1"), patch));

@@ -7,7 +7,7 @@ import { patchStateOn } from "../../../model/changes/kubernetes-images";
 import { isPatch } from "../../../model/changes/parts";
 import type { Node } from "../../../model/node";
 import { isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../../../model/plan";
-import { counted, groupBy, listed } from "../../../model/text";
+import { groupBy, listed } from "../../../model/text";
 import { configurationReader } from "../../../observe/configuration-reader";
 import { changeKey } from "../../job/progress";
 import { describeReverts } from "../rollback/revert-patch";
@@ -33,25 +33,13 @@ export function changedSoFar(run: RunState): readonly string[] {
   ];
 }
 
-/** For a retry that has changed nothing itself: where the unfinished upgrade runs. Empty if it runs nowhere. */
-export function changedEarlier({
-  unresolved: { begun },
-  snapshot: { nodes },
-}: Pick<RunState, "snapshot" | "unresolved">): readonly string[] {
-  const talos = nodes.filter(({ talosVersion }) => talosVersion === begun.talos);
-  const kubernetes = nodes.filter(
-    ({ kubeletVersion, components }) =>
-      kubeletVersion === begun.kubernetes ||
-      components.some(({ version }) => version === begun.kubernetes),
-  );
-  const parts: string[] = [];
-  if (talos.length > 0)
-    parts.push(`Talos ${begun.talos ?? ""} on ${counted(talos.length, "node")}`);
-  if (kubernetes.length > 0)
-    parts.push(`Kubernetes ${begun.kubernetes ?? ""} on ${counted(kubernetes.length, "node")}`);
-  return parts.length === 0
-    ? []
-    : [`nothing in this run, but earlier runs have left ${parts.join(" and ")}`];
+/** What an error lists as changed. In a retry, a plain "nothing" would be read as a fact about the whole upgrade. */
+export function changesForError(
+  changed: readonly string[],
+  { unresolved: { begun } }: Pick<RunState, "unresolved">,
+): readonly string[] {
+  const isRetry = (begun.talos ?? begun.kubernetes) !== undefined;
+  return changed.length === 0 && isRetry ? ["nothing in this run"] : changed;
 }
 
 /** Refreshes the state to be stored. If the cluster is unreachable, returns false and keeps the previous observation. */

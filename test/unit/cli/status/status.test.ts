@@ -73,13 +73,25 @@ describe("status", () => {
   it("matches the golden output: running versions, no upgrade in progress, pending changes", async () => {
     const lines = (await render()).split("\n");
     assert.match(lines[0] ?? "", /^Running: Talos 1\.12\.0, Kubernetes 1\.34\.1 on \d+ nodes\.$/);
-    assert.equal(lines[1], "Nobody is upgrading it.");
-    assert.match(lines[2] ?? "", /^Pending: 2 hops, .*Talos 1\.12\.0 → 1\.13\.0\.$/);
-    assert.equal(lines[3], "No etcd backup of it was found.");
+    assert.match(lines[1] ?? "", /: control plane 0\/\d, .*Talos 0\/\d\.$/);
+    assert.equal(lines[2], "Nobody is upgrading it.");
+    assert.match(lines[3] ?? "", /^Pending: 2 hops, .*Talos 1\.12\.0 → 1\.13\.0\.$/);
+    assert.equal(lines[4], "No etcd backup of it was found.");
     assert.equal(sim.calls.closed, 1);
     const reached = buildRequest({ talosVersion: "1.12.0", kubernetesVersion: "1.34.1" });
     assert.match(await render(true, reached), /\nNothing is pending\.\n/);
     assert.match(await render(false), /\nPending: unknown without the requested versions/);
+  });
+
+  it("summarizes a plan without hops, whose first line is about the backup", async () => {
+    const status = await read();
+    const plan = {
+      ...{ hops: [], hazards: [], lines: ["back up etcd before the first change"] },
+      changes: [{ kind: "restore-cordon", node: "demo-worker-1", staysCordoned: false }],
+    } as const;
+    const planned = { kind: "plan", plan } as const;
+    const text = describeStatus({ ...status, planned, pending: plan.lines }, sim.now);
+    assert.match(text, /^Pending: .*cordon/m);
   });
 
   it("names held nodes and their setting instead of reporting nothing", async () => {

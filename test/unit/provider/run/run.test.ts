@@ -135,7 +135,7 @@ describe("runUpgrade", () => {
     armFault(sim, { kind: "boot-fallback", node: "demo-worker-2" });
     const result = await start().run();
     assert.ok(result.kind === "failed" && result.error.code === "NODE_FELL_BACK");
-    const [moved = ""] = result.changed;
+    const moved = result.changed.find((line) => line.startsWith("Talos")) ?? "";
     assert.match(moved, /^Talos 1\.12\.0 → 1\.13\.0 on 3 nodes$/);
     assert.ok(result.error.message.includes(moved));
     const nodes = result.pending.filter((line) => line.includes(", reboot"));
@@ -250,7 +250,7 @@ describe("runUpgrade", () => {
       "before a hop if the new plan is refused",
       {},
       refusedWhen(hasKubernetes),
-      /Kubernetes 1\.34\.1 → 1\.35\.1[^]*PLAN_REFUSED$/,
+      /control plane 1\.34\.1 → 1\.35\.1[^]*PLAN_REFUSED$/,
       "upgrade-kubelets",
       0,
     ],

@@ -37,6 +37,11 @@ describe("rowNames", () => {
       );
     });
 
+  it("are sorted by the numbers in their names", () => {
+    const changes = ["w-1", "w-10", "w-2"].map((node) => change(node, "1.12.0", "1.13.0"));
+    assert.deepEqual([...rowNames({ changes }).keys()], ["w-1", "w-2", "w-10"]);
+  });
+
   it("are empty if they would not fit on a terminal", () => {
     const nodes = Array.from({ length: 31 }, (_, index) => `w-${index}`);
     const changes = nodes.map((node) => change(node, "1.12.0", "1.13.0"));

@@ -28,9 +28,11 @@ describe("describeChanges", () => {
         talosVersion: node.role === "worker" ? "1.13.0" : node.talosVersion,
       })),
     };
-    const [talos = "", kubernetes = ""] = describeChanges(many, now).toSorted().toReversed();
-    assert.match(talos, /^Talos 1\.12\.0 → 1\.13\.0 on 20 nodes$/);
-    assert.equal(kubernetes, "Kubernetes 1.34.1 → 1.35.1 on all 23 nodes");
+    assert.deepEqual(describeChanges(many, now), [
+      "control plane 1.34.1 → 1.35.1 on 3 nodes",
+      "kubelet 1.34.1 → 1.35.1 on all 23 nodes",
+      "Talos 1.12.0 → 1.13.0 on 20 nodes",
+    ]);
   });
 
   it("lists every difference", () => {
@@ -45,8 +47,8 @@ describe("describeChanges", () => {
     );
     assert.deepEqual(describeChanges(before, now), [
       "kube-apiserver 1.34.1 → 1.35.1 on demo-control-plane-1",
+      "kubelet 1.34.1 → 1.35.1 on demo-worker-1",
       "Talos 1.12.0 → 1.13.0 on demo-worker-1",
-      "Kubernetes 1.34.1 → 1.35.1 on demo-worker-1",
       "demo-worker-1 is cordoned",
     ]);
   });
@@ -64,9 +66,12 @@ describe("describeChanges", () => {
       ["kube-proxy 1.34.1 → 1.35.1 on demo-worker-1"],
     ],
     [
-      "counts kube-proxy as part of Kubernetes once the node is upgraded",
+      "joins only the components that have changed on the same nodes",
       upgraded,
-      ["Kubernetes 1.34.1 → 1.35.1 on all 2 nodes"],
+      [
+        "control plane 1.34.1 → 1.35.1 on demo-control-plane-1",
+        "kube-proxy, kubelet 1.34.1 → 1.35.1 on all 2 nodes",
+      ],
     ],
   ] as const) {
     it(situation, () => {
