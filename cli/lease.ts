@@ -153,7 +153,7 @@ export function requestStop(
       `Asked ${holderOf(lease)} to stop.`,
       describeNotice(lease, request),
       renderScreen(
-        msg`${pulumiPreview} shows what remains. The next pulumi up continues. To prevent that, run: ${cliCommand("pause")}`,
+        msg`To see what remains, run: ${pulumiPreview}. The next pulumi up continues. To prevent that, run: ${cliCommand("pause")}`,
         stack,
       ),
     ];

@@ -1,4 +1,4 @@
-import { cliCommand, withToolCommands } from "../provider/errors/commands";
+import { cliCommand } from "../provider/errors/commands";
 import { joinMessages, mapText, type Message, msg } from "../provider/errors/message";
 import type { CurrentStack } from "../provider/errors/render";
 import { renderScreen } from "../provider/errors/screen";
@@ -147,7 +147,7 @@ function refusalsOf({
   if (planned?.kind === "refused") return planned.refusals;
   return blockers.map(({ code, message, remedy }) => ({
     code,
-    message: msg`${message} ${withToolCommands(remedy)}`,
+    message: msg`${message} ${remedy}`,
   }));
 }
 
@@ -173,7 +173,7 @@ function installationTexts(
 }
 
 function findingText({ message, remedy }: Finding): Message {
-  return msg`${mapText(msg`${message} ${withToolCommands(remedy)}`, printable)}\n`;
+  return msg`${mapText(msg`${message} ${remedy}`, printable)}\n`;
 }
 
 function gateText({ gate, pause, blockers }: Status): Message {

@@ -1,3 +1,4 @@
+import { shellCommand } from "../../provider/errors/shell-commands";
 import { describeCrash } from "../../provider/errors/crash";
 import {
   hasCommands,
@@ -231,7 +232,8 @@ function commandLineError(
     problems.map((problem) => msg`  ${problem}`),
     "\n",
   );
-  const help = [invocation, ...(command === undefined ? [] : [command.name]), "--help"].join(" ");
+  const words = [invocation, ...(command === undefined ? [] : [command.name]), "--help"];
+  const help = shellCommand`${words.join(" ")}`;
   return new UpgradeError("COMMAND_LINE_WRONG", { values: { list, help } });
 }
 

@@ -1,4 +1,5 @@
 import { isAbsolute, relative } from "node:path";
+import { shellCommand } from "../../provider/errors/shell-commands";
 import { pulumiCommand } from "../../provider/errors/commands";
 import { msg } from "../../provider/errors/message";
 import { renderScreen } from "../../provider/errors/screen";
@@ -171,7 +172,7 @@ async function findInDirectory(
     systemFiles,
   );
   const ofStack = stack === undefined ? "" : ` of stack ${stack.name}`;
-  const whyNone = msg`There is no report${ofStack} in ${directory}.\nIf it was upgraded on another machine, run: ${pulumiCommand("stack", "export", "--file", "state.json")}\nThen run: npx --no-install pulumi-talos-upgrade report state.json`;
+  const whyNone = msg`There is no report${ofStack} in ${directory}.\nIf it was upgraded on another machine, run: ${pulumiCommand("stack", "export", "--file", "state.json")}\nThen run: ${shellCommand`npx --no-install pulumi-talos-upgrade report state.json`}`;
   const directories = directoriesOf({ directory, previousDirectory });
   return {
     found,

@@ -2,6 +2,8 @@ import { join } from "node:path";
 import { readUserDirectories } from "../../provider/adapters/system/environment";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { parseRequest } from "../../provider/inputs/parse-request";
+import { systemClock } from "../../provider/adapters/system/clock";
+import { readClusterFiles } from "../../provider/lifecycle/connect/cluster-files";
 import { applyProfile } from "../../provider/lifecycle/connect/profile-file";
 import type { Request } from "../../provider/model/request";
 import type { ParsedArguments } from "../command-line/command";
@@ -82,6 +84,7 @@ export async function readRequestFrom(
   if (parsed.kind !== "request" || validationErrors.length > 0)
     return { kind: "invalid", validationErrors };
   await noteDefaultTalosconfig(fallback, options);
+  await enterCluster(parsed.request, options);
   const storedClusterUid = storedUidOf(source, given);
   const request = {
     ...forOneCommand(parsed.request, given.lists.get("allow") ?? []),
@@ -91,6 +94,13 @@ export async function readRequestFrom(
   if (value === undefined) return { ...parsed, request, given: raw, stack };
   const storedReboot = storedRebootOf(source?.clusters, value, options);
   return { ...parsed, request: { ...request, storedReboot }, given: raw, stack };
+}
+
+/** Points the commands of talosctl and kubectl in advice at the request's cluster. */
+async function enterCluster(request: Request, { files, target }: ReadOptions): Promise<void> {
+  if (target === undefined) return;
+  const clusterFiles = await readClusterFiles(request, { files, clock: systemClock });
+  if (clusterFiles !== undefined) target.stack = { ...target.stack, clusterFiles };
 }
 
 function namesCluster({ given, validationErrors }: EffectiveArguments): boolean {

@@ -1,4 +1,4 @@
-import { mapText, type Message, fromParts, toParts } from "../../provider/errors/message";
+import { mapParts, mapText, type Message } from "../../provider/errors/message";
 import { render } from "../../provider/errors/render";
 import { explain } from "../../provider/errors/catalogue";
 import { type UpgradeError, collapseFullStops } from "../../provider/errors/upgrade-error";
@@ -180,11 +180,10 @@ function describeProblem(
 function withNodeNames(message: Message, sim: SimulatedCluster): Message {
   const names = new Map([...sim.nodes.values()].map(({ name, address }) => [address, name]));
   const nameOf = (address: string): string => names.get(address) ?? address;
-  const parts = toParts(message).map((part) => {
+  return mapParts(message, (part) => {
     if (typeof part === "string") return part.replace(/\b\d+(?:\.\d+){3}\b/g, nameOf);
     return part.kind === "node" ? { ...part, target: nameOf(part.target) } : part;
   });
-  return fromParts(parts);
 }
 
 interface Simulation {

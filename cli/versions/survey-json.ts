@@ -46,9 +46,9 @@ interface AdvisoryAsJson {
   /** Empty without a cluster. */
   readonly nodes: readonly string[];
   readonly message: string;
-  readonly remedy: string;
+  readonly remedy: Message;
   /** Commands that apply the remedy, if there are any. */
-  readonly commands: readonly string[];
+  readonly commands: readonly Message[];
   readonly source: string;
 }
 

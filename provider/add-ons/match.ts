@@ -1,3 +1,5 @@
+import type { Message } from "../errors/message";
+import { adviceFromData } from "../errors/shell-commands";
 import type { AddOn, Advice, PdbRelease, PodMatcher, PodRule, PrimaryRule } from "../model/add-on";
 import { isSelected, parseLabelSelector } from "../model/kubernetes-objects";
 import { memoize } from "../model/memoize";
@@ -87,20 +89,15 @@ export function findAdvice(
   addOns: readonly AddOn[],
   pod: NamedPod,
   topic: keyof Advice,
-): string | undefined {
+): Message | undefined {
   const advice = findAddOn(addOns, pod)?.advice?.[topic];
   if (advice === undefined) return undefined;
-  const application = { namespace: pod.namespace, name: applicationName(addOns, pod) };
-  return fillIn(advice, application)
-    .replaceAll("{pod}", pod.name)
-    .replaceAll("{owner}", pod.controller?.name ?? pod.name);
-}
-
-export function fillIn(
-  advice: string,
-  { namespace, name }: Pick<NamedPod, "namespace" | "name">,
-): string {
-  return advice.replaceAll("{namespace}", namespace).replaceAll("{name}", name);
+  return adviceFromData(advice, {
+    namespace: pod.namespace,
+    name: applicationName(addOns, pod),
+    pod: pod.name,
+    owner: pod.controller?.name ?? pod.name,
+  });
 }
 
 /** The add-on of a CSI driver. */

@@ -1,3 +1,4 @@
+import { msg } from "../errors/message";
 import type { Finding, Plan } from "../model/plan";
 import type { Request } from "../model/request";
 import { describeDuration, listed, groupBy } from "../model/text";
@@ -79,7 +80,7 @@ function resourceFindings(resource: AddOnResource, { drain }: Request): readonly
     const remedy =
       resource.rule.toleratedAtStart === true
         ? "Repair it first. The run does not wait for it unless it recovers in the meantime."
-        : `${waits} for it, then stops before any change. To ignore it: ${exemptCommand(resource)}.`;
+        : msg`${waits} for it, then stops before any change. To ignore it: ${exemptCommand(resource)}.`;
     const message = `${title} cannot safely lose a node: ${reason}.`;
     const objects = [{ name: title, reason }];
     const summary = "An application cannot safely lose a node now.";

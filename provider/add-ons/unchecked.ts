@@ -1,15 +1,17 @@
+import { adviceFromData } from "../errors/shell-commands";
 import { chain, configSetCommand } from "../errors/commands";
 import { type Message, msg } from "../errors/message";
 import type { AddOn, Unchecked } from "../model/add-on";
 import type { Finding } from "../model/plan";
 import type { Request } from "../model/request";
 import { nameOf } from "../model/text";
-import { applicationName, fillIn, findAddOn, type NamedPod } from "./match";
+import { applicationName, findAddOn, type NamedPod } from "./match";
 import { type AddOnResource, dependsOn, isTrue } from "./resources";
 import { isHealthIgnored } from "../workloads/resource-health";
 
 /** An application whose objects do not show whether its data is replicated. */
-interface UncheckedApplication extends Unchecked {
+interface UncheckedApplication extends Omit<Unchecked, "remedy"> {
+  readonly remedy?: Message;
   /** Such as `Dragonfly cache/sessions`. */
   readonly title: string;
   readonly addOn: AddOn;
@@ -35,7 +37,7 @@ export function findUncheckedApplications(
     const { remedy } = addOn.unchecked;
     found.set(title, {
       ...addOn.unchecked,
-      ...(remedy !== undefined && { remedy: fillIn(remedy, application) }),
+      ...(remedy !== undefined && { remedy: adviceFromData(remedy, application) }),
       title,
       addOn,
       pods: [...(found.get(title)?.pods ?? []), pod],
@@ -49,7 +51,7 @@ const prometheusUrl = "http://prometheus-operated.monitoring.svc:9090";
 
 type Settings = Pick<Request, "nodePauseMs" | "healthChecks" | "addOns">;
 
-interface UncheckedSystem extends Omit<Unchecked, "reason"> {
+interface UncheckedSystem extends Pick<UncheckedApplication, "remedy" | "query"> {
   /** Undefined if it is not known to replicate. */
   readonly addOn?: AddOn | undefined;
 }

@@ -1,3 +1,4 @@
+import { clusterCommand } from "../errors/shell-commands";
 import { knownAddOns } from "../add-ons/catalogue";
 import { findAdvice } from "../add-ons/match";
 import { type Message, msg } from "../errors/message";
@@ -33,20 +34,20 @@ export function pdbRemedy(
   mayScale = blocking.pods.every(({ mountedClaims }) => mountedClaims === undefined),
 ): Message {
   const { pdb, outlook } = blocking;
-  const inspect = `kubectl describe pdb ${pdb.name} --namespace ${pdb.namespace}`;
+  const inspect = clusterCommand`kubectl describe pdb ${pdb.name} --namespace ${pdb.namespace}`;
   const advice = addOnAdvice(blocking, request, "blockedPdb");
   const orForce = (remedy: Message): Message => withForceDrain(remedy, blocking, request);
   if (pdb.hasNoLimit && outlook !== "finishing")
     return orForce(
-      `Set maxUnavailable in the PDB, or in the resource from which an operator creates it (see: ${inspect}).`,
+      msg`Set maxUnavailable in the PDB, or in the resource from which an operator creates it (see: ${inspect}).`,
     );
   // With `never`, the repaired pod would block too.
   if (outlook === "never" && blocksOnlyUnready(blocking)) return evictUnreadyAdvice(pdb);
   if (outlook === "degraded" && blocksOnlyUnready(blocking))
-    return `Repair the pods (see: kubectl get pods --namespace ${pdb.namespace} -o wide). ${evictUnreadyAdvice(pdb)}`;
+    return msg`Repair the pods (see: ${clusterCommand`kubectl get pods --namespace ${pdb.namespace} -o wide`}). ${evictUnreadyAdvice(pdb)}`;
   switch (outlook) {
     case "finishing":
-      return `Wait until the pods have finished (see: ${inspect}).`;
+      return msg`Wait until the pods have finished (see: ${inspect}).`;
     case "recovering":
       return repairAdvice(pdb);
     case "degraded":
@@ -55,13 +56,13 @@ export function pdbRemedy(
     case "if-configured":
       return (
         addOnAdvice(blocking, request, "release") ??
-        `Check why the operator does not release the pods when their node is cordoned (see: ${inspect}).`
+        msg`Check why the operator does not release the pods when their node is cordoned (see: ${inspect}).`
       );
     case "operator":
       return (
         advice ??
         orForce(
-          `Configure the operator so that the PDB allows a disruption (see: ${inspect}). If it releases its pods on a cordon or after a recovery, declare that in addOns.`,
+          msg`Configure the operator so that the PDB allows a disruption (see: ${inspect}). If it releases its pods on a cordon or after a recovery, declare that in addOns.`,
         )
       );
     case "never":
@@ -79,7 +80,7 @@ export function addOnAdvice(
   { pods }: PdbCoverage,
   request: Pick<Request, "addOns">,
   topic: "blockedPdb" | "release",
-): string | undefined {
+): Message | undefined {
   return pods.flatMap((pod) => findAdvice(knownAddOns(request), pod, topic) ?? [])[0];
 }
 
@@ -114,17 +115,17 @@ function blocksOnlyUnready({ pdb, pods }: PdbCoverage): boolean {
 }
 
 /** The policy leaves ready pods protected, unlike `force-drain` (kubernetes/kubernetes#72320). */
-function evictUnreadyAdvice({ name, namespace }: PdbFacts): string {
+function evictUnreadyAdvice({ name, namespace }: PdbFacts): Message {
   const patch = shellQuote(JSON.stringify({ spec: { unhealthyPodEvictionPolicy: "AlwaysAllow" } }));
-  return `To evict pods that are not ready, set unhealthyPodEvictionPolicy: AlwaysAllow in the PDB, or in the chart that creates it (kubectl patch pdb ${name} --namespace ${namespace} --type merge --patch ${patch}).`;
+  return msg`To evict pods that are not ready, set unhealthyPodEvictionPolicy: AlwaysAllow in the PDB, or in the chart that creates it (${clusterCommand`kubectl patch pdb ${name} --namespace ${namespace} --type merge --patch ${patch}`}).`;
 }
 
-function repairAdvice(pdb: PdbFacts): string {
+function repairAdvice(pdb: PdbFacts): Message {
   const { namespace } = pdb;
   const pending = unschedulable(pdb);
   return pending === undefined
-    ? `Make the other replicas ready (see: kubectl get pods --namespace ${namespace} -o wide).`
-    : `Add a node that ${pending.name} can run on, or relax the PDB (see: kubectl describe pod ${pending.name} --namespace ${namespace}).`;
+    ? msg`Make the other replicas ready (see: ${clusterCommand`kubectl get pods --namespace ${namespace} -o wide`}).`
+    : msg`Add a node that ${pending.name} can run on, or relax the PDB (see: ${clusterCommand`kubectl describe pod ${pending.name} --namespace ${namespace}`}).`;
 }
 
 function unschedulable(pdb: PdbFacts): PodFacts | undefined {

@@ -1,3 +1,5 @@
+import type { Message } from "../errors/message";
+import { clusterCommand } from "../errors/shell-commands";
 import { shellQuote } from "../errors/shell-quote";
 import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
 import { isSelected, type LabelSelector } from "../model/kubernetes-objects";
@@ -138,7 +140,7 @@ export function servesWebhook(pod: PodFacts, { namespace, selector }: FailClosed
 }
 
 /** The command that makes the API server ignore the webhook while it is down. */
-export function failOpenCommand({ configuration, name }: FailClosedWebhook): string {
+export function failOpenCommand({ configuration, name }: FailClosedWebhook): Message {
   const patch = JSON.stringify({ webhooks: [{ name, failurePolicy: "Ignore" }] });
-  return `kubectl patch ${configuration.kind.toLowerCase()} ${shellQuote(configuration.name)} -p ${shellQuote(patch)}`;
+  return clusterCommand`kubectl patch ${configuration.kind.toLowerCase()} ${shellQuote(configuration.name)} -p ${shellQuote(patch)}`;
 }

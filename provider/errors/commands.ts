@@ -1,7 +1,15 @@
-import { fromParts, joinMessages, type Message, msg, toParts } from "./message";
+import { shellCommand } from "./shell-commands";
+import {
+  afterParagraph,
+  fromParts,
+  joinMessages,
+  mapParts,
+  type Message,
+  msg,
+  toParts,
+} from "./message";
 import type { CliCommand, ConfigEdit, Part, Placeholder } from "./message-parts";
-import { redact } from "./redact";
-import { describeEntries, withVersion, missingPart, splitEntry } from "./allow-entries";
+import { withVersion, missingPart, splitEntry } from "./allow-entries";
 
 /** A command of the Pulumi CLI, for the stack that the message is about. */
 export function pulumiCommand(...words: readonly string[]): Message {
@@ -17,23 +25,6 @@ export function cliCommand(
   { words = [], needsAccess = false }: Partial<Pick<CliCommand, "words" | "needsAccess">> = {},
 ): Message {
   return fromParts([{ kind: "cli", name, words, needsAccess }]);
-}
-
-const toolCommand =
-  /(?<=: |\(|\b[Rr]un |, and |\n *)(talosctl|kubectl|virtctl|npx|df|ls|mkdir)(?= )/;
-
-/**
- * Marks the commands of other tools, which advice and add-on data write as text: after a colon or "run", or in
- * parentheses. Only for advice, since a cause may quote the cluster, whose text must not become a line to paste.
- */
-export function withToolCommands(advice: Message): Message {
-  const parts = toParts(advice).flatMap((part): Part[] => {
-    if (typeof part !== "string" || !toolCommand.test(part)) return [part];
-    // A secret is not recognized once it is split.
-    const pieces = redact(part).split(toolCommand);
-    return pieces.map((piece, index) => (index % 2 === 0 ? piece : { kind: "tool", name: piece }));
-  });
-  return fromParts(parts);
 }
 
 export function placeholder(name: string): Placeholder {
@@ -73,6 +64,11 @@ export function configSecretCommand(name: string): Message {
   return configCommand(name, { kind: "set-secret" });
 }
 
+/** Sets an argument to the content of a file, as a secret. `file` is quoted for a shell. */
+export function storeSecretCommand(name: string, file: string): Message {
+  return shellCommand`${configSecretCommand(name)} < ${file}`;
+}
+
 export function configRemoveCommand(path: string): Message {
   return configCommand(path, { kind: "remove" });
 }
@@ -107,14 +103,10 @@ export function addedEntries(message: Message): readonly string[] {
   });
 }
 
-/** An `allowCommand`, after what its entries permit and risk. */
-export function explainAllow(command: Message): Message {
-  return msg`${allowLead(command)}${command}`;
-}
-
-/** The words with which `explainAllow` introduces the command. They name at most `limit` objects of a kind. */
-export function allowLead(command: Message, limit?: number): string {
-  return `To ${describeEntries(addedEntries(command), limit) || "accept this"}: `;
+/** An `allowCommand`, after what its entries permit and risk. Names at most `limit` objects of a kind. */
+export function explainAllow(command: Message, limit?: number): Message {
+  const entries = addedEntries(command);
+  return msg`${fromParts([{ kind: "permission", entries, ...(limit && { limit }) }])}${command}`;
 }
 
 /** The words `add "x" to allow`, for code that does not know what is allowed already. See `withAllowCommand`. */
@@ -131,28 +123,19 @@ export function withAllowCommand(
   allowed: readonly string[],
   versions: readonly string[] = [],
 ): Message {
-  const parts = toParts(unlimited).map((part) =>
+  const advice = mapParts(unlimited, (part) =>
     typeof part !== "string" && part.kind === "hazard"
       ? { ...part, name: withVersion(part.name, versions) }
       : part,
   );
-  const advice = fromParts(parts);
+  const parts = toParts(advice);
   const commands = parts.filter((part) => typeof part !== "string");
   const hazard = commands.find((part) => part.kind === "hazard");
   const hasCommand = commands.some((part) => part.kind === "config" && part.path === "allow");
   if (hazard === undefined || hasCommand) return advice;
   const offer = explainAllow(allowCommand(allowed, hazard.name));
   // Later lines are about something else.
-  const at = parts.findIndex(
-    (part, index) =>
-      index > parts.indexOf(hazard) && typeof part === "string" && part.includes("\n"),
-  );
-  const text = parts[at];
-  if (typeof text !== "string") return msg`${advice} ${offer}`;
-  const end = text.indexOf("\n");
-  const above = fromParts([...parts.slice(0, at), text.slice(0, end)]);
-  const below = fromParts([text.slice(end), ...parts.slice(at + 1)]);
-  return msg`${above} ${offer}${below}`;
+  return afterParagraph(advice, parts.indexOf(hazard), msg` ${offer}`);
 }
 
 /** The `-n` flag of talosctl, for code that knows only the node's name. See `withAddresses`. */
@@ -163,16 +146,23 @@ export function nodeFlag(name: string): Message {
 export interface NodeAddress {
   readonly name: string;
   readonly address: string;
+  readonly role?: string | undefined;
 }
 
-/** Points each `nodeFlag` at the node's address: talosctl fails if the name does not resolve. */
+/** Gives the commands the addresses that they need. talosctl fails if a node's name does not resolve. */
 export function withAddresses(message: Message, nodes: readonly NodeAddress[]): Message {
-  const parts = toParts(message).map((part): Part => {
-    if (typeof part === "string" || part.kind !== "node") return part;
+  const [controlPlane] = nodes
+    .filter(({ role }) => role === "controlplane")
+    .map(({ address }) => address)
+    .toSorted();
+  return mapParts(message, (part) => {
+    if (typeof part === "string") return part;
+    if (part.kind === "cluster-flags" && controlPlane !== undefined)
+      return { ...part, controlPlane };
+    if (part.kind !== "node") return part;
     const node = nodes.findLast(({ name }) => name === part.target);
     return { kind: "node", target: node?.address ?? part.target };
   });
-  return fromParts(parts);
 }
 
 /** The name of an override in messages, which is also its path in the stack's configuration. */

@@ -11,14 +11,33 @@ export type Part =
   | ConfigEdit
   | CliCommand
   | { readonly kind: "pulumi"; readonly words: readonly string[] }
-  /** The first word of another tool's command. Its arguments follow as text, up to the end of the clause. */
-  | { readonly kind: "tool"; readonly name: string }
+  | ShellCommand
+  | ClusterFlags
   /** The `-n` flag of talosctl. */
   | { readonly kind: "node"; readonly target: string }
   /** The suggestion to add an entry to `allow`. */
   | { readonly kind: "hazard"; readonly name: string }
+  /** Says what these entries of `allow` permit, before the command that adds them. Names at most `limit` objects of a kind. */
+  | { readonly kind: "permission"; readonly entries: readonly string[]; readonly limit?: number }
   /** The `&&` between two commands. */
   | { readonly kind: "and" };
+
+/** The file from which a tool takes its cluster. */
+export type ConfigFile = "talosconfig" | "kubeconfig";
+
+/** Within a `ShellCommand`: the flags that point its tool at the stack's cluster. */
+export interface ClusterFlags {
+  readonly kind: "cluster-flags";
+  readonly file: ConfigFile;
+  /** The address of a node that can issue a kubeconfig. See `withAddresses`. */
+  readonly controlPlane?: string | undefined;
+}
+
+/** Any other line for a shell. Its text is quoted already. */
+export interface ShellCommand {
+  readonly kind: "shell";
+  readonly parts: readonly Part[];
+}
 
 /** A value that the user fills in. */
 export interface Placeholder {

@@ -70,11 +70,41 @@ export function uniqueMessages(messages: readonly Message[]): Message[] {
   return [...new Map(messages.map((message) => [render(message), message])).values()];
 }
 
+/** Replaces each part, including those within shell commands. */
+export function mapParts(message: Message, change: (part: Part) => Part): Message {
+  const map = (part: Part): Part =>
+    typeof part !== "string" && part.kind === "shell"
+      ? { ...part, parts: part.parts.map(map) }
+      : change(part);
+  return fromParts(toParts(message).map(map));
+}
+
 /** Changes the text between the commands. */
 export function mapText(message: Message, change: (text: string) => string): Message {
   return fromParts(
     toParts(message).map((part) => (typeof part === "string" ? change(part) : part)),
   );
+}
+
+/** For a sentence that continues, or that gets its full stop from a template. */
+export function withoutFullStop(message: Message): Message {
+  const parts = toParts(message);
+  const last = parts.at(-1);
+  return typeof last === "string" ? fromParts(parts.with(-1, last.replace(/\.$/, ""))) : message;
+}
+
+/** Inserts `addition` at the end of the line that has the part at `index`. */
+export function afterParagraph(message: Message, index: number, addition: Message): Message {
+  const parts = toParts(message);
+  const at = parts.findIndex(
+    (part, position) => position > index && typeof part === "string" && part.includes("\n"),
+  );
+  const text = parts[at];
+  if (typeof text !== "string") return msg`${message}${addition}`;
+  const end = text.indexOf("\n");
+  const above = fromParts([...parts.slice(0, at), text.slice(0, end)]);
+  const below = fromParts([text.slice(end), ...parts.slice(at + 1)]);
+  return msg`${above}${addition}${below}`;
 }
 
 /** A command with a secret becomes text, since it no longer works when pasted. */

@@ -1,11 +1,10 @@
 import { fromParts, type Message, toParts } from "./message";
 import type { ConfigEdit, Part } from "./message-parts";
 import { combineEdits } from "./screen";
+import { isLink } from "./steps";
 
 /** A command in a chain is an alternative to the rest of its message. */
 function editsAllow(part: Part, index: number, parts: readonly Part[]): part is ConfigEdit {
-  const isLink = (other: Part | undefined): boolean =>
-    typeof other === "object" && other.kind === "and";
   if (typeof part === "string" || part.kind !== "config" || part.path !== "allow") return false;
   return !isLink(parts[index - 1]) && !isLink(parts[index + 1]);
 }

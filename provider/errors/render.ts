@@ -1,17 +1,21 @@
+import { describeEntries } from "./allow-entries";
+import { type ClusterFiles, clusterFlags } from "./cluster-files";
 import type { CliCommand, ConfigEdit, Message, Part, Placeholder } from "./message-parts";
 import { redact } from "./redact";
 import { shellQuote } from "./shell-quote";
 
 /** What a printed command must know about the stack that it is for. */
 export interface CurrentStack {
-  /** The value of `--stack`. */
-  readonly name: string;
+  /** The value of `--stack`. Absent if flags name the cluster instead. */
+  readonly name?: string | undefined;
   /** The value of `--stack-file`, if the command line has that instead. */
   readonly file?: string | undefined;
   /** The namespace of the cluster's settings, unless it is the project's. */
   readonly namespace?: string | undefined;
   /** By name, without the namespace. */
   readonly settings?: ReadonlyMap<string, WrittenSetting>;
+  /** Absent until the credentials are read. */
+  readonly clusterFiles?: ClusterFiles | undefined;
 }
 
 export interface WrittenSetting {
@@ -22,21 +26,12 @@ export interface WrittenSetting {
 }
 
 /**
- * Writes a message for a POSIX shell. With a stack, its commands are safe to paste: each names that stack, whichever
- * one is selected, and keeps the settings that the stack has. The result is not redacted. Commands stay in their
- * sentences, as JSON and Markdown need them. For a terminal, see `openScreen`.
+ * Writes a message for a POSIX shell. With a stack, its commands are safe to paste: each names that stack or its
+ * cluster, whichever is selected, and keeps the settings that the stack has. The result is not redacted. Commands stay
+ * in their sentences, as JSON and Markdown need them. For a terminal, see `openScreen`.
  */
 export function render(message: Message, stack?: CurrentStack): string {
-  if (typeof message === "string") return message;
-  return renderParts(message.parts, stack, new Set())
-    .map(({ text }) => text)
-    .join("");
-}
-
-/** A part of a message, with its text for the stack. */
-export interface RenderedPart {
-  readonly part: Part;
-  readonly text: string;
+  return renderAfterEdits(message, stack, new Set());
 }
 
 /** What the commands so far have done. */
@@ -47,23 +42,24 @@ interface Earlier {
   readonly edited: ReadonlySet<string>;
 }
 
-/** Adds the paths that these parts edit to `edited`. */
-export function renderParts(
-  parts: readonly Part[],
+/** `edited` has the paths that earlier commands edit. Those of this message are added. */
+export function renderAfterEdits(
+  message: Message,
   stack: CurrentStack | undefined,
   edited: Set<string>,
-): RenderedPart[] {
+): string {
+  if (typeof message === "string") return message;
   const copied = new Set<string>();
-  const rendered: RenderedPart[] = [];
+  let text = "";
   let isChained = false;
-  for (const part of parts) {
+  for (const part of message.parts) {
     const isLink = typeof part !== "string" && part.kind === "and";
     if (!isLink && !isChained) copied.clear();
     isChained = isLink;
     if (typeof part !== "string" && part.kind === "config") edited.add(part.path);
-    rendered.push({ part, text: renderPart(part, stack, { copied, edited }) });
+    text += renderPart(part, stack, { copied, edited });
   }
-  return rendered;
+  return text;
 }
 
 function renderPart(part: Part, stack: CurrentStack | undefined, earlier: Earlier): string {
@@ -73,8 +69,12 @@ function renderPart(part: Part, stack: CurrentStack | undefined, earlier: Earlie
       return " && ";
     case "hazard":
       return `add "${part.name}" to allow`;
-    case "tool":
-      return part.name;
+    case "permission":
+      return `To ${describeEntries(part.entries, part.limit) || "accept this"}: `;
+    case "shell":
+      return part.parts.map((each) => renderPart(each, stack, earlier)).join("");
+    case "cluster-flags":
+      return ["", ...clusterFlags(part.file, stack?.clusterFiles)].join(" ");
     case "node":
       return `-n ${part.target}`;
     case "pulumi":
@@ -99,7 +99,7 @@ function plainWord(word: Word): string {
 }
 
 function stackFlag(stack: CurrentStack | undefined): string[] {
-  return stack === undefined ? [] : ["--stack", stack.name];
+  return stack?.name === undefined ? [] : ["--stack", stack.name];
 }
 
 const accessSettings = ["talosconfig", "talosconfigPath", "clusterStack"];

@@ -1,28 +1,34 @@
+import { withCreatedFiles } from "./create-files";
 import { layOut } from "./layout";
-import type { ConfigEdit, Message, Part } from "./message-parts";
-import { type CurrentStack, renderParts, render } from "./render";
+import { fromParts, toParts } from "./message";
+import type { ConfigEdit, ConfigFile, Message, Part } from "./message-parts";
+import { type CurrentStack, render, renderAfterEdits } from "./render";
+import { isLink } from "./steps";
 
 /** Writes the messages that a user sees together, in the order in which they appear. The result is not redacted. */
 export type Screen = (message: Message) => string;
 
 /** Each command gets its own line, and keeps what the commands above it set, so that all can be pasted in order. */
 export function openScreen(stack: CurrentStack | undefined): Screen {
-  const edits: Edits = new Map();
+  const complete = withEarlierCommands(stack);
   const edited = new Set<string>();
-  return (message) => {
-    if (typeof message === "string") return message;
-    const parts = accumulate(message.parts, edits);
-    return withoutSecondRollback(layOut(renderParts(parts, stack, edited)));
-  };
+  const write = (piece: Message): string => renderAfterEdits(piece, stack, edited);
+  return (message) =>
+    typeof message === "string" ? message : withoutSecondRollback(layOut(complete(message), write));
 }
 
 /** Like `openScreen`, for Markdown, whose commands stay in their sentences. */
 export function openPage(stack: CurrentStack | undefined): Screen {
+  const complete = withEarlierCommands(stack);
+  return (message) => render(complete(message), stack);
+}
+
+/** Completes each message, given those that are shown above it. */
+function withEarlierCommands(stack: CurrentStack | undefined): (message: Message) => Message {
   const edits: Edits = new Map();
+  const created = new Set<ConfigFile>();
   return (message) =>
-    typeof message === "string"
-      ? message
-      : render({ parts: accumulate(message.parts, edits) }, stack);
+    withCreatedFiles(fromParts(accumulate(toParts(message), edits)), stack?.clusterFiles, created);
 }
 
 /** What the commands so far set, by path. */
@@ -46,11 +52,16 @@ function accumulate(parts: readonly Part[], edits: Edits): readonly Part[] {
     if (!isChained) edits.set(part.path, change);
     const lead = result.at(-1);
     // The sentence describes only the command's own entries.
-    if (typeof lead === "string" && hasMoreEntries(change, part.change))
-      result[result.length - 1] = lead.replace(/:(\s*)$/, " (includes the entries above):$1");
+    if (lead !== undefined && hasMoreEntries(change, part.change))
+      result[result.length - 1] = withNoteOnEntries(lead);
     result.push({ ...part, change });
   }
   return result;
+}
+
+function withNoteOnEntries(lead: Part): Part {
+  if (typeof lead !== "string" && lead.kind !== "permission") return lead;
+  return render({ parts: [lead] }).replace(/:(\s*)$/, " (includes the entries above):$1");
 }
 
 /** Whether the chain at this index only edits `allow` before it runs Pulumi. */
@@ -77,15 +88,11 @@ export function renderScreen(message: Message, stack: CurrentStack | undefined):
 /** Several remedies can need `talosctl rollback`. It switches between two boot entries, so a second one starts the failed system. */
 function withoutSecondRollback(text: string): string {
   const printed = new Set<string>();
-  return text.replace(/\n {2}talosctl rollback -n \S+$/gm, (line) => {
+  return text.replace(/\n {2}talosctl rollback (?:--talosconfig .+ )?-n \S+$/gm, (line) => {
     if (printed.has(line)) return " the same rollback command as above, but only once.";
     printed.add(line);
     return line;
   });
-}
-
-function isLink(part: Part | undefined): boolean {
-  return typeof part === "object" && part.kind === "and";
 }
 
 /** Lists add up, and the longer of two waits covers both. Undefined for other values, which are alternatives. */

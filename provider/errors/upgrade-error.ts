@@ -1,5 +1,5 @@
 import { type ErrorCode, explain, type ValuesOf } from "./catalogue";
-import { type NodeAddress, withAddresses, withToolCommands } from "./commands";
+import { type NodeAddress, withAddresses } from "./commands";
 import {
   hasCommands,
   joinMessages,
@@ -157,7 +157,7 @@ export function describeError(
 
 /** What to do next. */
 export function adviceOf(code: ErrorCode, values: ErrorValues): Message {
-  return withToolCommands(explain(code, values).next);
+  return explain(code, values).next;
 }
 
 /** What happened and why, for a warning or another error. It has no code, because a failure prints only one. */

@@ -1,10 +1,9 @@
-import { withToolCommands } from "../errors/commands";
 import { joinMessages, type Message, msg } from "../errors/message";
 import type { Finding } from "../model/plan";
 
 /** The node, the message and the remedy. */
 export function findingText({ node, message, remedy }: Finding): Message {
-  const sentences = [node === undefined ? "" : `[${node}]`, message, withToolCommands(remedy)];
+  const sentences = [node === undefined ? "" : `[${node}]`, message, remedy];
   return joinMessages(
     sentences.filter((sentence) => sentence !== ""),
     " ",

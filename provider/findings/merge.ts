@@ -1,15 +1,9 @@
-import { addedEntries, allowLead, withToolCommands } from "../errors/commands";
-import { splitCommands } from "../errors/layout";
-import {
-  fromParts,
-  joinMessages,
-  type Message,
-  msg,
-  sliceMessage,
-  toParts,
-} from "../errors/message";
+import { addedEntries, explainAllow } from "../errors/commands";
+import { fromParts, joinMessages, type Message, msg, toParts } from "../errors/message";
+import type { Part } from "../errors/message-parts";
 import { render } from "../errors/render";
 import { combineEdits } from "../errors/screen";
+import { stepsOf } from "../errors/steps";
 import type { Finding, FindingObject } from "../model/plan";
 import { groupBy, listed, withoutNode } from "../model/text";
 
@@ -56,9 +50,9 @@ function namesIn(findings: readonly Finding[]): string {
 /** Without objects, only the message says what a finding is about, so it must be the same too. */
 function mergeKey(finding: Finding): string {
   const { code, severity, node, objects, summary, remedy } = finding;
-  const advice = splitRemedy(remedy).map(({ prose, isExplained }) => [
-    withoutNode(render(prose), node),
-    isExplained,
+  const advice = stepsOf(remedy).map(({ text }) => [
+    withoutNode(render(withoutPermission(text)), node),
+    hasPermission(text),
   ]);
   return JSON.stringify([
     code,
@@ -69,23 +63,17 @@ function mergeKey(finding: Finding): string {
   ]);
 }
 
-/** A command of a remedy, and the prose before it. The last piece has no command. */
-interface Piece {
-  readonly prose: Message;
-  readonly command: Message | undefined;
-  /** What its entries for `allow` permit has been cut from the prose, because that follows from the command. */
-  readonly isExplained: boolean;
+function hasPermission(text: Message): boolean {
+  return toParts(text).some(isPermission);
 }
 
-function splitRemedy(remedy: Message): readonly Piece[] {
-  const { prose, commands } = splitCommands(withToolCommands(remedy));
-  return prose.map((text, index) => {
-    const command = commands[index];
-    const lead = allowLead(command ?? "");
-    const isExplained = render(text).endsWith(lead);
-    const end = isExplained ? render(text).length - lead.length : Infinity;
-    return { prose: sliceMessage(text, 0, end), command, isExplained };
-  });
+/** What the entries for `allow` permit follows from the step's command, so it is no reason to keep findings apart. */
+function withoutPermission(text: Message): Message {
+  return fromParts(toParts(text).filter((part) => !isPermission(part)));
+}
+
+function isPermission(part: Part): boolean {
+  return typeof part !== "string" && part.kind === "permission";
 }
 
 function statementOf({ message, node }: Finding): string {
@@ -122,19 +110,20 @@ export function objectsOf({ objects, node }: Finding): readonly FindingObject[] 
 }
 
 /**
- * The shared prose, with the commands of all findings in their place. Of commands that differ only in their node, the
+ * The shared text, with the commands of all findings in their place. Of commands that differ only in their node, the
  * first is kept: pasted together, they could take down several nodes at once.
  */
 function mergeRemedies(group: Group): Message {
-  const remedies = group.map(({ remedy, node }) => ({ node, pieces: splitRemedy(remedy) }));
-  const merged = splitRemedy(group[0].remedy).flatMap(({ prose, isExplained }, index) => {
-    const alternatives = remedies.flatMap(({ node, pieces }) => {
-      const command = pieces[index]?.command;
+  const remedies = group.map(({ remedy, node }) => ({ node, steps: stepsOf(remedy) }));
+  const merged = stepsOf(group[0].remedy).flatMap(({ text }, index) => {
+    const alternatives = remedies.flatMap(({ node, steps }) => {
+      const command = steps[index]?.command;
       return command === undefined ? [] : { command, key: commandKey(command, node) };
     });
     const distinct = [...groupBy(alternatives, ({ key }) => key).values()];
     const commands = joinCommands(distinct.map(([{ command }]) => command));
-    return [prose, isExplained ? allowLead(commands, maxPermissions) : "", commands];
+    if (!hasPermission(text)) return [text, commands];
+    return [withoutPermission(text), explainAllow(commands, maxPermissions)];
   });
   return joinMessages(merged, "");
 }

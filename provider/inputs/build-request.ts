@@ -1,3 +1,4 @@
+import { type Fields, textIn } from "../model/fields";
 import { expandHome } from "../model/home-directory";
 import type { Credential, ImageChoice, NodeOverride, Parallelism, Request } from "../model/request";
 import { parseVersion, type Version } from "../model/version";
@@ -28,9 +29,7 @@ export function buildRequest(data: Arguments): Omit<Request, Located> {
     kubernetesVersion: isNeeded("kubernetesVersion", upgradeType)
       ? version(data.kubernetesVersion)
       : undefined,
-    talosconfig: credential(data.talosconfig, data.talosconfigPath ?? ""),
-    context: data.context,
-    kubeconfig: optionalCredential(data.kubeconfig, data.kubeconfigPath),
+    ...credentialsOf(data),
     ...imageChoice(data),
     factory: data.factory,
     nodes: data.nodes === undefined ? undefined : [...new Set(data.nodes)],
@@ -132,6 +131,18 @@ function buildOverride(data: NonNullable<Arguments["overrides"]>[number]): NodeO
 
 function version(value: unknown): Version | undefined {
   return typeof value === "string" ? parseVersion(value) : undefined;
+}
+
+/** The arguments that say how to reach the cluster. */
+export function credentialsOf(
+  data: Fields,
+): Pick<Request, "talosconfig" | "context" | "kubeconfig"> {
+  const text = (name: string): string | undefined => textIn(data[name]);
+  return {
+    talosconfig: credential(text("talosconfig"), text("talosconfigPath") ?? ""),
+    context: text("context"),
+    kubeconfig: optionalCredential(text("kubeconfig"), text("kubeconfigPath")),
+  };
 }
 
 function credential(content: string | undefined, path: string): Credential {

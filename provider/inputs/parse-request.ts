@@ -1,4 +1,4 @@
-import { configSecretCommand } from "../errors/commands";
+import { storeSecretCommand } from "../errors/commands";
 import { msg } from "../errors/message";
 import { isFields, textIn } from "../model/fields";
 import { isDeeperThan } from "../model/parse-yaml";
@@ -118,7 +118,7 @@ function findConflicts(known: Known, isUnknown: (name: string) => boolean): Vali
   if (!isGiven("talosconfig") && !isGiven("talosconfigPath")) {
     validationErrors.push({
       property: "talosconfig",
-      reason: msg`is required: give its content as talosconfig (${configSecretCommand("talosconfig")} < talosconfig), or write talosconfigPath: "…" with the path of the file`,
+      reason: msg`is required: give its content as talosconfig (${storeSecretCommand("talosconfig", "talosconfig")}), or write talosconfigPath: "…" with the path of the file`,
     });
   }
   for (const name of ["profileSchematic", "profileCommit"]) {

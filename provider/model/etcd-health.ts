@@ -1,3 +1,4 @@
+import { clusterCommand } from "../errors/shell-commands";
 import { addToAllow } from "../errors/commands";
 import { joinMessages, type Message, msg, uniqueMessages } from "../errors/message";
 import type { Severity } from "./plan";
@@ -44,7 +45,7 @@ export interface Obstacle {
   readonly remedy: Message;
 }
 
-const statusCommand = "talosctl etcd status -n <control-plane node>";
+const statusCommand = clusterCommand`talosctl etcd status -n <control-plane node>`;
 
 /**
  * Finds all etcd problems. Talos does not report the cluster ID (v1.13.0 api/machine/machine.proto), so a split
@@ -81,7 +82,7 @@ function missingVoters(observed: ObservedEtcd): readonly EtcdProblem[] {
   );
   if (unresponsive.length > 0)
     return unresponsive.map(({ name }) => unresponsiveMember(name, observed));
-  const remedy = "Check with: talosctl service etcd -n <control-plane node>.";
+  const remedy = msg`Check with: ${clusterCommand`talosctl service etcd -n <control-plane node>`}.`;
   return [problem("no-answer", undefined, { what: "etcd has no voting member", remedy })];
 }
 
@@ -102,15 +103,13 @@ function alarms(observed: ObservedEtcd): readonly EtcdProblem[] {
     if (alarm.startsWith("NOSPACE"))
       return problem("alarm", node, {
         what: `etcd is out of space (${where})`,
-        remedy:
-          "Free space with talosctl etcd defrag -n <node>, one node at a time, then run talosctl etcd alarm disarm -n <control-plane node>.",
+        remedy: msg`Free space, one node at a time: ${clusterCommand`talosctl etcd defrag -n <node>`}. Then run ${clusterCommand`talosctl etcd alarm disarm -n <control-plane node>`}.`,
       });
     return problem("alarm", node, {
       what: alarm.startsWith("CORRUPT")
         ? `etcd holds different data on its members (${where})`
         : `etcd has an active alarm (${alarm})`,
-      remedy:
-        "Find the member that differs and replace it before anything else, then run talosctl etcd alarm disarm -n <control-plane node>.",
+      remedy: msg`Find the member that differs and replace it before anything else, then run ${clusterCommand`talosctl etcd alarm disarm -n <control-plane node>`}.`,
     });
   });
 }
@@ -130,7 +129,7 @@ function memberProblems(member: EtcdMember, observed: ObservedEtcd): readonly Et
 function learnerProblem(label: string, node: string | undefined): EtcdProblem {
   return problem("learner", node, {
     what: `etcd ${label} is a learner without a vote`,
-    remedy: `Wait until Talos promotes it. To see how far it is behind: ${statusCommand}.`,
+    remedy: msg`Wait until Talos promotes it. To see how far it is behind: ${statusCommand}.`,
   });
 }
 
@@ -141,7 +140,7 @@ function absentMember(
 ): EtcdProblem {
   const hasStarted = member.name !== "";
   if (node !== undefined && hasStarted) return unresponsiveMember(node, observed);
-  const remedy = ["Get it running again.", ...removalAdvice(member, observed)].join(" ");
+  const remedy = joinMessages(["Get it running again.", ...removalAdvice(member, observed)], " ");
   if (node !== undefined)
     return problem("not-started", node, {
       what: `etcd on ${node} was added and has not started`,
@@ -155,14 +154,14 @@ function absentMember(
 function unresponsiveMember(node: string, observed: ObservedEtcd): EtcdProblem {
   return problem("no-answer", node, {
     what: `etcd on ${node} does not respond`,
-    remedy: `Check with: talosctl service etcd -n ${addressOf(node, observed)}. Get it running again first.`,
+    remedy: msg`Check with: ${clusterCommand`talosctl service etcd -n ${addressOf(node, observed)}`}. Get it running again first.`,
   });
 }
 
 function viewProblems(view: EtcdView, observed: ObservedEtcd): readonly EtcdProblem[] {
   const { node } = view;
   const lag = applyLagOf(view, observed.etcd);
-  const remedy = `If this persists, check with: talosctl logs etcd -n ${addressOf(node, observed)}.`;
+  const remedy = msg`If this persists, check with: ${clusterCommand`talosctl logs etcd -n ${addressOf(node, observed)}`}.`;
   const found = (fact: EtcdFact, state: string): EtcdProblem =>
     problem(fact, node, { what: `etcd on ${node} ${state}`, remedy });
   return [
@@ -223,10 +222,13 @@ function differenceOf(view: EtcdView, majority: EtcdView, observed: ObservedEtcd
   const removals = alone.flatMap(({ member }) => removalAdvice(member, observed));
   return {
     what: `etcd on ${view.node} and on ${majority.node} lists different members: ${alone.map(({ text }) => text).join(", ")}`,
-    remedy: [
-      "Wait a minute: it takes time for all members to learn that one has joined or left.",
-      ...(removals.length === 0 ? ["All of them respond, so do not remove any."] : removals),
-    ].join(" "),
+    remedy: joinMessages(
+      [
+        "Wait a minute: it takes time for all members to learn that one has joined or left.",
+        ...(removals.length === 0 ? ["All of them respond, so do not remove any."] : removals),
+      ],
+      " ",
+    ),
   };
 }
 
@@ -243,16 +245,16 @@ function sameIdsDiffer(view: EtcdView, majority: EtcdView, observed: ObservedEtc
   });
   return {
     what: `etcd on ${view.node} and on ${majority.node} lists the same ids, but ${differing.join(", and ")}`,
-    remedy: `All members are present, so do not remove any. Wait a minute. If this persists, reboot the node with the outdated list while all others are healthy: talosctl reboot -n ${addressOf(view.node, observed)}`,
+    remedy: msg`All members are present, so do not remove any. Wait a minute. If this persists, reboot the node with the outdated list while all others are healthy: ${clusterCommand`talosctl reboot -n ${addressOf(view.node, observed)}`}`,
   };
 }
 
 /** How to confirm that a member is dead and remove it. Empty for a member that responds. */
-function removalAdvice({ id, peerUrls }: EtcdMember, { etcd }: ObservedEtcd): readonly string[] {
+function removalAdvice({ id, peerUrls }: EtcdMember, { etcd }: ObservedEtcd): readonly Message[] {
   if (etcd.some(({ memberId }) => memberId === id)) return [];
   const where = peerUrls.length === 0 ? "" : ` (${peerUrls.join(", ")})`;
   return [
-    `Remove ${id} only if it is dead: its machine${where} is permanently switched off or was reset, and talosctl service etcd -n <its address> does not respond. Then run talosctl etcd remove-member ${id} -n <control-plane node>.`,
+    msg`Remove ${id} only if it is dead: its machine${where} is permanently switched off or was reset, and this gets no response: ${clusterCommand`talosctl service etcd -n <its address>`}. Then run ${clusterCommand`talosctl etcd remove-member ${id} -n <control-plane node>`}.`,
   ];
 }
 
@@ -280,7 +282,7 @@ function lineOf({ id, name, isLearner, peerUrls }: EtcdMember): string {
 function disagreements(views: readonly EtcdView[]): readonly EtcdProblem[] {
   const leaders = new Set(views.filter(hasLeader).map(({ leaderId }) => leaderId));
   const terms = new Set(views.map(({ raftTerm }) => raftTerm));
-  const remedy = `An election takes seconds. If this persists, check with: ${statusCommand}.`;
+  const remedy = msg`An election takes seconds. If this persists, check with: ${statusCommand}.`;
   const found = (fact: EtcdFact, what: string) => problem(fact, undefined, { what, remedy });
   return [
     ...(leaders.size > 1 ? [found("leaders-differ", "etcd members follow different leaders")] : []),

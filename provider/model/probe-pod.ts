@@ -1,3 +1,4 @@
+import { clusterCommand } from "../errors/shell-commands";
 import { runningTag } from "./changes/kubernetes-images";
 import { repositoryOf } from "./images";
 import type { Node } from "./node";
@@ -31,8 +32,7 @@ export function isProbeDaemon({ namespace, labels }: PodFacts): boolean {
   return namespace === probeNamespace && labels["app"] === "network-probe";
 }
 
-export const deployProbeCommand =
-  "kubectl apply -f node_modules/pulumi-talos-upgrade/stacks/network-probe.yaml";
+export const deployProbeCommand = clusterCommand`kubectl apply -f node_modules/pulumi-talos-upgrade/stacks/network-probe.yaml`;
 
 /** A temporary pod. With `checks` it runs them and ends. Without, it is a target until it is deleted. */
 export interface ProbePod {

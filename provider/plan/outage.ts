@@ -1,3 +1,5 @@
+import { msg } from "../errors/message";
+import { clusterCommand } from "../errors/shell-commands";
 import { desiredSystem, selects } from "../model/desired-system";
 import type { UnreadableNode } from "../model/node";
 import type { Finding, Planned } from "../model/plan";
@@ -43,6 +45,6 @@ export function outageFindings(
     severity: "warning",
     node: name,
     message: "The node is down. Nothing is pending, but no upgrade can start until it is back.",
-    remedy: `Check it with: talosctl version -n ${address}. If its machine is gone permanently, run: kubectl delete node ${name}`,
+    remedy: msg`Check it with: ${clusterCommand`talosctl version -n ${address}`}. If its machine is gone permanently, run: ${clusterCommand`kubectl delete node ${name}`}`,
   }));
 }

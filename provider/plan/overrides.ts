@@ -1,3 +1,5 @@
+import { msg } from "../errors/message";
+import { clusterCommand } from "../errors/shell-commands";
 import { conflictsOn, desiredSystem, selects } from "../model/desired-system";
 import type { Node } from "../model/node";
 import type { Finding, Hop, Refusal } from "../model/plan";
@@ -107,7 +109,7 @@ const emptySelector: Finding = {
   severity: "warning",
   node: undefined,
   message: "nodeSelector matches no node, so Talos is upgraded nowhere.",
-  remedy: "Compare it with: kubectl get nodes --show-labels.",
+  remedy: msg`Compare it with: ${clusterCommand`kubectl get nodes --show-labels`}.`,
 };
 
 function findingsOf(
@@ -124,7 +126,7 @@ function findingsOf(
     severity: "warning",
     node: undefined,
     message: `${name} ${problem}.`,
-    remedy: "Correct or remove it. To list the nodes: kubectl get nodes -o wide --show-labels.",
+    remedy: msg`Correct or remove it. To list the nodes: ${clusterCommand`kubectl get nodes -o wide --show-labels`}.`,
   });
   const applied: Finding = {
     code: "override-applies",

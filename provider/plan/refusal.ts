@@ -1,5 +1,5 @@
 import { type CodeWithValues, explain } from "../errors/catalogue";
-import { inOverride, overrideName, withToolCommands } from "../errors/commands";
+import { inOverride, overrideName } from "../errors/commands";
 import { joinMessages, type Message, msg } from "../errors/message";
 import type { ErrorValues } from "../errors/error-entry";
 import { UpgradeError } from "../errors/upgrade-error";
@@ -26,7 +26,7 @@ export type RefusalParts = CodeWithValues & {
 /** Builds a refusal with a self-contained message: what happened, why, and what to do. */
 export function refuse({ code, values, hazard, retry, nearest }: RefusalParts): Refusal {
   const { title, why, next } = explain(code, values);
-  const message = joinMessages([title, why, withToolCommands(next)], " ");
+  const message = joinMessages([title, why, next], " ");
   const { node } = values as ErrorValues;
   return {
     code,

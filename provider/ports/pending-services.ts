@@ -1,3 +1,5 @@
+import { type Message, msg } from "../errors/message";
+import { clusterCommand } from "../errors/shell-commands";
 import type { Node, PendingService } from "../model/node";
 import { type ServiceFacts, type TalosApi, unlessPortError } from "../ports";
 
@@ -38,7 +40,7 @@ export function isExtensionService({ id }: Pick<PendingService, "id">): boolean 
 }
 
 /** What to do about nodes that do not finish booting; empty if none waits for a service. */
-export function bootRemedy(nodes: readonly Pick<Node, "address" | "pendingServices">[]): string {
+export function bootRemedy(nodes: readonly Pick<Node, "address" | "pendingServices">[]): Message {
   const waiting = nodes.filter(({ pendingServices = [] }) => pendingServices.length > 0);
   if (waiting.length === 0) return "";
   const addresses = waiting.map(({ address }) => address).join(",");
@@ -46,5 +48,5 @@ export function bootRemedy(nodes: readonly Pick<Node, "address" | "pendingServic
     ? "Provide what the extension needs, such as its device, its ExtensionServiceConfig or an EtcFileConfig, or install an image without that extension."
     : "Fix what the service is waiting for.";
   // v1.13.0 pkg/machinery/constants/constants.go, BootTimeout.
-  return `Check with: talosctl services -n ${addresses}, and talosctl logs <service> -n ${addresses}. ${fix} Talos reboots a node that is still booting after 70 minutes.`;
+  return msg`Check with: ${clusterCommand`talosctl services -n ${addresses}`}, and ${clusterCommand`talosctl logs <service> -n ${addresses}`}. ${fix} Talos reboots a node that is still booting after 70 minutes.`;
 }

@@ -1,10 +1,11 @@
+import { shellCommand } from "../errors/shell-commands";
 import { newTalosconfig } from "../errors/catalogue/credential-advice";
 import {
   chain,
   cliCommand,
   configRemoveCommand,
-  configSecretCommand,
   configSetCommand,
+  storeSecretCommand,
 } from "../errors/commands";
 import { type Message, msg } from "../errors/message";
 import { shellQuote } from "../errors/shell-quote";
@@ -87,21 +88,21 @@ function talosconfigRenewal({ request, snapshot }: CredentialFacts): Message {
   const node = snapshot.nodes.find(({ role }) => role === "controlplane");
   const address = node === undefined ? "<control-plane node>" : shellQuote(node.address);
   const issue = `config new ${newTalosconfig} --roles os:admin -n ${address}`;
-  const commands: Message[] = ["mkdir -p ~/.talos"];
+  const commands: Message[] = [shellCommand`mkdir -p ~/.talos`];
   if (talosconfig.kind === "path") {
     const selection = context === undefined ? "" : ` --context ${shellQuote(context)}`;
     commands.push(
-      `talosctl --talosconfig ${shellQuote(talosconfig.path)}${selection} ${issue}`,
+      shellCommand`talosctl --talosconfig ${shellQuote(talosconfig.path)}${selection} ${issue}`,
       configSetCommand("talosconfigPath", newTalosconfig),
     );
   } else {
     if (talosconfig.source !== undefined) return sourceRenewal(talosconfig.source);
     const current = `${newTalosconfig}.old`;
     commands.push(
-      msg`${cliCommand("export-talosconfig")} --output ${current}`,
-      `talosctl --talosconfig ${current} ${issue}`,
-      msg`${configSecretCommand("talosconfig")} < ${newTalosconfig}`,
-      `rm ${current}`,
+      shellCommand`${cliCommand("export-talosconfig")} --output ${current}`,
+      shellCommand`talosctl --talosconfig ${current} ${issue}`,
+      storeSecretCommand("talosconfig", newTalosconfig),
+      shellCommand`rm ${current}`,
     );
   }
   // Talos chooses the name of the new file's only context.
@@ -114,7 +115,7 @@ function kubeconfigRenewal(kubeconfig: Credential): Message {
   if (kubeconfig.kind === "path")
     return msg`Replace ${kubeconfig.path} with a new one from its issuer. ${fromTalos}: ${configRemoveCommand("kubeconfigPath")}`;
   if (kubeconfig.source !== undefined) return sourceRenewal(kubeconfig.source);
-  return msg`Get a new one from its issuer, and store it: ${configSecretCommand("kubeconfig")} < <file>. ${fromTalos}: ${configRemoveCommand("kubeconfig")}`;
+  return msg`Get a new one from its issuer, and store it: ${storeSecretCommand("kubeconfig", "<file>")}. ${fromTalos}: ${configRemoveCommand("kubeconfig")}`;
 }
 
 function sourceRenewal(source: CredentialSource): string {

@@ -1,5 +1,5 @@
 import { configMergeCommand, configSetCommand } from "../errors/commands";
-import { joinMessages, type Message, msg } from "../errors/message";
+import { joinMessages, type Message, msg, uniqueMessages } from "../errors/message";
 import { shellQuote } from "../errors/shell-quote";
 import type { Finding } from "../model/plan";
 import { groupBy, listed, nameOf } from "../model/text";
@@ -146,8 +146,8 @@ function remedies(
 ): readonly Message[] {
   const nodes = facts.snapshot.nodes.filter(({ role }) => role === "controlplane");
   const versions = nodes.map(({ talosVersion }) => talosVersion);
-  const command = (verb: "edit" | "patch"): string =>
-    `${machineConfigCommand(verb, versions)} -n ${nodes.map(({ address }) => address).join(",")}`;
+  const target = `-n ${nodes.map(({ address }) => address).join(",")}`;
+  const edit = machineConfigCommand("edit", versions, target);
   const documents = new Set(nodes.flatMap(({ configuration }) => configuration?.documentKinds));
   const sources = [
     ...["KubeInlineManifestConfig", "KubeExternalManifestConfig"].filter((kind) =>
@@ -157,17 +157,17 @@ function remedies(
   ].join(", ");
   const advice = changes.map(({ object }) => {
     if (describeObject(object) === kubeProxy)
-      return `Set kube-proxy's image and arguments in the machine configuration, or disable it there and manage it yourself (${command("edit")}).`;
+      return msg`Set kube-proxy's image and arguments in the machine configuration, or disable it there and manage it yourself (${edit}).`;
     const addOn = addOnOf(object);
     if (addOn === undefined) {
-      return `Update the manifest to the live version, or remove it, in ${sources} of every control-plane node (${command("edit")}).`;
+      return msg`Update the manifest to the live version, or remove it, in ${sources} of every control-plane node (${edit}).`;
     }
     const how = documents.has(addOn.document)
-      ? `${command("edit")}, and ${addOn.edit} the ${addOn.document} document`
-      : `${command("patch")} -p ${shellQuote(JSON.stringify(addOn.patch))}`;
-    return `To leave ${object.name} as it is, stop Talos from managing it (${how}).`;
+      ? msg`. In the editor, ${addOn.edit} the ${addOn.document} document: ${edit}`
+      : msg`: ${machineConfigCommand("patch", versions, `${target} -p ${shellQuote(JSON.stringify(addOn.patch))}`)}`;
+    return msg`To leave ${object.name} as it is, stop Talos from managing it${how}.`;
   });
-  return [...new Set(advice), pruningAdvice(facts)];
+  return [...uniqueMessages(advice), pruningAdvice(facts)];
 }
 
 /** The objects of a removed manifest are still in Talos' inventory, which makes them candidates for pruning. */

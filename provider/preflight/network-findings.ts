@@ -1,3 +1,4 @@
+import { type Message, msg } from "../errors/message";
 import { type AllowFields, allows } from "../model/allow";
 import type { Role } from "../model/node";
 import type { Finding } from "../model/plan";
@@ -53,9 +54,9 @@ export function uncheckedNetworkFinding(
   return [{ ...blocker, message, remedy }];
 }
 
-function remedyFor({ isOfTraffic }: Obstacle): string {
+function remedyFor({ isOfTraffic }: Obstacle): Message {
   const pods = `the pods with the label ${probeLabel} in ${probeNamespace}`;
   return isOfTraffic
-    ? `Let the API servers reach ${pods}, or those of this DaemonSet: ${deployProbeCommand}`
-    : `Give each node a pod to probe, unless you can permit ${pods}: ${deployProbeCommand}`;
+    ? msg`Let the API servers reach ${pods}, or those of this DaemonSet: ${deployProbeCommand}`
+    : msg`Give each node a pod to probe, unless you can permit ${pods}: ${deployProbeCommand}`;
 }

@@ -1,5 +1,7 @@
-import { addToAllow, configSetCommand } from "../errors/commands";
-import { joinMessages, msg } from "../errors/message";
+import { render } from "../errors/render";
+import { adviceFromData } from "../errors/shell-commands";
+import { addToAllow, chain, configSetCommand } from "../errors/commands";
+import { joinMessages, type Message, msg } from "../errors/message";
 import { stageEtcdChange } from "../model/etcd";
 import type { Finding, Hop } from "../model/plan";
 import type { Advisory } from "../model/releases";
@@ -17,7 +19,8 @@ import {
 import { conditionEvaluator, type ConditionSubject, type Evidence, evidenceOf } from "./conditions";
 import { isBetween } from "./matrix";
 import { isRebootOnly } from "../model/plan";
-import { machineConfigCommand } from "../model/lossy-talosctl";
+import { stepsOf } from "../errors/steps";
+import { machineConfigCommand, withClientCheck } from "../model/lossy-talosctl";
 import { isOverrulable, otherAdvisories } from "../model/overrulable";
 
 export interface AdvisoryNode extends ConditionSubject {
@@ -38,9 +41,9 @@ export interface AdvisoryMatch {
   /** False if the condition could be decided for none of the nodes. */
   readonly isCertain: boolean;
   /** The advisory's remedy with the addresses of the nodes; absent if they are not known. */
-  readonly remedy?: string;
+  readonly remedy?: Message;
   /** The commands of the advisory's `fix`, one per node. */
-  readonly commands?: readonly string[];
+  readonly commands?: readonly Message[];
   /** A warning of the release data that blocks, because a later patch fixes it. */
   readonly isAvoidable?: true;
   /** The `talosVersion` that avoids it. */
@@ -159,13 +162,15 @@ function remedyFor(
   const addresses = affected.flatMap(({ address }) => address ?? []);
   if (addresses.length < affected.length) return {};
   const located = remedy.replaceAll("<addresses>", addresses.join(" "));
-  if (affected.some(restartsEtcd)) return { remedy: `${located} ${stageEtcdChange}.` };
-  const edit = machineConfigCommand(
-    "edit",
-    affected.map(({ talosVersion }) => talosVersion),
-  );
+  if (affected.some(restartsEtcd))
+    return { remedy: msg`${adviceFromData(located)} ${stageEtcdChange}.` };
+  const versions = affected.map(({ talosVersion }) => talosVersion);
+  const steps = stepsOf(adviceFromData(located)).flatMap(({ text, command = "" }) => [
+    text,
+    render(command).includes(" edit machineconfig ") ? withClientCheck(command, versions) : command,
+  ]);
   return {
-    remedy: located.replaceAll("talosctl edit machineconfig", () => edit),
+    remedy: joinMessages(steps, ""),
     commands: fix === undefined ? [] : affected.flatMap(removalCommand),
   };
 }
@@ -178,7 +183,7 @@ function restartsEtcd({ talosVersion, found }: AffectedNode): boolean {
 }
 
 /** Talos fails a `$patch: delete` of a field that is absent, so each node gets its own command. */
-function removalCommand({ address = "", talosVersion, found }: AffectedNode): readonly string[] {
+function removalCommand({ address = "", talosVersion, found }: AffectedNode): readonly Message[] {
   const patches = new Map<string | undefined, Patch>();
   for (const { field } of found) {
     // Other names would need shell quoting.
@@ -190,7 +195,7 @@ function removalCommand({ address = "", talosVersion, found }: AffectedNode): re
   const flags = [...patches.values()].map((patch) => `-p '${JSON.stringify(patch)}'`);
   return flags.length === 0
     ? []
-    : [`${machineConfigCommand("patch", [talosVersion])} -n ${address} ${flags.join(" ")}`];
+    : [machineConfigCommand("patch", [talosVersion], `-n ${address} ${flags.join(" ")}`)];
 }
 
 interface Patch {
@@ -205,7 +210,7 @@ function withDeletion(patch: Patch, [key, ...rest]: readonly string[]): Patch {
 
 /** One finding for all nodes. */
 export function advisoryFinding(match: AdvisoryMatch): Finding {
-  const { advisory, remedy = advisory.remedy, commands = [], fixedTalos } = match;
+  const { advisory, remedy = adviceFromData(advisory.remedy), commands = [], fixedTalos } = match;
   const { code, severity, hazard, message, summary, source } = advisory;
   const sentences = [
     remedy,
@@ -214,7 +219,7 @@ export function advisoryFinding(match: AdvisoryMatch): Finding {
     ...(fixedTalos === undefined
       ? []
       : [msg`To request it: ${configSetCommand("talosVersion", fixedTalos)}`]),
-    ...(commands.length === 0 ? [] : [`Run: ${commands.join(" && ")}`]),
+    ...(commands.length === 0 ? [] : [msg`Run: ${chain(commands)}`]),
   ];
   return {
     code,

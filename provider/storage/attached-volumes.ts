@@ -1,3 +1,4 @@
+import type { Message } from "../errors/message";
 import { type Fields, fieldsOf, textIn } from "../model/fields";
 import { singleLine } from "../model/text";
 import { type KubernetesApi, isPortError } from "../ports";
@@ -96,7 +97,7 @@ export interface StorageRisk {
   /** The nodes whose cordon keeps Longhorn from using their replicas of the volume. */
   readonly cordoned?: readonly string[];
   /** A command that shows details. */
-  readonly command: string;
+  readonly command: Message;
   /**
    * How the storage operator affects the drain: it blocks it, or first moves the replica. Undefined if it does neither.
    */

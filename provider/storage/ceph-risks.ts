@@ -1,3 +1,4 @@
+import { clusterCommand } from "../errors/shell-commands";
 import { describeDuration, groupBy } from "../model/text";
 import { type Fields, fieldsOf, isReady, listOf, textIn } from "../model/fields";
 import {
@@ -48,7 +49,7 @@ export async function cephRisks(
       ...monitorRisks(cluster, leaving),
       ...poolRisks(cluster, { pools, node: leaving.node }),
     ];
-    const command = `kubectl describe cephcluster -n ${String(cluster.namespace)}`;
+    const command = clusterCommand`kubectl describe cephcluster -n ${String(cluster.namespace)}`;
     const downOn = nodesWithUnreadyDaemons(cluster);
     return reasons.map((risk) => ({ ...risk, command, ...(downOn.length > 0 && { downOn }) }));
   });

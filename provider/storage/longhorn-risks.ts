@@ -1,3 +1,4 @@
+import { clusterCommand } from "../errors/shell-commands";
 import { type Fields, fieldsOf, isReady, textIn } from "../model/fields";
 import { cordonAnnotation } from "../model/node";
 import { groupBy } from "../model/text";
@@ -8,7 +9,7 @@ import {
   unlessForbidden,
 } from "./attached-volumes";
 
-const command = "kubectl get volumes.longhorn.io,replicas.longhorn.io -A";
+const command = clusterCommand`kubectl get volumes.longhorn.io,replicas.longhorn.io -A`;
 
 /** A replica of a volume, or a shard of an erasure-coded one. */
 interface Piece {

@@ -1,6 +1,7 @@
+import { clusterCommand } from "../errors/shell-commands";
 import { groupBy, listed } from "../model/text";
 import { configSetCommand } from "../errors/commands";
-import { msg } from "../errors/message";
+import { type Message, msg } from "../errors/message";
 import { isSelected } from "../model/kubernetes-objects";
 import { type Finding, type Plan, rebootedNames } from "../model/plan";
 import { hasPreparingHook, type Request } from "../model/request";
@@ -38,7 +39,7 @@ export async function storageRisks(
       const found = await risksOf(kubernetes, leaving);
       if (found !== undefined || !(await isDefined(kubernetes, definition))) return found ?? [];
       const reason = `the CRD ${definition} exists, but the API server does not serve it`;
-      const command = `kubectl get ${definition} -A`;
+      const command = clusterCommand`kubectl get ${definition} -A`;
       return [{ kind: "unclear", reason, command } satisfies StorageRisk];
     }),
   );
@@ -187,7 +188,7 @@ function unreadableFinding({ kind, message }: PortError, storage: Request["stora
     message: `storage is ${storage}, but the volumes cannot be read: ${message}.`,
     remedy: isForbidden
       ? msg`Bind the kubeconfig's user to a ClusterRole that can list them, or omit kubeconfig. To upgrade without this check from now on, run: ${configSetCommand("storage", waits ? "warn" : "off")}`
-      : "Fix this first. For details: kubectl get volumes.longhorn.io,cephclusters.ceph.rook.io -A.",
+      : msg`Fix this first. For details: ${clusterCommand`kubectl get volumes.longhorn.io,cephclusters.ceph.rook.io -A`}.`,
   };
 }
 
@@ -236,10 +237,10 @@ function summaryOf(risk: StorageRisk, waits: boolean): string {
 }
 
 /** Someone has cordoned these nodes for a reason, so the advice is conditional. */
-function uncordonAdvice(risks: readonly StorageRisk[]): string {
+function uncordonAdvice(risks: readonly StorageRisk[]): Message {
   const nodes = [...new Set(risks.flatMap(({ cordoned = [] }) => cordoned))];
   if (nodes.length === 0) return "";
-  return `If ${listed(nodes)} may run pods again: kubectl uncordon ${nodes.join(" ")}. Otherwise: `;
+  return msg`If ${listed(nodes)} may run pods again: ${clusterCommand`kubectl uncordon ${nodes.join(" ")}`}. Otherwise: `;
 }
 
 /** An assumption: Longhorn copies a node's replicas at the same time, and their size is not read. */
@@ -272,7 +273,7 @@ const policyEffects: Readonly<Record<string, string>> = {
   "always-allow": "allow every drain, even if a volume in use loses its last replica",
 };
 
-function policyRemedy({ policy = "allow-if-replica-is-stopped", setting }: StorageRisk): string {
+function policyRemedy({ policy = "allow-if-replica-is-stopped", setting }: StorageRisk): Message {
   const { namespace = "longhorn-system", current = "its previous value" } = setting ?? {};
-  return `Add a replica on another node. Or make Longhorn ${policyEffects[policy]}. That applies to all volumes and all drains, until you set node-drain-policy back to ${current}: kubectl patch settings.longhorn.io node-drain-policy -n ${shellQuote(namespace)} --type merge -p '{"value":"${policy}"}'.`;
+  return msg`Add a replica on another node. Or make Longhorn ${policyEffects[policy] ?? ""}. That applies to all volumes and all drains, until you set node-drain-policy back to ${current}: ${clusterCommand`kubectl patch settings.longhorn.io node-drain-policy -n ${shellQuote(namespace)} --type merge -p '{"value":"${policy}"}'`}.`;
 }

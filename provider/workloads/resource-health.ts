@@ -1,3 +1,5 @@
+import type { Message } from "../errors/message";
+import { clusterCommand } from "../errors/shell-commands";
 import { shellQuote } from "../errors/shell-quote";
 import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
 import type { WorkloadRef } from "./workload";
@@ -14,11 +16,11 @@ export function apiGroup({ apiVersion = "" }: WorkloadRef): string {
 }
 
 /** The command that sets `ignoreHealthAnnotation`. */
-export function exemptCommand(resource: WorkloadRef): string {
+export function exemptCommand(resource: WorkloadRef): Message {
   const { kind, namespace, name } = resource;
   const scope = namespace === "" ? [] : ["--namespace", namespace];
   const words = [`${kind.toLowerCase()}.${apiGroup(resource)}`, name, ...scope];
-  return `kubectl annotate ${words.map(shellQuote).join(" ")} ${ignoreHealthAnnotation}=true`;
+  return clusterCommand`kubectl annotate ${words.map(shellQuote).join(" ")} ${ignoreHealthAnnotation}=true`;
 }
 
 /** One indicator of health in the status of a custom resource. */

@@ -83,6 +83,11 @@ export function forNodeServer(text: string, server: string | undefined): string 
   return JSON.stringify(config);
 }
 
+/** The name of the current context. Throws KubeconfigError. */
+export function currentContextOf(text: string): string {
+  return textIn(readCurrentContext(text).config["current-context"]) ?? "";
+}
+
 export function hasProxy(text: string): boolean {
   return Boolean(readCurrentContext(text).cluster["proxy-url"]);
 }

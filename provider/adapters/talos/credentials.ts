@@ -111,7 +111,7 @@ function describeProblem(problem: Problem): string {
     case "invalid-key":
       return "key is not a base64-encoded PEM private key";
     case "post-quantum-key":
-      return "key is a post-quantum ML-DSA key, with which Node.js cannot connect to Talos. To return the cluster to ECDSA, run talosctl rotate-ca --with-pqc=false";
+      return "key is a post-quantum ML-DSA key, with which Node.js cannot connect to Talos. To return the cluster to ECDSA, run talosctl rotate-ca --with-pqc=false with this talosconfig";
     case "other-key":
       return "key does not match the certificate in crt";
     case "invalid-certificate":

@@ -1,6 +1,7 @@
 import { isAbsolute, join } from "node:path";
+import { shellCommand } from "../../errors/shell-commands";
 import { cliCommand } from "../../errors/commands";
-import { fromParts, type Message, msg } from "../../errors/message";
+import { type Message, msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
 import type { Finding } from "../../model/plan";
 import { counted } from "../../model/text";
@@ -100,6 +101,6 @@ async function deletionAdvice(
   const uid = safeName(clusterUid);
   const others = isAbandoned ? await files.list(place).catch(() => []) : [];
   if (others.some(({ name }) => name.includes(uid))) patterns.push(`${shellQuote(place)}/*${uid}*`);
-  const remove = fromParts([{ kind: "tool", name: "rm" }, ` ${patterns.join(" ")}`]);
+  const remove = shellCommand`rm ${patterns.join(" ")}`;
   return msg`A newer, encrypted backup exists. To delete this cluster's old files: ${remove}`;
 }

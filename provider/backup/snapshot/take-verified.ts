@@ -1,3 +1,5 @@
+import { msg } from "../../errors/message";
+import { clusterCommand } from "../../errors/shell-commands";
 import type { ObjectCount } from "../../ports/object-counts";
 import type { BackupPorts } from "../../ports";
 import { textValue, UpgradeError } from "../../errors/upgrade-error";
@@ -83,7 +85,7 @@ function warnIfNoSpace({ reporter }: Pick<BackupPorts, "reporter">, { etcd }: Ba
   const alarms = etcd.flatMap((view) => view.alarms);
   if (!alarms.some((alarm) => alarm.startsWith("NOSPACE"))) return;
   reporter.warn(
-    "etcd has raised the alarm NOSPACE and rejects writes. Its snapshot is still complete. Free space with talosctl etcd defrag -n <node>, one node at a time, then run talosctl etcd alarm disarm -n <control-plane node>.",
+    msg`etcd has raised the alarm NOSPACE and rejects writes. Its snapshot is still complete. Free space, one node at a time: ${clusterCommand`talosctl etcd defrag -n <node>`}. Then run ${clusterCommand`talosctl etcd alarm disarm -n <control-plane node>`}.`,
   );
 }
 

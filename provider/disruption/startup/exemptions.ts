@@ -1,4 +1,4 @@
-import { type Message, msg } from "../../errors/message";
+import { joinMessages, type Message, msg, uniqueMessages } from "../../errors/message";
 import { lossEntry, offerToAllow, allows, type AllowFields } from "../../model/allow";
 import type { Node } from "../../model/node";
 import type { Request } from "../../model/request";
@@ -31,7 +31,7 @@ export function isLossAccepted(request: AllowFields, workload: WorkloadRef): boo
 
 /** The remedies of the obstacles, and the command that accepts them all. */
 export function startAdvice(request: Request, obstacles: readonly StartObstacle[]): Message {
-  const remedies = new Set(obstacles.map(({ remedy }) => remedy));
+  const remedies = uniqueMessages(obstacles.map(({ remedy }) => remedy));
   const entries = new Set(obstacles.map(({ workload }) => lossEntry(nameOf(workload))));
-  return msg`${[...remedies].join(" ")} ${offerToAllow(request, [...entries])}`;
+  return msg`${joinMessages(remedies, " ")} ${offerToAllow(request, [...entries])}`;
 }

@@ -1,3 +1,6 @@
+import { chain } from "../../errors/commands";
+import { type Message, msg } from "../../errors/message";
+import { clusterCommand } from "../../errors/shell-commands";
 import { shellQuote } from "../../errors/shell-quote";
 import { type Fields, fieldsOf, listOf } from "../../model/fields";
 import { isDeleted, metadataOf, replicaCounts } from "../../model/kubernetes-objects";
@@ -29,7 +32,7 @@ interface Cause {
   /** A clause, such as `its ConfigMap settings does not exist`. */
   readonly reason: string;
   /** In full sentences. */
-  readonly remedy: string;
+  readonly remedy: Message;
 }
 
 /** Why a pod that is ready now would not start again. */
@@ -189,25 +192,25 @@ function admissionCause(
     if (result.requester === "controller") return { reason, remedy };
     const hint =
       "If the policy exempts controllers, let the kubeconfig's user impersonate their service accounts, or exempt dry runs.";
-    return { reason, remedy: `${remedy} ${hint}` };
+    return { reason, remedy: msg`${remedy} ${hint}` };
   }
   const isDisproved = result?.kind === "admitted" && result.requester === "controller";
   if (reported === undefined || isDisproved) return undefined;
   const { reason, remedy } = denialCause(owner, reported);
   // Any update of a ReplicaSet ends its back-off.
-  const retry = `kubectl annotate --overwrite replicaset ${shellQuote(owner.name)} -n ${shellQuote(owner.namespace)} retried-at="$(date +%s)"`;
+  const retry = clusterCommand`kubectl annotate --overwrite replicaset ${shellQuote(owner.name)} -n ${shellQuote(owner.namespace)} retried-at="$(date +%s)"`;
   return {
     reason,
-    remedy: `${remedy} Once that is done, make its ReplicaSet try again: ${retry}.`,
+    remedy: msg`${remedy} Once that is done, make its ReplicaSet try again: ${retry}.`,
   };
 }
 
 function denialCause({ namespace }: WorkloadRef, denial: string): Cause {
-  const label = `kubectl label --overwrite namespace ${shellQuote(namespace)} pod-security.kubernetes.io/enforce=privileged`;
+  const label = clusterCommand`kubectl label --overwrite namespace ${shellQuote(namespace)} pod-security.kubernetes.io/enforce=privileged`;
   return {
     reason: `the API server denies its new pods: ${denial}`,
     remedy: denial.includes("violates PodSecurity")
-      ? `Make its template meet that level or, if the namespace is meant for privileged pods, remove all Pod Security restrictions in it: ${label}.`
+      ? msg`Make its template meet that level or, if the namespace is meant for privileged pods, remove all Pod Security restrictions in it: ${label}.`
       : "Make its template meet the policy, or exempt it from the policy.",
   };
 }
@@ -244,7 +247,7 @@ function findStuckRollout(
   const namespace = `-n ${shellQuote(owner.namespace)}`;
   return {
     reason: `its pods are recreated from a new template, on which ${name} fails (${failureReason(failing, now) ?? ""})`,
-    remedy: `Fix the template, or undo its rollout: kubectl rollout undo ${target} ${namespace} && kubectl delete pod ${shellQuote(name)} ${namespace} --ignore-not-found.`,
+    remedy: msg`Fix the template, or undo its rollout: ${chain([clusterCommand`kubectl rollout undo ${target} ${namespace}`, clusterCommand`kubectl delete pod ${shellQuote(name)} ${namespace} --ignore-not-found`])}.`,
   };
 }
 

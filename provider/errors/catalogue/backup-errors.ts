@@ -1,3 +1,4 @@
+import { clusterCommand, shellCommand } from "../shell-commands";
 import { addToAllow, cliCommand, configSetCommand, placeholder, pulumiUp } from "../commands";
 import { msg } from "../message";
 import { optional } from "../error-entry";
@@ -16,13 +17,13 @@ export const backupErrors = {
     why: ({ directory = "", reason = "" }) =>
       `The backup does not fit into ${directory}: ${reason}.`,
     next: ({ directory = "the directory" }) =>
-      msg`Free some space (check with: df -h ${directory}), or set backup.directory to a directory on another disk (${setDirectory}), then run ${pulumiUp} again.`,
+      msg`Free some space (check with: ${shellCommand`df -h ${directory}`}), or set backup.directory to a directory on another disk (${setDirectory}), then run ${pulumiUp} again.`,
   },
   BACKUP_FAILED: {
     title: "Could not take an etcd snapshot.",
     why: ({ reason = "" }) => `${reason}.`,
     next: () =>
-      msg`Check etcd with: talosctl etcd status -n <control-plane node>, and talosctl service etcd -n <control-plane node>. Repair it, then run ${pulumiUp} again.`,
+      msg`Check etcd with: ${clusterCommand`talosctl etcd status -n <control-plane node>`}, and ${clusterCommand`talosctl service etcd -n <control-plane node>`}. Repair it, then run ${pulumiUp} again.`,
   },
   BACKUP_STORE_UNUSABLE: {
     title: "Cannot use a backup store.",

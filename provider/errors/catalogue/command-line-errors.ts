@@ -1,3 +1,4 @@
+import { shellCommand } from "../shell-commands";
 import { cliCommand } from "../commands";
 import { msg } from "../message";
 import { optional } from "../error-entry";
@@ -11,8 +12,8 @@ export const commandLineErrors = {
   COMMAND_LINE_WRONG: {
     title: "Invalid command line.",
     why: ({ list = msg`` }) => msg`\n${list}\n`,
-    next: ({ help = "npx --no-install pulumi-talos-upgrade --help" }) =>
-      `Correct it. For help, run: ${help}`,
+    next: ({ help = shellCommand`npx --no-install pulumi-talos-upgrade --help` }) =>
+      msg`Correct it. For help, run: ${help}`,
   },
   STACK_FILE_UNUSABLE: {
     title: "The stack's configuration file cannot be used.",

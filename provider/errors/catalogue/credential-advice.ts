@@ -1,8 +1,10 @@
+import { shellCommand } from "../shell-commands";
 import {
+  chain,
   configRemoveCommand,
-  configSecretCommand,
   configSetCommand,
   placeholder,
+  storeSecretCommand,
 } from "../commands";
 import { joinMessages, type Message, msg } from "../message";
 import { shellQuote } from "../shell-quote";
@@ -27,22 +29,22 @@ export function talosconfigAdvice({
       return msg`Set the file that talosctl uses, with --talosconfig or in the stack. To use talosctl's default, run: ${useTalosconfig("~/.talos/config", path)}`;
     case "syntax":
       return path === ""
-        ? msg`Correct the YAML in a file, then run: ${configSecretCommand("talosconfig")} < <file>`
+        ? msg`Correct the YAML in a file, then run: ${storeSecretCommand("talosconfig", "<file>")}`
         : `Correct the YAML in ${path}, or copy the file again from its source.`;
     case "context":
       return msg`Select the context of this cluster, with --context or in the stack. For example: ${configSetCommand("context", context)}`;
     case "endpoints":
-      return msg`Set its endpoints: talosctl --talosconfig ${fileArgument(path)} config endpoint <control-plane addresses>${storeAgain("talosconfig", path)}`;
+      return msg`Set its endpoints: ${chain([shellCommand`talosctl --talosconfig ${fileArgument(path)} config endpoint <control-plane addresses>`, ...storeAgain("talosconfig", path)])}`;
     case "clock":
       return "Correct the clock of this machine, or wait until the certificate is valid.";
     default:
       return joinMessages(
         [
           "Get the talosconfig from the stack that created the cluster, or create a new one.",
-          `  With another valid talosconfig: talosctl config new ${newTalosconfig} -n <control-plane node>`,
+          msg`  With another valid talosconfig: ${shellCommand`talosctl config new ${newTalosconfig} -n <control-plane node>`}`,
           // Unlike `config new`, `gen config` creates a file that others can read.
-          `  Without one: (umask 077 && talosctl gen config --with-secrets secrets.yaml --output-types talosconfig --output ${newTalosconfig} <cluster> https://<endpoint>:6443)`,
-          `  Then set its endpoints: talosctl --talosconfig ${newTalosconfig} config endpoint ${endpoints}`,
+          msg`  Without one: ${shellCommand`(umask 077 && talosctl gen config --with-secrets secrets.yaml --output-types talosconfig --output ${newTalosconfig} <cluster> https://<endpoint>:6443)`}`,
+          msg`  Then set its endpoints: ${shellCommand`talosctl --talosconfig ${newTalosconfig} config endpoint ${endpoints}`}`,
           msg`  Then pass it as --talosconfig, or run: ${useTalosconfig(newTalosconfig, path)}`,
         ],
         "\n",
@@ -56,14 +58,15 @@ export function kubeconfigAdvice({
   path = optional(),
   context = optional(),
 }): Message {
-  const store = storeAgain("kubeconfig", path);
+  const name = context === "" ? "<name>" : shellQuote(context);
+  const select = shellCommand`kubectl config use-context ${name} --kubeconfig ${fileArgument(path)}`;
   switch (cause) {
     case "none":
       return "Set kubeconfigPath, or in a pod with a service account inCluster: true.";
     case "no-pod":
       return "Give the pod a service account, or set kubeconfigPath instead of inCluster.";
     case "context":
-      return msg`Select the context of this cluster, for example: kubectl config use-context ${context === "" ? "<name>" : shellQuote(context)} --kubeconfig ${fileArgument(path)}${store}`;
+      return msg`Select the context of this cluster, for example: ${chain([select, ...storeAgain("kubeconfig", path)])}`;
     case "file":
     case "other-file":
       return msg`Set the file that kubectl uses (by default ~/.kube/config), or omit it to get a kubeconfig from Talos. To remove it from the stack, run: ${configRemoveCommand(path === "" ? "kubeconfig" : "kubeconfigPath")}`;
@@ -75,7 +78,7 @@ export function kubeconfigAdvice({
 /** Sets the argument that is in use, because talosconfig and talosconfigPath exclude each other. */
 function useTalosconfig(file: string, path: string): Message {
   return path === ""
-    ? msg`${configSecretCommand("talosconfig")} < ${file}`
+    ? storeSecretCommand("talosconfig", file)
     : configSetCommand("talosconfigPath", file);
 }
 
@@ -84,6 +87,6 @@ function fileArgument(path: string): string {
 }
 
 /** A stack that stores the content does not see a change to the file. */
-function storeAgain(argument: string, path: string): Message {
-  return path === "" ? msg` && ${configSecretCommand(argument)} < <file>` : "";
+function storeAgain(argument: string, path: string): readonly Message[] {
+  return path === "" ? [storeSecretCommand(argument, "<file>")] : [];
 }

@@ -1,4 +1,4 @@
-import { configRemoveCommand, configSetCommand, placeholder, pulumiUp } from "../commands";
+import { chain, configRemoveCommand, configSetCommand, placeholder, pulumiUp } from "../commands";
 import { msg } from "../message";
 import { optional } from "../error-entry";
 import { describeEntries } from "../allow-entries";
@@ -58,6 +58,6 @@ export const imageErrors = {
     why: ({ factory = "", theirs = "", ours = "" }) =>
       `${factory} returned ${theirs}, but the preview showed ${ours}. The images would differ.`,
     next: ({ theirs = "<id>" }) =>
-      msg`Set schematicId: "${theirs}" instead of schematic (${configRemoveCommand("schematic")} && ${configSetCommand("schematicId", theirs)}), and report this: the factory has changed how it serializes schematics.`,
+      msg`Set schematicId: "${theirs}" instead of schematic (${chain([configRemoveCommand("schematic"), configSetCommand("schematicId", theirs)])}), and report this: the factory has changed how it serializes schematics.`,
   },
 };

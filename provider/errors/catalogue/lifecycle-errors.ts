@@ -1,3 +1,4 @@
+import { clusterCommand } from "../shell-commands";
 import { cliCommand, configSetCommand, placeholder, pulumiPreview, pulumiUp } from "../commands";
 import { msg } from "../message";
 import { optional } from "../error-entry";
@@ -87,13 +88,13 @@ export const leaseErrors = {
     why: ({ holder = "", reason = "" }) =>
       `${holder} did not release the Lease, and the cluster is still changing: ${reason}.`,
     next: () =>
-      msg`Check the nodes with: talosctl get machinestatus -n <node>. Repair any node that stays down, or remove it from the cluster. When no node is changing, run ${pulumiUp} again.`,
+      msg`Check the nodes with: ${clusterCommand`talosctl get machinestatus -n <node>`}. Repair any node that stays down, or remove it from the cluster. When no node is changing, run ${pulumiUp} again.`,
   },
   RUN_RECORD_UNSUPPORTED: {
     title: "This release of pulumi-talos-upgrade cannot read the cluster's run record.",
     why: ({ namespace = "", name = "", version = "" }) =>
       `The record on the Lease ${namespace}/${name} has version ${version}, so a newer release has probably written it. It may describe an unfinished upgrade, or hold back a version that has failed. Neither the record nor the cluster was changed.`,
     next: ({ namespace = "", name = "" }) =>
-      msg`Update the package to the release that the cluster's other stacks use (in a project from the template: npm run update), then run ${pulumiUp} again. Only if you must stay on this release and no upgrade is running, delete the record, which ends its holds: kubectl annotate lease ${name} -n ${namespace} talos-upgrade.pulumi.com/run-`,
+      msg`Update the package to the release that the cluster's other stacks use (in a project from the template: npm run update), then run ${pulumiUp} again. Only if you must stay on this release and no upgrade is running, delete the record, which ends its holds: ${clusterCommand`kubectl annotate lease ${name} -n ${namespace} talos-upgrade.pulumi.com/run-`}`,
   },
 };

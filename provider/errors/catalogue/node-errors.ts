@@ -1,3 +1,4 @@
+import { clusterCommand, shellCommand } from "../shell-commands";
 import {
   addToAllow,
   allowCommand,
@@ -28,7 +29,7 @@ const powercycleAdvice = msg`If kexec is the cause, reboot all nodes through the
  * same command boots the failed one.
  */
 export function bootMenuAdvice(target: Message): Message {
-  return msg`Only if the old system was started from the boot menu, by you or by GRUB's own fallback: the next installation would delete it. First make it the default again, with one run of this command, which reboots the node:\n  talosctl rollback ${target}`;
+  return msg`Only if the old system was started from the boot menu, by you or by GRUB's own fallback: the next installation would delete it. First make it the default again, with one run of this command, which reboots the node:\n  ${clusterCommand`talosctl rollback ${target}`}`;
 }
 
 /** For a node that came back by itself. Talos has then usually reverted the entry, so the command is not offered. */
@@ -41,13 +42,13 @@ export const rebootErrors = {
     why: ({ node = "", reason = "" }) =>
       `${node} must not reboot while it is the etcd leader; ${reason}.`,
     next: ({ node = "<node>" }) =>
-      msg`Check the members with: talosctl etcd status -n <control-plane node>. Try: talosctl etcd forfeit-leadership ${nodeFlag(node)}. When another member is the leader, ${again}`,
+      msg`Check the members with: ${clusterCommand`talosctl etcd status -n <control-plane node>`}. Try: ${clusterCommand`talosctl etcd forfeit-leadership ${nodeFlag(node)}`}. When another member is the leader, ${again}`,
   },
   STAGED_CONFIGURATION_REJECTED: {
     title: "A node's reboot would activate an invalid machine configuration.",
     why: ({ node = "", reason = msg`` }) => msg`It is staged on ${node}. ${reason}`,
     next: ({ node = "<node>" }) =>
-      msg`Stage a corrected one: talosctl apply-config ${nodeFlag(node)} --mode=staged --file <file>. Then ${again}`,
+      msg`Stage a corrected one: ${clusterCommand`talosctl apply-config ${nodeFlag(node)} --mode=staged --file <file>`}. Then ${again}`,
     accept: acceptAdvice,
   },
   STAGED_CONFIGURATION_CHANGED: {
@@ -61,7 +62,7 @@ export const rebootErrors = {
     },
     next: ({ change = optional(), read = optionalMessage() }) =>
       change === "discarded"
-        ? msg`If you still want it, stage it again with the running Kubernetes versions. To print it: ${read}. The next ${pulumiUp} continues the upgrade.`
+        ? msg`If you still want it, stage it again with the running Kubernetes versions. To print it: ${read}. The next pulumi up continues the upgrade.`
         : msg`Check it with ${pulumiPreview}, then ${again}`,
   },
   INSTALLATION_PENDING: {
@@ -78,13 +79,13 @@ export const rebootErrors = {
       const request =
         plan === "finishes" ? "" : `request that image of Talos ${version} for ${node} again, and `;
       const finish = msg`To finish it, ${request}run ${pulumiUp}, which reboots the node.`;
-      const cancel = `talosctl rollback -n ${address}`;
+      const cancel = clusterCommand`talosctl rollback -n ${address}`;
       if (state === "complete")
         return msg`${finish} To cancel it, drain ${node}, and reboot it into the running system: ${cancel}`;
       // Without a new installation, a rollback boots the system that came before the running one. With one, a reboot
       // starts it. Not every Talos logs these words, so their absence shows neither (v1.13.0 and 4fb48dfa,
       // internal/app/lifecycle/lifecycle.go).
-      return msg`${finish} To cancel it, drain ${node}, and check: talosctl logs machined -n ${address}. If that shows "upgrade completed", or the console shows "upgrade via LifecycleService succeeded", run: ${cancel}. Otherwise either a rollback or a reboot may start the wrong system, so finish it, and downgrade afterwards.`;
+      return msg`${finish} To cancel it, drain ${node}, and check: ${clusterCommand`talosctl logs machined -n ${address}`}. If that shows "upgrade completed", or the console shows "upgrade via LifecycleService succeeded", run: ${cancel}. Otherwise either a rollback or a reboot may start the wrong system, so finish it, and downgrade afterwards.`;
     },
   },
   NODE_NOT_UPGRADED: {
@@ -92,14 +93,14 @@ export const rebootErrors = {
     why: ({ node = "", to = "", image = "", outcome = "" }) =>
       `${node} has not rebooted${image && ` into Talos ${to} (${image})`}; ${outcome}.`,
     next: ({ node = "the node" }) =>
-      msg`Check with: talosctl dmesg ${nodeFlag(node)}. Fix the cause, then ${again}`,
+      msg`Check with: ${clusterCommand`talosctl dmesg ${nodeFlag(node)}`}. Fix the cause, then ${again}`,
   },
   NODE_BUSY: {
     title: "Another operation is in progress on a node.",
     why: ({ node = "", outcome = "", tries = 0 }) =>
       `${node} refused the upgrade ${tries === 1 ? "once" : `${tries} times`}; ${outcome}.`,
     next: ({ node = "<node>" }) =>
-      msg`Find the operation with: talosctl events ${nodeFlag(node)}, and talosctl etcd members -n <control-plane node>. When it has finished, ${again}`,
+      msg`Find the operation with: ${clusterCommand`talosctl events ${nodeFlag(node)}`}, and ${clusterCommand`talosctl etcd members -n <control-plane node>`}. When it has finished, ${again}`,
   },
   NODE_FELL_BACK: {
     title: "A node fell back to its previous Talos installation.",
@@ -122,10 +123,10 @@ export const rebootErrors = {
     },
     next: ({ node = "<node>", image = "the image", cause = optional() }) => {
       if (cause === "install")
-        return msg`The reboot has cleared the installer's log. A common cause is a full boot partition (boot-partition-small in the preview). Check its size: talosctl ${nodeFlag(node)} get discoveredvolumes. ${retryAdvice(node, image)}`;
+        return msg`The reboot has cleared the installer's log. A common cause is a full boot partition (boot-partition-small in the preview). Check its size: ${clusterCommand`talosctl get discoveredvolumes ${nodeFlag(node)}`}. ${retryAdvice(node, image)}`;
       if (cause === "reverted")
         return msg`Find out what failed on the new system. ${retryAdvice(node, image)}\n${bootMenuWarning}`;
-      return msg`Find out why the new installation does not boot: check the console, and the log of the earlier boot: talosctl ${nodeFlag(node)} read /var/log/machined.log. ${powercycleAdvice} ${retryAdvice(node, image)}\n${bootMenuWarning}`;
+      return msg`Find out why the new installation does not boot: check the console, and the log of the earlier boot: ${clusterCommand`talosctl read /var/log/machined.log ${nodeFlag(node)}`}. ${powercycleAdvice} ${retryAdvice(node, image)}\n${bootMenuWarning}`;
     },
   },
   NODE_CAME_BACK_DIFFERENT: {
@@ -133,21 +134,21 @@ export const rebootErrors = {
     why: ({ node = "", to = "", found = "" }) =>
       `${node} has rebooted and runs Talos ${to}, but ${found}.`,
     next: ({ node = "<node>", image = "the image" }) =>
-      msg`Check with: talosctl ${nodeFlag(node)} get extensions. Check what the factory or the registry serves for ${image}. ${retryAdvice(node, image)}`,
+      msg`Check with: ${clusterCommand`talosctl get extensions ${nodeFlag(node)}`}. Check what the factory or the registry serves for ${image}. ${retryAdvice(node, image)}`,
   },
   NODE_IN_MAINTENANCE: {
     title: "A node came back without its machine configuration.",
     why: ({ node = "", reason = "" }) =>
       `${node} has rebooted and waits for a configuration; ${reason}.`,
     next: ({ node = "<node>", image = "the image" }) =>
-      msg`Check with: talosctl ${nodeFlag(node)} get volumestatus --insecure. Restore its STATE partition, or apply its configuration again with talosctl apply-config --insecure. ${retryAdvice(node, image)}`,
+      msg`Check with: ${shellCommand`talosctl get volumestatus ${nodeFlag(node)} --insecure`}. Restore its STATE partition, or apply its configuration again with talosctl apply-config --insecure. ${retryAdvice(node, image)}`,
   },
   NODE_RENAMED: {
     title: "A node came back from its upgrade with a different hostname.",
     why: ({ node = "", name = "", to = "" }) =>
       `${node} runs Talos ${to} and is now named ${name}. This can happen when the machine configuration sets no hostname, so other nodes may be renamed too.`,
     next: ({ node = "<node>", name = "the new name" }) =>
-      msg`Set the hostname of every node in its machine configuration (HostnameConfig, before Talos 1.12 machine.network.hostname). If this node keeps the name ${name}, run kubectl delete node ${node}. If it gets its old name back, delete ${name} instead. Then ${again}`,
+      msg`Set the hostname of every node in its machine configuration (HostnameConfig, before Talos 1.12 machine.network.hostname). If this node keeps the name ${name}, run ${clusterCommand`kubectl delete node ${node}`}. If it gets its old name back, delete ${name} instead. Then ${again}`,
   },
   NODE_SHUTDOWN_HANGS: {
     title: "A node's shutdown hangs.",
@@ -157,8 +158,8 @@ export const rebootErrors = {
       const reboot =
         force === ""
           ? "If not,"
-          : msg`If not, force the reboot: talosctl reboot ${nodeFlag(node)} --mode force. If that hangs too,`;
-      return msg`Read the kernel log now, because the reboot clears it: talosctl dmesg ${nodeFlag(node)}. Talos waits five minutes for a volume and then reboots by itself, so see whether it does. ${reboot} power-cycle the machine. If its shutdown is only slow, raise timeouts.nodeSeconds. Once it is back, ${again}`;
+          : msg`If not, force the reboot: ${clusterCommand`talosctl reboot ${nodeFlag(node)} --mode force`}. If that hangs too,`;
+      return msg`Read the kernel log now, because the reboot clears it: ${clusterCommand`talosctl dmesg ${nodeFlag(node)}`}. Talos waits five minutes for a volume and then reboots by itself, so see whether it does. ${reboot} power-cycle the machine. If its shutdown is only slow, raise timeouts.nodeSeconds. Once it is back, ${again}`;
     },
   },
   NODE_NOT_BACK: {
@@ -166,7 +167,7 @@ export const rebootErrors = {
     why: ({ node = "", to = "", lastAnswer = "" }) =>
       `Waited for ${node} to boot Talos ${to}: ${lastAnswer}.`,
     next: ({ node = "<node>", image = "the image" }) =>
-      msg`Check the console of ${node} and get it running again, if necessary with a power cycle. Once it is reachable, find the cause: talosctl ${nodeFlag(node)} dmesg. ${powercycleAdvice} ${retryAdvice(node, image)}${image === "" ? "" : msg`\n${bootMenuAdvice(nodeFlag(node))}`}`,
+      msg`Check the console of ${node} and get it running again, if necessary with a power cycle. Once it is reachable, find the cause: ${clusterCommand`talosctl dmesg ${nodeFlag(node)}`}. ${powercycleAdvice} ${retryAdvice(node, image)}${image === "" ? "" : msg`\n${bootMenuAdvice(nodeFlag(node))}`}`,
   },
 };
 
@@ -184,7 +185,7 @@ const notRecovered = {
     ignoreResources = optionalMessage(),
   }) => {
     if (cordoned !== "") {
-      return msg`${cordoned} was already cordoned before the run, so no pod can be scheduled there. If these pods can run nowhere else, run kubectl uncordon ${cordoned}, then ${again}`;
+      return msg`${cordoned} was already cordoned before the run, so no pod can be scheduled there. If these pods can run nowhere else, run ${clusterCommand`kubectl uncordon ${cordoned}`}, then ${again}`;
     }
     return joinMessages(
       [
@@ -201,7 +202,7 @@ const notRecovered = {
         // What is still recovering is not gone, and without the baseline its siblings would be taken down next.
         node !== "" &&
           recovering === "" &&
-          `If something is gone permanently, clear the workload baseline, so that no run waits for anything that this node had: kubectl annotate node ${node} talos-upgrade.pulumi.com/belongings-`,
+          msg`If something is gone permanently, clear the workload baseline, so that no run waits for anything that this node had: ${clusterCommand`kubectl annotate node ${node} talos-upgrade.pulumi.com/belongings-`}`,
       ].filter((sentence) => sentence !== false),
       " ",
     );
@@ -223,7 +224,7 @@ export const rollErrors = {
     why: ({ node = "", reason = "" }) =>
       `${node}: ${reason} while its pods were being evicted. The node stays up.`,
     next: ({ node = "<node>" }) =>
-      msg`Find out who did it and why: kubectl describe node ${node}. When the node may reboot, ${again}`,
+      msg`Find out who did it and why: ${clusterCommand`kubectl describe node ${node}`}. When the node may reboot, ${again}`,
   },
   NODE_HAS_LESS: {
     title: "Pods or resources did not recover after a node's upgrade.",
@@ -249,7 +250,7 @@ export const rollErrors = {
     }) =>
       `${workload} fails on ${node} with ${change}: ${symptom}. However, ${evidence}.${others && ` Also failing: ${others}.`}`,
     next: ({ namespace = "<namespace>", restart = optional() }) =>
-      `No run continues the change until the workload works on it. ${restart && `If you fix the node, restart ${restart} afterwards. `}To see why the pod failed:\n  kubectl get events --namespace ${namespace}`,
+      msg`No run continues the change until the workload works on it. ${restart && `If you fix the node, restart ${restart} afterwards. `}To see why the pod failed:\n  ${clusterCommand`kubectl get events --namespace ${namespace}`}`,
     accept: ({ accept = allowCommand([], "lose-workload:<namespace>/<name>@<version>") }) =>
       explainAllow(accept),
   },
@@ -288,14 +289,14 @@ export const rollErrors = {
     }) =>
       `${node && `${node}: `}${workload && `${workload}: `}${symptom}. It is not known whether the change is the cause${reason && `, because ${reason}`}.${others && ` Also failing: ${others}.`}`,
     next: ({ namespace = optional("<namespace>") }) =>
-      msg`Fix the pod, and run ${pulumiUp} again. If it is known to be unreliable, select it in brokenPods, which exempts it in every upgrade. To see why it fails:\n  kubectl get events --namespace ${namespace}`,
+      msg`Fix the pod, and run ${pulumiUp} again. If it is known to be unreliable, select it in brokenPods, which exempts it in every upgrade. To see why it fails:\n  ${clusterCommand`kubectl get events --namespace ${namespace}`}`,
   },
   CHANGED_NODE_REBOOTED: {
     title: "A node that was changed earlier in this upgrade has rebooted again.",
     why: ({ node = "", change = "" }) =>
       `${node} passed its verification with ${change}, and has since booted again without a request from this tool.`,
     next: ({ node = "<node>" }) =>
-      msg`Check the console of ${node} for a kernel panic or a watchdog reset. The next ${pulumiUp} continues once the node stays up.`,
+      msg`Check the console of ${node} for a kernel panic or a watchdog reset. The next pulumi up continues once the node stays up.`,
     accept: acceptAdvice,
   },
   CLUSTER_KEEPS_CHANGING: {

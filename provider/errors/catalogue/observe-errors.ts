@@ -1,24 +1,25 @@
+import { clusterCommand, shellCommand } from "../shell-commands";
 import { addToAllow, cliCommand, configSetCommand, placeholder, pulumiUp } from "../commands";
-import { msg } from "../message";
+import { type Message, msg } from "../message";
 import { optional, optionalMessage } from "../error-entry";
 import { newTalosconfig } from "./credential-advice";
 import { namesProxy } from "../proxy-name";
 
 /** Advice for a TLS or authorization failure, chosen by its message. */
-function accessAdvice(reason: string, isKubernetes: boolean): string {
+function accessAdvice(reason: string, isKubernetes: boolean): Message {
   const file = isKubernetes ? "kubeconfig" : "talosconfig";
   const another = isKubernetes
-    ? "Get a new one: talosctl kubeconfig -n <control-plane node>."
-    : `Use the talosconfig of this cluster, or create a new one with a talosconfig that still works: talosctl config new ${newTalosconfig} --roles os:admin -n <control-plane node>.`;
+    ? msg`Get a new one: ${clusterCommand`talosctl kubeconfig -n <control-plane node>`}.`
+    : msg`Use the talosconfig of this cluster, or create a new one with a talosconfig that still works: ${shellCommand`talosctl config new ${newTalosconfig} --roles os:admin -n <control-plane node>`}.`;
   if (/expired|not yet valid/i.test(reason))
-    return `A certificate is outside its validity period, or a clock is wrong: compare date on this machine with talosctl time -n <node>. If both are correct, the ${file} has expired. ${another}`;
+    return msg`A certificate is outside its validity period, or a clock is wrong: compare the date on this machine with that of a node: ${clusterCommand`talosctl time -n <node>`}. If both are correct, the ${file} has expired. ${another}`;
   if (/altnames/i.test(reason))
     return "The server's certificate is not valid for this address: use an endpoint that it lists, or add the address to machine.certSANs.";
   if (/not authorized|forbidden|\b403\b/i.test(reason))
-    return `The ${file} lacks a role. ${another}`;
+    return msg`The ${file} lacks a role. ${another}`;
   if (/signature|issuer|self.signed|authority|verify/i.test(reason))
-    return `The server belongs to a different cluster than the ${file}, or the cluster was rebuilt or its CA was rotated. ${another}`;
-  return `The ${file} belongs to another cluster, has expired, or predates a CA rotation. ${another}`;
+    return msg`The server belongs to a different cluster than the ${file}, or the cluster was rebuilt or its CA was rotated. ${another}`;
+  return msg`The ${file} belongs to another cluster, has expired, or predates a CA rotation. ${another}`;
 }
 
 export const observeErrors = {
@@ -31,11 +32,11 @@ export const observeErrors = {
       if (namesProxy(reason))
         return "Start the proxy or correct its address. If this machine can reach the cluster without it, add the cluster's addresses to NO_PROXY.";
       if (api !== "Kubernetes API")
-        return msg`If the only control-plane node is being upgraded, wait until it has booted. Otherwise try: talosctl version -n <node>, with the same talosconfig. Check its endpoints and the network from this machine, then run ${pulumiUp} again.`;
+        return msg`If the only control-plane node is being upgraded, wait until it has booted. Otherwise try: ${clusterCommand`talosctl version -n <node>`}. Check the talosconfig's endpoints and the network from this machine, then run ${pulumiUp} again.`;
       // How Node.js reports a failed DNS lookup.
       if (/getaddrinfo|ENOTFOUND|EAI_AGAIN/.test(reason))
         return "This machine cannot resolve the name of the Kubernetes API; perhaps only the nodes can. Add the name to the hosts file of this machine, or set kubeconfigPath to a kubeconfig whose server is an address of the control plane.";
-      return "If the only control-plane node is being upgraded, wait until it has booted. Otherwise try: kubectl get nodes, with the same kubeconfig. If this machine reaches the Kubernetes API at another address, set kubeconfigPath to a kubeconfig with that address.";
+      return msg`If the only control-plane node is being upgraded, wait until it has booted. Otherwise try: ${clusterCommand`kubectl get nodes`}. If this machine reaches the Kubernetes API at another address, set kubeconfigPath to a kubeconfig with that address.`;
     },
   },
   ACCESS_REJECTED: {
@@ -50,23 +51,23 @@ export const observeErrors = {
       `${node} runs ${runs}. An official image may lack the kernel or overlay that it needs to boot.`,
     next: ({
       custom = configSetCommand("installerImage", "<registry>/<repository>"),
-      patch = "",
+      patch = msg``,
       official = msg`set installerImage to the official image`,
       skip = msg`omit it from nodes`,
     }) =>
-      msg`If all nodes run this build, set its installer: ${custom}.${patch === "" ? "" : ` To set it for this node only: ${patch}.`} To upgrade only Talos on the other nodes: ${skip}. If the official image supports all your machines: ${official}`,
+      msg`If all nodes run this build, set its installer: ${custom}.${patch === "" ? "" : msg` To set it for this node only: ${patch}.`} To upgrade only Talos on the other nodes: ${skip}. If the official image supports all your machines: ${official}`,
   },
   ETCD_WITHOUT_LEADER: {
     title: "etcd has lost its data or its quorum, so the Kubernetes API is unavailable.",
     why: ({ states = "", run = optional() }) => `${states}.${run === "" ? "" : ` ${run}`}`,
     next: ({ backup = optional(), takenAt = optional(), unread = optional() }) =>
-      msg`If a control-plane node is booting, wait a few minutes. Start those that are down: etcd recovers on its own once more than half of its members are running. etcd that stays in state Preparing has no data. For other states, see: talosctl logs etcd -n <node>. ${unread === "" ? "" : `${unread}. The newest backup may be there. `}Only if the data or the quorum is lost permanently, restore etcd from ${backup === "" ? msg`a backup. Find it with: ${cliCommand("list-backups")}. Then run: ${cliCommand("restore-help", { words: [placeholder("its snapshot")] })}` : msg`the newest backup that was found, taken ${takenAt}: ${cliCommand("restore-help", { words: [backup] })}`}`,
+      msg`If a control-plane node is booting, wait a few minutes. Start those that are down: etcd recovers on its own once more than half of its members are running. etcd that stays in state Preparing has no data. For other states, see: ${clusterCommand`talosctl logs etcd -n <node>`}. ${unread === "" ? "" : `${unread}. The newest backup may be there. `}Only if the data or the quorum is lost permanently, restore etcd from ${backup === "" ? msg`a backup. Find it with: ${cliCommand("list-backups")}. Then run: ${cliCommand("restore-help", { words: [placeholder("its snapshot")] })}` : msg`the newest backup that was found, taken ${takenAt}: ${cliCommand("restore-help", { words: [backup] })}`}`,
   },
   CLUSTER_EMPTY: {
     title: "Cannot read any node of the cluster.",
     why: ({ reasons = "", run = optional() }) => `${reasons}.${run === "" ? "" : ` ${run}`}`,
     next: () =>
-      "If an upgrade is rebooting the only node, wait for it. Otherwise try: talosctl get members -n <control-plane node>, and kubectl get nodes -o wide.",
+      msg`If an upgrade is rebooting the only node, wait for it. Otherwise try: ${clusterCommand`talosctl get members -n <control-plane node>`}, and ${clusterCommand`kubectl get nodes -o wide`}.`,
   },
   NODE_UNKNOWN: {
     title: "The nodes argument lists a node that is not in the cluster.",
@@ -79,7 +80,7 @@ export const observeErrors = {
     why: () =>
       "Its machine configuration has no Kubernetes CA. An upgrade needs the Kubernetes API for its Lease, drains and health checks.",
     next: () =>
-      "Upgrade the nodes one at a time: talosctl upgrade -n <node> --image <installer>. If you meant another cluster, check the context of the talosconfig.",
+      msg`Upgrade the nodes one at a time: ${clusterCommand`talosctl upgrade -n <node> --image <installer>`}. If you meant another cluster, check the context of the talosconfig.`,
   },
   CLUSTER_MISMATCH: {
     title: "The talosconfig and the kubeconfig belong to different clusters.",

@@ -1,11 +1,13 @@
+import { clusterCommand, shellCommand } from "../shell-commands";
 import {
   allowCommand,
+  chain,
   cliCommand,
   configRemoveCommand,
   configSetCommand,
+  explainAllow,
   placeholder,
   pulumiPreview,
-  explainAllow,
 } from "../commands";
 import { joinMessages, type Message, msg } from "../message";
 import { render } from "../render";
@@ -61,7 +63,7 @@ export const inputsErrors = {
         case "node-schematic":
           return msg`Give those nodes their schematic in overrides, or let every node keep its own: ${configRemoveCommand("profileSchematic")}`;
         case "schematic":
-          return msg`Set the schematic in the stack instead: ${configRemoveCommand("profileSchematic")} && ${configSetCommand("schematicId", placeholder("id"))}`;
+          return msg`Set the schematic in the stack instead: ${chain([configRemoveCommand("profileSchematic"), configSetCommand("schematicId", placeholder("id"))])}`;
         default:
           return msg`Set both full versions in ${path}, such as ${talosKey}: v1.14.8 and ${kubernetesKey}: v1.36.8, or remove the profile argument (${configRemoveCommand("profile")}).`;
       }
@@ -185,11 +187,11 @@ export const planErrors = {
     next: ({ address = "<address>", cause = optional() }) => {
       switch (cause) {
         case "unconfigured":
-          return msg`The node lost its machine configuration. Apply it again: talosctl apply-config --insecure -n ${address} -f <its configuration>, then run ${pulumiPreview}.`;
+          return msg`The node lost its machine configuration. Apply it again: ${shellCommand`talosctl apply-config --insecure -n ${address} -f <its configuration>`}, then run ${pulumiPreview}.`;
         case "another-machine":
-          return msg`Check which node has that address: kubectl get nodes -o wide. After an address change, the kubelet reports the new address within minutes. Otherwise give each machine its own address, then run ${pulumiPreview}.`;
+          return msg`Check which node has that address: ${clusterCommand`kubectl get nodes -o wide`}. After an address change, the kubelet reports the new address within minutes. Otherwise give each machine its own address, then run ${pulumiPreview}.`;
         default:
-          return msg`Try: talosctl version -n ${address}. If it is booting, wait a few minutes. If it stays unreachable, repair it, or the network between it and the endpoints. Then run ${pulumiPreview}.`;
+          return msg`Try: ${clusterCommand`talosctl version -n ${address}`}. If it is booting, wait a few minutes. If it stays unreachable, repair it, or the network between it and the endpoints. Then run ${pulumiPreview}.`;
       }
     },
   },
@@ -205,10 +207,10 @@ export const planErrors = {
                 msg`Upgrade only Talos with upgradeType: os (${onlyTalos}), and Kubernetes when the node is back.`,
               ]
             : [
-                `If it is booting, wait a few minutes. Otherwise check with: talosctl version -n ${address}.`,
-                msg`To upgrade Talos on the other nodes without it, set upgradeType: os (${onlyTalos}) and run: kubectl annotate node ${node} talos-upgrade.pulumi.com/locked="switched off". Undo both when it is back, or it and Kubernetes are never upgraded.`,
+                msg`If it is booting, wait a few minutes. Otherwise check with: ${clusterCommand`talosctl version -n ${address}`}.`,
+                msg`To upgrade Talos on the other nodes without it, set upgradeType: os (${onlyTalos}) and run: ${clusterCommand`kubectl annotate node ${node} talos-upgrade.pulumi.com/locked="switched off"`}. Undo both when it is back, or it and Kubernetes are never upgraded.`,
               ]),
-          `If its machine is gone permanently, run: kubectl delete node ${node}`,
+          msg`If its machine is gone permanently, run: ${clusterCommand`kubectl delete node ${node}`}`,
         ],
         " ",
       ),
@@ -219,22 +221,22 @@ export const planErrors = {
       `Talos is reachable on ${node} (${address}), but ${reason}.`,
     next: ({ address = "<address>", cause = "" }) =>
       cause === "never-registers"
-        ? msg`Its machine configuration has skipNodeRegistration: true. Upgrade this cluster manually, or remove that field. Use talosctl ${documentLossFixedIn} or later, because earlier patches of 1.12 can delete other documents: talosctl edit machineconfig -n ${address}. Then run ${pulumiPreview}.`
-        : msg`A node that has just booted registers within minutes. If it does not, check with: talosctl logs kubelet -n ${address}. Then run ${pulumiPreview}.`,
+        ? msg`Its machine configuration has skipNodeRegistration: true. Upgrade this cluster manually, or remove that field. Use talosctl ${documentLossFixedIn} or later, because earlier patches of 1.12 can delete other documents: ${clusterCommand`talosctl edit machineconfig -n ${address}`}. Then run ${pulumiPreview}.`
+        : msg`A node that has just booted registers within minutes. If it does not, check with: ${clusterCommand`talosctl logs kubelet -n ${address}`}. Then run ${pulumiPreview}.`,
   },
   NODE_LEFT_BEHIND: {
     title: "Kubernetes has a Node without a machine.",
     why: ({ node = "", address = "", successor = "" }) =>
       `${node} no longer reports its status, and ${successor} has its address ${address}. The machine was renamed or replaced, and its old Node object remains. talosctl would treat it as a node that is down.`,
     next: ({ node = "<node>" }) =>
-      msg`If it is no longer needed, run: kubectl delete node ${node}. Then run ${pulumiPreview}.`,
+      msg`If it is no longer needed, run: ${clusterCommand`kubectl delete node ${node}`}. Then run ${pulumiPreview}.`,
   },
   NODE_NOT_TALOS: {
     title: "talosctl cannot upgrade Kubernetes while a node runs another operating system.",
     why: ({ node = "", address = "", system = "" }) =>
       `${node} runs ${system}: talosctl upgrade-k8s expects Talos on every node and fails at ${address}.`,
     next: () =>
-      msg`Upgrade only Talos with upgradeType: os (${onlyTalos}), which skips such nodes. Upgrade Kubernetes manually (before talosctl 1.13, without the last flag): talosctl upgrade-k8s --upgrade-kubelet=false --manifests-no-prune. Then upgrade each kubelet, using the other operating system's tools where needed.`,
+      msg`Upgrade only Talos with upgradeType: os (${onlyTalos}), which skips such nodes. Upgrade Kubernetes manually (before talosctl 1.13, without the last flag): ${clusterCommand`talosctl upgrade-k8s --upgrade-kubelet=false --manifests-no-prune`}. Then upgrade each kubelet, using the other operating system's tools where needed.`,
   },
   NODE_IN_CONTAINER: {
     title: "Talos in a container cannot be upgraded.",
@@ -263,7 +265,7 @@ export const planErrors = {
     why: ({ node = "", lock = "" }) =>
       `${node} is locked (${lock.trim() === "" ? "no reason given" : lock}), and the upgrade would replace its kubelet.`,
     next: ({ node = "<node>", mark = "<annotation>" }) =>
-      msg`When the lock is no longer needed, remove it: kubectl annotate node ${node} ${mark}-. Or leave Kubernetes unmanaged until you remove upgradeType: os (${onlyTalos}).`,
+      msg`When the lock is no longer needed, remove it: ${clusterCommand`kubectl annotate node ${node} ${mark}-`}. Or leave Kubernetes unmanaged until you remove upgradeType: os (${onlyTalos}).`,
   },
   NODE_FELL_BACK_BEFORE: {
     title: "A node previously failed with this image, so it is not retried.",
@@ -295,7 +297,7 @@ export const planErrors = {
             : msg`If you have fixed the cause, add ${retry} to allow. Otherwise, to ${effect}: ${command}`;
         return msg`${omitsWayBack === "" ? back : ""}For another patch or a fixed release, see: ${cliCommand("versions")}\n${again}`;
       }
-      return msg`Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or fix the cause or replace the machine, and then, to ${effect}, set: ${line}\n${bootMenuAdvice(`-n ${address}`)}`;
+      return msg`Find the cause on its console, or with: ${clusterCommand`talosctl dmesg -n ${address}`}. Then request another version, schematic or installer image. Or fix the cause or replace the machine, and then, to ${effect}, set: ${line}\n${bootMenuAdvice(`-n ${address}`)}`;
     },
   },
   ETCD_TWO_MEMBERS: {
@@ -304,7 +306,7 @@ export const planErrors = {
       `${nodes} would use Talos' legacy upgrade path. Only talosctl upgrade --force skips its etcd check, and this package never passes that flag.`,
     next: ({ cause = optional(), third = optional("<node>"), address = optional("<address>") }) =>
       cause === "third-without-etcd"
-        ? msg`${third} is a third control-plane node that has not joined etcd. Check with: talosctl service etcd -n ${address}. Repair it, then run ${pulumiPreview}.`
+        ? msg`${third} is a third control-plane node that has not joined etcd. Check with: ${clusterCommand`talosctl service etcd -n ${address}`}. Repair it, then run ${pulumiPreview}.`
         : msg`Add a third control-plane node, or remove one, then run ${pulumiPreview}. Or upgrade these nodes yourself, one at a time, with talosctl upgrade --force: the Kubernetes API is down during each reboot.`,
   },
   ETCD_MINOR_NOT_NEXT: {
@@ -335,7 +337,7 @@ export const planErrors = {
     why: ({ problems = "", voters = 0, quorum = 0 }) =>
       `${problems}. It has ${voters} voting ${voters === 1 ? "member" : "members"} and needs ${quorum}. All must be healthy before one goes down.`,
     next: ({
-      remedy = msg`Check with: talosctl etcd status -n <control-plane node>, and talosctl etcd members -n <control-plane node>, and talosctl etcd alarm list -n <control-plane node>.`,
+      remedy = msg`Check with: ${clusterCommand`talosctl etcd status -n <control-plane node>`}, and ${clusterCommand`talosctl etcd members -n <control-plane node>`}, and ${clusterCommand`talosctl etcd alarm list -n <control-plane node>`}.`,
     }) => msg`${remedy} Then run ${pulumiPreview}.`,
   },
   ...supportErrors,

@@ -16,7 +16,7 @@ export const rollbackErrors = {
     },
     next: ({ released = optional() }) =>
       released
-        ? msg`The recovery does not show that the change was the cause, so the next ${pulumiUp} tries it once more.`
+        ? msg`The recovery does not show that the change was the cause, so the next pulumi up tries it once more.`
         : "The change is held: every later run refuses it, also after you have gone back.",
     accept: acceptAdvice,
   },
@@ -31,8 +31,8 @@ export const rollbackErrors = {
       if (!released)
         return msg`The change may not be the cause. Fix what still fails, then run ${pulumiUp}, which prints how to retry the change.`;
       return remaining
-        ? msg`Fix what still fails. ${pulumiUp} continues the upgrade only once that works again.`
-        : msg`The version is not held back. Fix what still fails. The next ${pulumiUp} then continues the upgrade.`;
+        ? msg`Fix what still fails. pulumi up continues the upgrade only once that works again.`
+        : msg`The version is not held back. Fix what still fails. The next pulumi up then continues the upgrade.`;
     },
     accept: acceptAdvice,
   },
@@ -47,6 +47,6 @@ export const rollbackErrors = {
     why: ({ nodes = "", failure = msg``, reason = msg`` }) =>
       msg`${failure} The rollback of ${nodes} stopped: ${reason}`,
     next: () =>
-      msg`Fix what stopped it. ${pulumiUp} continues the rollback if the failure persists, but reboots no node a second time. To repair the node yourself, first set rollbackOnFailure to false.`,
+      msg`Fix what stopped it. pulumi up continues the rollback if the failure persists, but reboots no node a second time. To repair the node yourself, first set rollbackOnFailure to false.`,
   },
 };

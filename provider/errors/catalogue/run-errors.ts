@@ -1,5 +1,13 @@
-import { allowCommand, cliCommand, configSetCommand, pulumiUp, explainAllow } from "../commands";
-import { type Message, msg } from "../message";
+import { clusterCommand, shellCommand } from "../shell-commands";
+import {
+  allowCommand,
+  chain,
+  cliCommand,
+  configSetCommand,
+  explainAllow,
+  pulumiUp,
+} from "../commands";
+import { type Message, msg, withoutFullStop } from "../message";
 import { optional, type OptionalText, optionalMessage } from "../error-entry";
 import { repairOrAcceptAdvice, acceptAdvice } from "./accept-advice";
 
@@ -9,12 +17,12 @@ const again = msg`run ${pulumiUp} again: it skips what is done.`;
 function webhookAdvice(reason: string): Message | undefined {
   const name = /failed calling webhook "([^"]+)"/.exec(reason)?.[1];
   if (name === undefined) return undefined;
-  return msg`Admission webhook ${name} is down and has failurePolicy: Fail. Make its pods ready, or set failurePolicy: Ignore, which admits requests unchecked while it is down, until you set it back (find it with: kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations). Then ${again}`;
+  return msg`Admission webhook ${name} is down and has failurePolicy: Fail. Make its pods ready, or set failurePolicy: Ignore, which admits requests unchecked while it is down, until you set it back (find it with: ${clusterCommand`kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations`}). Then ${again}`;
 }
 
-function migrationAdvice(advice: string, longer: Message): Message | undefined {
+function migrationAdvice(advice: Message, longer: Message): Message | undefined {
   if (advice === "") return undefined;
-  return msg`Check that another node can run them. ${advice.replace(/\.$/, "")}. If a migration is only slow, wait longer: ${longer}. Then ${again}`;
+  return msg`Check that another node can run them. ${withoutFullStop(advice)}. If a migration is only slow, wait longer: ${longer}. Then ${again}`;
 }
 
 export const runErrors = {
@@ -22,18 +30,19 @@ export const runErrors = {
     title: "A node is no longer in Kubernetes.",
     why: ({ node = "" }) => `The Node ${node} no longer exists.`,
     next: ({ node = "the node" }) =>
-      msg`Check with: kubectl get nodes. Restore ${node} or remove it from Talos as well, then ${again}`,
+      msg`Check with: ${clusterCommand`kubectl get nodes`}. Restore ${node} or remove it from Talos as well, then ${again}`,
   },
   NO_HEALTHY_CONTROL_PLANE: {
     title: "No control-plane node is healthy.",
     why: () => "None of them is both in Talos stage running and Ready in Kubernetes.",
     next: () =>
-      msg`Check with: talosctl get machinestatus -n <node>. Repair one of them, then ${again}`,
+      msg`Check with: ${clusterCommand`talosctl get machinestatus -n <node>`}. Repair one of them, then ${again}`,
   },
   CLUSTER_NOT_OBSERVABLE: {
     title: "Cannot read the cluster after a change.",
     why: ({ reason = "" }) => `${reason}.`,
-    next: () => msg`Check with: talosctl health. Restore access to the cluster, then ${again}`,
+    next: () =>
+      msg`Check with: ${clusterCommand`talosctl health`}. Restore access to the cluster, then ${again}`,
   },
   CLUSTER_CALL_FAILED: {
     title: "A request to the cluster failed.",
@@ -43,7 +52,7 @@ export const runErrors = {
   },
   HEALTH_CHECK_FAILED: {
     title: "The cluster is not healthy, so the upgrade did not start.",
-    why: ({ reason = "" }) => `talosctl health: ${reason}.`,
+    why: ({ reason = msg`` }) => msg`talosctl health: ${reason}.`,
     next: () => msg`Repair the cluster until talosctl health passes, then ${again}`,
     accept: repairOrAcceptAdvice,
   },
@@ -58,14 +67,17 @@ export const runErrors = {
     why: ({ reason = "" }) => `${reason}.`,
     next: ({
       longer = msg`raise drain.waitSeconds`,
-      ignoreHealth = optional("see docs/add-ons.md"),
+      ignoreHealth = optionalMessage("see docs/add-ons.md"),
     }) =>
       msg`Repair the application. If it is still recovering, wait longer (${longer}). If that status is harmless, exempt the resource from all later checks (${ignoreHealth}). Then ${again}`,
   },
   STORAGE_NOT_READY: {
     title: "The storage did not recover in time.",
     why: ({ node = "", reason = "" }) => `${node} cannot go down: ${reason}.`,
-    next: ({ command = "kubectl get pods -A", longer = msg`raise drain.waitSeconds` }) =>
+    next: ({
+      command = clusterCommand`kubectl get pods -A`,
+      longer = msg`raise drain.waitSeconds`,
+    }) =>
       msg`Repair the storage (see: ${command}). If it is still rebuilding, wait longer: ${longer}. Then ${again}`,
   },
   HOOK_FAILED: {
@@ -102,12 +114,12 @@ export const runErrors = {
       if (remedy !== "") return msg`${remedy} Then ${again}`;
       return wayBack !== ""
         ? "To continue instead, fix the cause. A kubelet that hangs after its restart may need a reboot of its node."
-        : msg`Fix the cause. A kubelet that hangs after its restart may need a reboot of its node; reboot one node at a time, and only while etcd is healthy: talosctl reboot -n ${address}. Then ${again}`;
+        : msg`Fix the cause. A kubelet that hangs after its restart may need a reboot of its node; reboot one node at a time, and only while etcd is healthy: ${clusterCommand`talosctl reboot -n ${address}`}. Then ${again}`;
     },
   },
   COMPONENT_NOT_READY: {
     title: "A control-plane component did not become ready on its new version.",
-    why: ({ component = "", to = "", nodes = "", log = "" }) =>
+    why: ({ component = "", to = "", nodes = "", log = msg`` }) =>
       `${component} ${to} is not ready on ${nodes}. ${log}`,
     next: () => "If the cause is in the machine configuration, fix it on every control-plane node.",
   },
@@ -128,13 +140,13 @@ export const runErrors = {
     next: ({ address = "<address>", outcome = "" }) =>
       outcome === "restored"
         ? msg`Check the node's workloads, and report this with your talosctl version. The next run avoids the command that failed, so ${again}`
-        : msg`Unless you intended the change, apply the node's configuration again, from your repository or this run's backup: talosctl apply-config -n ${address} --file <file>. Then ${again}`,
+        : msg`Unless you intended the change, apply the node's configuration again, from your repository or this run's backup: ${clusterCommand`talosctl apply-config -n ${address} --file <file>`}. Then ${again}`,
   },
   ROLLOUT_FAILED: {
     title: "A workload that Talos' manifests have changed does not work.",
     why: ({ rollouts = "", reason = "" }) => `After the rollout of ${rollouts}: ${reason}.`,
-    next: ({ logs = "kubectl logs --namespace kube-system daemonset/kube-proxy" }) =>
-      `No run continues the upgrade until it works. To see why it fails:\n  ${logs}`,
+    next: ({ logs = clusterCommand`kubectl logs --namespace kube-system daemonset/kube-proxy` }) =>
+      msg`No run continues the upgrade until it works. To see why it fails:\n  ${logs}`,
     accept: ({ accept = allowCommand([], "lose-workload:<namespace>/<name>@<version>") }) =>
       explainAllow(accept),
   },
@@ -149,7 +161,7 @@ export const runErrors = {
     why: ({ node = "", obstacles = "" }) => `${node}: ${obstacles}.`,
     next: ({ remedy = optionalMessage() }) =>
       remedy === ""
-        ? msg`Repair etcd (check with: talosctl etcd status -n <control-plane node>), then ${again}`
+        ? msg`Repair etcd (check with: ${clusterCommand`talosctl etcd status -n <control-plane node>`}), then ${again}`
         : msg`${remedy} Then ${again}`,
   },
   DRAIN_REFUSED: {
@@ -164,7 +176,8 @@ export const runErrors = {
   DRAIN_BLOCKED: {
     title: "A PodDisruptionBudget blocks the drain of a node.",
     why: ({ node = "", reason = "", after = "" }) => `${node}: after ${after}, ${reason}.`,
-    next: ({ remedy = msg`Check with: kubectl get pdb -A.` }) => msg`${remedy} Then ${again}`,
+    next: ({ remedy = msg`Check with: ${clusterCommand`kubectl get pdb -A`}.` }) =>
+      msg`${remedy} Then ${again}`,
     accept: repairOrAcceptAdvice,
   },
   DRAIN_HAS_NO_PLACE: {
@@ -193,12 +206,12 @@ export const runErrors = {
     next: ({
       cause = optional(),
       pods = optional(),
-      advice = optional(),
+      advice = optionalMessage(),
       longer = msg`raise drain.timeoutSeconds`,
     }) =>
       webhookAdvice(pods) ??
       migrationAdvice(advice, longer) ??
-      msg`Check ${cause === "refused" ? "what blocks their eviction, an admission webhook or a PDB (kubectl get pdb -A)" : "why they do not terminate (kubectl describe pod <pod> --namespace <namespace>)"}, or wait longer: ${longer}. Then ${again}`,
+      msg`Check ${cause === "refused" ? msg`what blocks their eviction, an admission webhook or a PDB (${clusterCommand`kubectl get pdb -A`})` : msg`why they do not terminate (${clusterCommand`kubectl describe pod <pod> --namespace <namespace>`})`}, or wait longer: ${longer}. Then ${again}`,
   },
   REPLACEMENT_NOT_READY: {
     title: "The replacement of a pod did not become ready.",
@@ -211,7 +224,7 @@ export const runErrors = {
     }) =>
       cause === "denied"
         ? msg`Do not delete the old pod, because nothing would replace it. Make its template meet the policy, or exempt it from the policy. Then ${again}`
-        : msg`Check why a new pod does not start (kubectl get events --namespace ${namespace}), or wait longer: ${longer}. To accept downtime instead, set drain.surge to a label selector that excludes these pods, or turn it off for all Deployments: ${configSetCommand("drain.surge", false)}. Then ${again}`,
+        : msg`Check why a new pod does not start (${clusterCommand`kubectl get events --namespace ${namespace}`}), or wait longer: ${longer}. To accept downtime instead, set drain.surge to a label selector that excludes these pods, or turn it off for all Deployments: ${configSetCommand("drain.surge", false)}. Then ${again}`,
   },
   GUARDED_POD_LEFT: {
     title: "A pod covered by a PodDisruptionBudget appeared on a drained node.",
@@ -231,7 +244,7 @@ export const runErrors = {
     why: ({ node = "", image = "", outcome = "" }) =>
       `${node} could not pull ${image}; ${outcome}. No node was drained for it.`,
     next: ({ oneImage = optional("<image>"), address = optional("<node>") }) =>
-      msg`Try: talosctl image pull --namespace system ${oneImage} -n ${address}. Fix access to the registry, or choose an image that exists, then ${again}`,
+      msg`Try: ${clusterCommand`talosctl image pull --namespace system ${oneImage} -n ${address}`}. Fix access to the registry, or choose an image that exists, then ${again}`,
   },
   WORKERS_FAILED: {
     title: "More than one worker failed.",
@@ -255,7 +268,7 @@ export const runErrors = {
     title: "Cannot read the versions that the nodes run.",
     why: ({ reason = "" }) => `${reason}.`,
     next: () =>
-      "Check with: talosctl version -n <node>. Restore access to the node, or stop listing it if it is gone. A configuration with guessed versions could upgrade or downgrade it.",
+      msg`Check with: ${clusterCommand`talosctl version -n <node>`}. Restore access to the node, or stop listing it if it is gone. A configuration with guessed versions could upgrade or downgrade it.`,
   },
   STEP_WITHOUT_EFFECT: {
     title: "A step ended without an error but changed nothing.",
@@ -279,7 +292,7 @@ export const runErrors = {
         return msg`Run ${pulumiUp} again in the next window: it skips what is done. For an urgent upgrade, remove maintenanceWindows.`;
       }
       if (cause === "paused") {
-        return msg`To continue, run ${cliCommand("resume")} && ${pulumiUp}`;
+        return msg`To continue, run ${chain([cliCommand("resume"), pulumiUp])}`;
       }
       return msg`Run ${pulumiUp} again: it skips what is done.`;
     },
@@ -289,8 +302,8 @@ export const runErrors = {
     why: ({ reason = "" }) => `The run ${reason}.`,
     next: ({ folder = "its directory", cause = "" }) =>
       cause === "full"
-        ? msg`Free some space (check with: df -h ${folder}), then ${again}`
-        : msg`Give the user that runs Pulumi read and write access to ${folder} (check with: ls -la ${folder}), then ${again}`,
+        ? msg`Free some space (check with: ${shellCommand`df -h ${folder}`}), then ${again}`
+        : msg`Give the user that runs Pulumi read and write access to ${folder} (check with: ${shellCommand`ls -la ${folder}`}), then ${again}`,
   },
   RUN_BROKE: {
     title: "The run crashed.",

@@ -7,6 +7,8 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { type Fields, fieldsOf, isFields, listOf, textIn } from "../../model/fields";
 import { rememberPulumiSecrets } from "../../settings/pulumi-secrets";
 import { readStackFiles, type StackFiles, writtenSettings } from "../../settings/stack-files";
+import { credentialsOf } from "../../inputs/build-request";
+import { readClusterFiles } from "./cluster-files";
 import type { Dependencies } from "./dependencies";
 import { parseUrn } from "../../model/urn";
 
@@ -72,10 +74,10 @@ function forStack(
 async function readStackContext(
   properties: readonly Fields[],
   { organization, namespace }: Readonly<Record<"organization" | "namespace", string | undefined>>,
-  dependencies: Pick<Dependencies, "files" | "inputContext">,
+  dependencies: Pick<Dependencies, "files" | "clock" | "inputContext">,
 ): Promise<CurrentStack | undefined> {
-  const urn = properties.findLast((each) => "__urn" in each)?.["__urn"];
-  const { stack, ...written } = await readCurrentStack(urn, dependencies);
+  const inputs = properties.findLast((each) => "__urn" in each) ?? {};
+  const { stack, ...written } = await readCurrentStack(inputs["__urn"], dependencies);
   const secrets = properties
     .flatMap((each) => [...listOf(each["__secrets"]), ...listOf(each["__secretSettings"])])
     .map(({ name, value }) => ({ name: textIn(name) ?? "", value }));
@@ -83,7 +85,9 @@ async function readStackContext(
   // A self-managed backend has only the organization "organization".
   const isQualified = organization !== undefined && organization !== "organization";
   const name = isQualified ? `${organization}/${stack}` : stack;
-  return stack === "" ? undefined : { name, ...writtenSettings(written, namespace) };
+  if (stack === "") return undefined;
+  const clusterFiles = await readClusterFiles(credentialsOf(inputs), dependencies);
+  return { name, ...writtenSettings(written, namespace), clusterFiles };
 }
 
 /** The name and the files of the stack that a resource belongs to. */

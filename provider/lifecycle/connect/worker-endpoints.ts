@@ -1,3 +1,5 @@
+import { type Message, msg } from "../../errors/message";
+import { shellCommand } from "../../errors/shell-commands";
 import { shellQuote } from "../../errors/shell-quote";
 import type { TalosClient } from "../../adapters/talos/talos-client";
 import type { Endpoint } from "../../adapters/talos/talosconfig";
@@ -44,13 +46,13 @@ export function workerEndpointFindings({ workers, others }: TalosEndpoints): rea
       code: "worker-endpoint",
       severity: "warning",
       message: `The talosconfig lists a worker as an endpoint: ${listed(workers)}. Workers forward no requests, so this tool does not use them.`,
-      remedy: `Your own talosctl commands fail now and then for this reason. List only control-plane nodes: ${endpointCommand(others.map(shellQuote).join(" "))}`,
+      remedy: msg`Your own talosctl commands fail now and then for this reason. List only control-plane nodes: ${endpointCommand(others.map(shellQuote).join(" "))}`,
     },
   ];
 }
 
-export const onlyWorkersRemedy = `Workers forward no requests. List the control-plane nodes as its endpoints: ${endpointCommand("<addresses>")}`;
+export const onlyWorkersRemedy = msg`Workers forward no requests. List the control-plane nodes as its endpoints: ${endpointCommand("<addresses>")}`;
 
-function endpointCommand(endpoints: string): string {
-  return `talosctl --talosconfig <file> config endpoint ${endpoints}`;
+function endpointCommand(endpoints: string): Message {
+  return shellCommand`talosctl --talosconfig <file> config endpoint ${endpoints}`;
 }

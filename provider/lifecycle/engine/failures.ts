@@ -1,5 +1,5 @@
 import { joinMessages, type Message, msg, redactMessage, toParts } from "../../errors/message";
-import { withToolCommands, addedEntries } from "../../errors/commands";
+import { addedEntries } from "../../errors/commands";
 import { openScreen, type Screen } from "../../errors/screen";
 import { explain } from "../../errors/catalogue";
 import { adviceOf, subjectsOf, UpgradeError } from "../../errors/upgrade-error";
@@ -195,7 +195,7 @@ export function requireRequest(parsed: ReturnType<typeof parseRequest>): Request
 
 /** The headline, the evidence and the next step, for the top of a refusal. */
 export function describeLastFailure({ headline = "", message, remedy }: Finding): Message {
-  const lines = [headline, message.slice(headline.length).trimStart(), withToolCommands(remedy)];
+  const lines = [headline, message.slice(headline.length).trimStart(), remedy];
   return joinMessages(
     lines.filter((line) => line !== ""),
     "\n",

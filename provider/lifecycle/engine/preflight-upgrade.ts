@@ -1,5 +1,6 @@
 import { previewApplications } from "../../add-ons/preview-applications";
 import { explain } from "../../errors/catalogue";
+import { withAddresses } from "../../errors/commands";
 import { render } from "../../errors/render";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { hasVersionSkew } from "../../health-checks/alerts";
@@ -162,7 +163,10 @@ export async function preflightUpgrade(
     ...advisories.map(advisoryFinding),
     ...overruledFindings(input),
     ...repairFindings(input.plan.hops),
-  ].map((each) => ({ ...each, remedy: withOffer(each.remedy, request) }));
+  ].map((each) => ({
+    ...each,
+    remedy: withAddresses(withOffer(each.remedy, request), input.snapshot.nodes),
+  }));
   return sortFindings(applyOverrules(findings, input));
 }
 

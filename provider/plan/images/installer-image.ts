@@ -1,7 +1,7 @@
+import { clusterCommand } from "../../errors/shell-commands";
 import { protectedExtensions, type AllowFields } from "../../model/allow";
 import { chain, configRemoveCommand, configSetCommand } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
-import { shellQuote } from "../../errors/shell-quote";
 import { installerPatch } from "../../model/configuration-patch";
 import {
   formatImageReference,
@@ -21,7 +21,7 @@ import { expectedSchematic } from "../fallbacks";
 import { forOverride, refuse } from "../refusal";
 import { type DesiredSystem, desiredSystem } from "../../model/desired-system";
 import { extensionsLost, checkExtensions } from "./lost-extensions";
-import { machineConfigCommand } from "../../model/lossy-talosctl";
+import { machineConfigCommand, machinePatchCommand } from "../../model/lossy-talosctl";
 
 /** The public installer, not published from Talos 1.14 on (v1.14.0-rc.1 hack/release.toml). */
 const publicInstaller: ImageReference = {
@@ -144,8 +144,8 @@ function refuseCustomBuild(
   const patch = installerPatch(node, image);
   const change =
     patch === undefined
-      ? `set installer.image to ${image} with ${machineConfigCommand("edit", [node.talosVersion])} -n ${node.address}`
-      : `${machineConfigCommand("patch", [node.talosVersion])} -n ${node.address} -p ${shellQuote(JSON.stringify(patch))}`;
+      ? msg`set installer.image to ${image} with ${machineConfigCommand("edit", [node.talosVersion], `-n ${node.address}`)}`
+      : machinePatchCommand(node, patch);
   // Talos rejects a new `machine.install` without a disk (v1.15.0 …/v1alpha1_validation.go).
   const lacksSection = patch !== undefined && node.install.impliesUkiCmdline === true;
   const values = {
@@ -155,7 +155,10 @@ function refuseCustomBuild(
     // A requested schematic overrides the image in the machine configuration.
     patch: request.schematicId === undefined && !lacksSection ? change : "",
     official: setImage(official),
-    skip: msg`kubectl annotate node ${node.name} ${lockAnnotation}=custom-build && ${configSetCommand("upgradeType", "os")}`,
+    skip: chain([
+      clusterCommand`kubectl annotate node ${node.name} ${lockAnnotation}=custom-build`,
+      configSetCommand("upgradeType", "os"),
+    ]),
   };
   return refuse({ code: "INSTALLER_CUSTOM_BUILD", values });
 }

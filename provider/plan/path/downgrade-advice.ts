@@ -109,7 +109,7 @@ export function keepKubernetesAdvice(request: PathRequest): Message {
     const versions = kubelets.map(({ talos }) => talos);
     const target = nodeFlag(second === undefined ? first : "<node>");
     sentences.push(
-      msg`To change only ${describeNodes(kubelets, request)}, drain the node and give its kubelet image the control plane's version (${machineConfigCommand("edit", versions)} ${target}).`,
+      msg`To change only ${describeNodes(kubelets, request)}, drain the node and give its kubelet image the control plane's version (${machineConfigCommand("edit", versions, target)}).`,
     );
   }
   return joinMessages(sentences, " ");

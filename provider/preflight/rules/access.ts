@@ -1,3 +1,4 @@
+import { shellCommand } from "../../errors/shell-commands";
 import { knownAddOns } from "../../add-ons/catalogue";
 import { findAddOn, findPodRule } from "../../add-ons/match";
 import { configSetCommand, pulumiUp } from "../../errors/commands";
@@ -27,8 +28,7 @@ export function weakRole({ access }: Pick<Facts, "access">): readonly Finding[] 
       code: "role-too-weak",
       severity: "blocker",
       message: `The talosconfig has ${roles}, which is not authorized to upgrade nodes. The upgrade requires os:admin.`,
-      remedy:
-        "Ask an administrator with os:admin to run: talosctl config new ~/.talos/<name> --roles os:admin -n <control-plane node>. Other roles cannot run this command.",
+      remedy: msg`Ask an administrator with os:admin to run: ${shellCommand`talosctl config new ~/.talos/<name> --roles os:admin -n <control-plane node>`}. Other roles cannot run this command.`,
     },
   ];
 }

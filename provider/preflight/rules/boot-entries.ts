@@ -1,3 +1,5 @@
+import { msg } from "../../errors/message";
+import { clusterCommand } from "../../errors/shell-commands";
 import type { Finding } from "../../model/plan";
 import type { Facts } from "../facts";
 
@@ -14,6 +16,6 @@ export function otherBootEntries({ bootedFromMenu = [] }: Facts): readonly Findi
     severity: "blocker",
     node: name,
     message: `Talos ${talosVersion} seems to have been started from the boot menu or the network after the failed upgrade. The failed image is then still the default entry, and the next installation would delete the only system that works.`,
-    remedy: `If it boots over PXE, put its disk first in the boot order, and reboot it instead of a rollback. Otherwise drain the node. Unless someone has already rolled it back, make the running system the default, which reboots it: talosctl rollback -n ${address}. If someone has, a reboot clears this finding: talosctl reboot -n ${address}`,
+    remedy: msg`If it boots over PXE, put its disk first in the boot order, and reboot it instead of a rollback. Otherwise drain the node. Unless someone has already rolled it back, make the running system the default, which reboots it: ${clusterCommand`talosctl rollback -n ${address}`}. If someone has, a reboot clears this finding: ${clusterCommand`talosctl reboot -n ${address}`}`,
   }));
 }

@@ -1,3 +1,4 @@
+import { clusterCommand } from "../../errors/shell-commands";
 import { fieldsOf } from "../../model/fields";
 import type { Finding } from "../../model/plan";
 import { counted, listed, nameOf } from "../../model/text";
@@ -136,7 +137,7 @@ function refusedFinding(pair: ManifestPair, refusal: string): Finding {
   // Recreating the object would install the older version.
   const recreate =
     isIdleJob(pair) && !changedVersions(pair).some(isDowngrade)
-      ? ` Or, if the Job may run again, run: kubectl delete job ${name}${namespaceFlag}, and upgrade-k8s recreates it.`
+      ? msg` Or, if the Job may run again, run: ${clusterCommand`kubectl delete job ${name}${namespaceFlag}`}, and upgrade-k8s recreates it.`
       : "";
   return {
     code: "manifest-refused",
@@ -145,7 +146,7 @@ function refusedFinding(pair: ManifestPair, refusal: string): Finding {
     remedy:
       name === "kube-dns"
         ? "Set cluster.coreDNS.disabled: true in the machine configuration of every control-plane node. CoreDNS keeps running as it is, and from then on you upgrade it yourself."
-        : `Update the machine configuration to match the live object.${recreate}`,
+        : msg`Update the machine configuration to match the live object.${recreate}`,
   };
 }
 
@@ -200,8 +201,7 @@ function tuppr({ customResources, pods, upgraders }: Facts): Finding[] {
         code: "managed-by-tuppr",
         severity: "blocker",
         message: "tuppr runs in this cluster and upgrades it too.",
-        remedy:
-          "Suspend it until you remove the annotation again (kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend=true), or scale its controller to 0.",
+        remedy: msg`Suspend it until you remove the annotation again (${clusterCommand`kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend=true`}), or scale its controller to 0.`,
       },
     ];
   }

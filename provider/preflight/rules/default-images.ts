@@ -1,3 +1,4 @@
+import { msg } from "../../errors/message";
 import { shellQuote } from "../../errors/shell-quote";
 import { defaultRepositories } from "../../model/images";
 import type { ControlPlaneComponent, Node } from "../../model/node";
@@ -89,7 +90,7 @@ function driftFinding(first: Drift, others: readonly Drift[], matrix: SupportMat
       components.map(({ name }) => name),
       4,
     )}. Talos ${talos} would start ${effect}, without the checks of talosctl upgrade-k8s.`,
-    remedy: `Set the images that are running now: ${machineConfigCommand("patch", versions)} -n ${addresses.join(",")} -p ${shellQuote(imagePatch(components))}`,
+    remedy: msg`Set the images that are running now: ${machineConfigCommand("patch", versions, `-n ${addresses.join(",")} -p ${shellQuote(imagePatch(components))}`)}`,
   };
 }
 

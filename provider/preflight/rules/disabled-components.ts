@@ -1,12 +1,12 @@
+import { clusterCommand } from "../../errors/shell-commands";
 import { configSetCommand } from "../../errors/commands";
-import { msg } from "../../errors/message";
-import { shellQuote } from "../../errors/shell-quote";
+import { type Message, msg } from "../../errors/message";
 import { disables, type Node } from "../../model/node";
 import type { Finding } from "../../model/plan";
 import { groupBy } from "../../model/text";
 import { lowestVersion } from "../../model/version";
 import { type Facts, kubernetesMoves } from "../facts";
-import { machineConfigCommand } from "../../model/lossy-talosctl";
+import { machinePatchCommand } from "../../model/lossy-talosctl";
 
 /** A kube-proxy that stays at its version while the rest of Kubernetes is upgraded. */
 export function unmanagedKubeProxy({ snapshot, plan }: Facts): readonly Finding[] {
@@ -23,12 +23,12 @@ export function unmanagedKubeProxy({ snapshot, plan }: Facts): readonly Finding[
     const removal =
       daemonSet === ""
         ? ""
-        : ` If the CNI has replaced it: kubectl delete daemonset ${daemonSet} -n kube-system`;
+        : msg` If the CNI has replaced it: ${clusterCommand`kubectl delete daemonset ${daemonSet} -n kube-system`}`;
     return {
       code: "kube-proxy-unmanaged",
       severity: "warning",
       message: `${subject} stays at ${version}, because ${cause}.`,
-      remedy: `If you still use it, upgrade it yourself.${removal}`,
+      remedy: msg`If you still use it, upgrade it yourself.${removal}`,
     };
   });
 }
@@ -64,10 +64,10 @@ export function disabledStaticPods({ snapshot, plan }: Facts): readonly Finding[
 function enableCommand(
   { address, configuration, talosVersion }: Node,
   { key, kind }: (typeof staticPods)[number],
-): string {
+): Message {
   const patch =
     configuration?.documentKinds.includes(kind) === true
       ? { apiVersion: "v1alpha1", kind, enabled: true }
       : { machine: { controlPlane: { [key]: { disabled: false } } } };
-  return `${machineConfigCommand("patch", [talosVersion])} -n ${address} -p ${shellQuote(JSON.stringify(patch))}`;
+  return machinePatchCommand({ address, talosVersion }, patch);
 }

@@ -63,7 +63,7 @@ function differingSources(
     code: "component-image-overridden",
     severity: "blocker",
     message: `${message} talosctl upgrade-k8s would set the same one on all of them.`,
-    remedy: `Set the same repository in the machine configuration of each of these nodes: ${machineConfigCommand("edit", talosVersions)} -n <address>.`,
+    remedy: msg`Set the same repository in the machine configuration of each of these nodes: ${machineConfigCommand("edit", talosVersions, "-n <address>")}.`,
   };
 }
 

@@ -1,4 +1,5 @@
-import { configSetCommand, inOverride, nodeFlag, pulumiUp } from "../../errors/commands";
+import { clusterCommand } from "../../errors/shell-commands";
+import { chain, configSetCommand, inOverride, nodeFlag, pulumiUp } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import type { Finding } from "../../model/plan";
 import { closedUntil } from "../../model/maintenance-window";
@@ -64,7 +65,7 @@ function nodeClockFinding({ node, ms }: Skew): Finding {
     severity: "warning",
     node,
     message: `The clock of ${node} is at least ${seconds(ms)} ${ms > 0 ? "ahead of" : "behind"} the clock of this machine.`,
-    remedy: msg`Check with: talosctl time ${nodeFlag(node)}. Then check the time servers in its machine configuration.`,
+    remedy: msg`Check with: ${clusterCommand`talosctl time ${nodeFlag(node)}`}. Then check the time servers in its machine configuration.`,
   };
 }
 
@@ -125,7 +126,9 @@ export function bootingNodes(facts: Facts): readonly Finding[] {
     .filter(({ name, stage }) => stage === "booting" && !damage?.nodes.has(name))
     .map((node) => {
       const isBlocker = isStuck(node, now);
-      const remedy = bootRemedy([node]) || `Check with: talosctl services -n ${node.address}.`;
+      const remedy =
+        bootRemedy([node]) ||
+        msg`Check with: ${clusterCommand`talosctl services -n ${node.address}`}.`;
       return {
         code: "node-booting",
         severity: isBlocker ? "blocker" : "warning",
@@ -157,7 +160,7 @@ export function activeDiagnostics(facts: Facts): readonly Finding[] {
       severity: "warning",
       node: name,
       message: `The upgrade ${effect} Talos reports this problem: ${problem.replace(/\.$/, "")}.`,
-      remedy: `Fix its cause. For details, run: talosctl get diagnostics -o yaml -n ${address}.`,
+      remedy: msg`Fix its cause. For details, run: ${clusterCommand`talosctl get diagnostics -o yaml -n ${address}`}.`,
     })),
   );
 }
@@ -169,7 +172,7 @@ export function manualCordons({ snapshot }: Facts): readonly Finding[] {
     severity: "note",
     node: name,
     message: "This node is already cordoned and stays cordoned after the upgrade.",
-    remedy: `To make it schedulable again: kubectl uncordon ${name}.`,
+    remedy: msg`To make it schedulable again: ${clusterCommand`kubectl uncordon ${name}`}.`,
     ...(cordonedByTalosctl && describeTalosctlCordon(name)),
   }));
 }
@@ -180,7 +183,7 @@ function describeTalosctlCordon(node: string): Pick<Finding, "severity" | "messa
     severity: "warning",
     message:
       "A talosctl command cordoned this node, and was interrupted or is still running. The node stays cordoned after the upgrade.",
-    remedy: `Once talosctl has ended, make the node schedulable again:\n  kubectl uncordon ${node} && kubectl annotate node ${node} ${talosctlCordonAnnotation}-`,
+    remedy: msg`Once talosctl has ended, make the node schedulable again:\n  ${chain([clusterCommand`kubectl uncordon ${node}`, clusterCommand`kubectl annotate node ${node} ${talosctlCordonAnnotation}-`])}`,
   };
 }
 
@@ -228,7 +231,7 @@ export function closedWindows({
 export function stagedConfigurations({ snapshot, plan, request }: Facts): readonly Finding[] {
   return snapshot.nodes.flatMap(({ name: node, staged }): readonly Finding[] => {
     if (staged === undefined || !activatesStaged(node, plan.changes)) return [];
-    const remedy = msg`Check it with: talosctl get machineconfig persistent ${nodeFlag(node)} -o yaml. If you do not want it, apply the active one again.`;
+    const remedy = msg`Check it with: ${clusterCommand`talosctl get machineconfig persistent ${nodeFlag(node)} -o yaml`}. If you do not want it, apply the active one again.`;
     return [
       {
         code: "configuration-staged",

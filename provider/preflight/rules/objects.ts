@@ -1,3 +1,5 @@
+import { msg } from "../../errors/message";
+import { clusterCommand } from "../../errors/shell-commands";
 import type { Finding } from "../../model/plan";
 import { talosVersionsOf } from "../../model/snapshot";
 import { highestVersion, isAtLeastMinor, type Version } from "../../model/version";
@@ -37,7 +39,7 @@ function refusedFinding({ apiVersion, resource }: DeprecatedCalls, minor: string
     code: "removed-api-in-use",
     severity: "blocker",
     message: `The cluster has ${resource} of ${apiVersion}. talosctl upgrade-k8s refuses Kubernetes ${minor} while one exists.`,
-    remedy: `Save them (kubectl get ${resource} -A -o yaml), and move what uses them to a newer API before you remove them. The request metric resets when kube-apiserver restarts.`,
+    remedy: msg`Save them (${clusterCommand`kubectl get ${resource} -A -o yaml`}), and move what uses them to a newer API before you remove them. The request metric resets when kube-apiserver restarts.`,
   };
 }
 
@@ -92,8 +94,7 @@ function adoptedFinding(adopted: readonly StaleObject[], isAllowed: boolean): Fi
     code: "manifest-pruned",
     severity: isAllowed ? "warning" : "note",
     message: `Nothing is pruned, because other managers have adopted objects that Talos no longer ships: ${listed(names)}.`,
-    remedy:
-      "To prune only the others, remove these from Talos' inventory: kubectl edit configmap talos-bootstrap-manifests-inventory -n kube-system",
+    remedy: msg`To prune only the others, remove these from Talos' inventory: ${clusterCommand`kubectl edit configmap talos-bootstrap-manifests-inventory -n kube-system`}`,
   };
 }
 
@@ -110,6 +111,6 @@ export function rejectedConfigurations({ rejected, snapshot }: Facts): readonly 
     message: `The target's talosctl rejects the ${isStaged ? "staged " : ""}machine configuration of ${listed(nodes)}: ${reason}.`,
     remedy: isStaged
       ? "Stage a corrected one with talosctl apply-config --mode=staged."
-      : `Correct it before the upgrade: ${machineConfigCommand("edit", talosVersionsOf(snapshot))} -n <address>.`,
+      : msg`Correct it before the upgrade: ${machineConfigCommand("edit", talosVersionsOf(snapshot), "-n <address>")}.`,
   }));
 }

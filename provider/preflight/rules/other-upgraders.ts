@@ -1,3 +1,5 @@
+import { msg } from "../../errors/message";
+import { clusterCommand } from "../../errors/shell-commands";
 import { shellQuote } from "../../errors/shell-quote";
 import { isSelected } from "../../model/kubernetes-objects";
 import type { Finding } from "../../model/plan";
@@ -32,7 +34,7 @@ function activePlan(plan: UpgradePlan, nodes: number): Finding {
     code: "managed-by-upgrade-plan",
     severity: "blocker",
     message: `Plan ${nameOf(plan)} of system-upgrade-controller can install its own version on ${counted(nodes, "node")}, during or after this upgrade.`,
-    remedy: `Disable the Plan until you remove the label again (kubectl label nodes --all --overwrite ${shellQuote(`${planLabel(plan)}=disabled`)}), or scale its controller to 0.`,
+    remedy: msg`Disable the Plan until you remove the label again (${clusterCommand`kubectl label nodes --all --overwrite ${shellQuote(`${planLabel(plan)}=disabled`)}`}), or scale its controller to 0.`,
   };
 }
 

@@ -308,7 +308,7 @@ export function migrationsWithoutTarget(facts: Facts): readonly Finding[] {
       severity: hasPreparingHook(facts.request) ? "warning" : "blocker",
       node: pod.node,
       message: `${workloadName(pod)} leaves only by migrating, and no other node can run it, so the drain would time out.`,
-      remedy: `Provide another node that meets its selectors and has room for it. ${findAdvice(addOns, pod, "eviction") ?? "Or stop it before the upgrade."}`,
+      remedy: msg`Provide another node that meets its selectors and has room for it. ${findAdvice(addOns, pod, "eviction") ?? "Or stop it before the upgrade."}`,
       objects: workloadObjects([pod]),
     }));
 }

@@ -1,3 +1,5 @@
+import { msg } from "../../errors/message";
+import { clusterCommand } from "../../errors/shell-commands";
 import type { Finding } from "../../model/plan";
 import { describePressure } from "../../model/pressure";
 import type { Facts } from "../facts";
@@ -13,7 +15,7 @@ export function nodesUnderPressure({ snapshot, pods = [] }: Facts): readonly Fin
         severity: "warning",
         node: name,
         message: `The node ${describePressure(pressure, own)}. The run waits for that to end before a drain. If it lasts, evicted pods may have nowhere to go.`,
-        remedy: `Free the resource that it lacks. To see which: kubectl describe node ${name}`,
+        remedy: msg`Free the resource that it lacks. To see which: ${clusterCommand`kubectl describe node ${name}`}`,
       },
     ];
   });

@@ -1,3 +1,4 @@
+import { msg } from "../../errors/message";
 import { type FailClosedWebhook, failOpenCommand, servesWebhook } from "../../disruption/webhooks";
 import type { Node } from "../../model/node";
 import { type Finding, takesLegacyPath } from "../../model/plan";
@@ -84,6 +85,6 @@ function findingOf(webhook: FailClosedWebhook, problem: Problem, { request }: Fa
     severity: webhook.isConditional || hasPreparingHook(request) ? "warning" : "blocker",
     node,
     message: `Admission webhook ${webhook.name} has failurePolicy: Fail. ${consequence}${unless}.`,
-    remedy: `${alternative}, or admit requests unchecked whenever it is down, until you set failurePolicy back to Fail: ${failOpenCommand(webhook)}.`,
+    remedy: msg`${alternative}, or admit requests unchecked whenever it is down, until you set failurePolicy back to Fail: ${failOpenCommand(webhook)}.`,
   };
 }

@@ -155,7 +155,7 @@ describe("pulumi up on real Talos nodes", function () {
 
     const refusal = fail(await engine.run("dev", "preview"));
     assert.match(refusal, /webhook-blocks-upgrade/);
-    const [remedy = ""] = /kubectl patch \S+ guard -p '[^']+'/.exec(refusal) ?? [];
+    const [remedy = ""] = /kubectl patch \S+ guard [^']*-p '[^']+'/.exec(refusal) ?? [];
     const env = { PATH: dirname(access.kubectl), KUBECONFIG: access.kubeconfig };
     execSync(remedy, { env });
     succeed(await engine.run("dev", "preview"));

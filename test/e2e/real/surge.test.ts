@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { render } from "../../../provider/errors/render";
 import { kubernetesApi } from "../../../provider/adapters/kubernetes/kubernetes-api";
 import { systemClock as clock } from "../../../provider/adapters/system/clock";
 import { reattachCommand } from "../../../provider/run/recovery/advice/leftovers";
@@ -192,7 +193,7 @@ describe("drain.surge and admission with the real controllers", function () {
         assert.equal(await kubectl(`get pdb web -o jsonpath=${counts}`), "0,0");
       });
       assert.equal((await kubernetes.evict(pod)).kind, "refused");
-      await kubectl(reattachCommand(await firstPod("web")).replace(/^kubectl |'/g, ""));
+      await kubectl(render(reattachCommand(await firstPod("web"))).replace(/^kubectl |'/g, ""));
       await eventually(async () => {
         assert.deepEqual(await podsOf("web"), []);
       });

@@ -20,6 +20,7 @@ const options = {
   patch: { type: "string", short: "p" },
   type: { type: "string" },
   overwrite: { type: "boolean" },
+  kubeconfig: { type: "string" },
 } as const;
 
 /** Pastes a screen into a shell, and applies its kubectl commands to the cluster. Returns how many changed an object. */

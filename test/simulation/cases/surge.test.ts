@@ -24,7 +24,6 @@ import { readStatus } from "../../../cli/status";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { startProcess } from "../runner/engine-process";
 import { renderScreen } from "../../../provider/errors/screen";
-import { withToolCommands } from "../../../provider/errors/commands";
 import { pasteKubectl } from "./kubectl";
 
 const surge = { upgradeType: "os", talosVersion: "1.13.9", allow: ["control-plane-downtime"] };
@@ -176,7 +175,7 @@ describe("drain.surge", () => {
       const { warnings } = await settle(readStatus(parsed.request, false, dependencies));
       return warnings
         .filter(({ code }) => code === "pod-detached" || code === "run-leftover")
-        .map(({ remedy }) => renderScreen(withToolCommands(remedy), undefined))
+        .map(({ remedy }) => renderScreen(remedy, undefined))
         .join("\n");
     };
     onFirstDetachment(cluster, cluster.kill);

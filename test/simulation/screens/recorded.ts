@@ -6,6 +6,7 @@ import { projectRoot } from "../../../scripts/project-root";
 /** RECORD=1 rewrites the file. What depends on the simulator's timing is replaced. */
 export function assertRecorded(name: string, screen: string): void {
   const steady = screen
+    .replace(/(?<=\.(?:talos|kube)\/demo-)[\da-f]{6}/g, "…")
     .replace(/demo-\d+-\d+T\d+Z/g, "demo-…")
     .replace(/\b[\da-f]{8}\b|(?<=-)[\da-f]{9,10}-\w{5}\b/g, "…")
     .replace(/\d+(?= bytes| keys)|(?<=revision )\d+|(?<=Done in )[^:]+/g, "…");

@@ -1,3 +1,5 @@
+import type { Message } from "../../../errors/message";
+import { clusterCommand } from "../../../errors/shell-commands";
 import { redactOutput, redactUserOutput } from "../../../errors/redact";
 import { installerContents } from "../../../model/images";
 import type { ControlPlaneComponent } from "../../../model/node";
@@ -41,16 +43,19 @@ export function isCrashed(containers: readonly ContainerFacts[] = []): boolean {
 export async function readErrors(
   talos: TalosApi,
   at: ComponentAt,
-): Promise<{ readonly lines: readonly string[]; readonly command: string }> {
+): Promise<{ readonly lines: readonly string[]; readonly command: Message }> {
   const containers = (await readContainers(talos, at)) ?? [];
   const container = containers.find(({ state }) => state === "exited") ?? containers[0];
   // Without a container, only the kubelet knows why it was not started.
   if (container === undefined)
-    return { lines: [], command: `talosctl logs kubelet -n ${at.address}` };
+    return { lines: [], command: clusterCommand`talosctl logs kubelet -n ${at.address}` };
   const log = await unlessPortError(talos.containerLog(at.address, container.id));
   // Without the id, Talos picks one of the pod's containers, so the command survives a restart.
   const name = container.id.replace(/:\w+$/, "");
-  return { lines: errorLines(log ?? ""), command: `talosctl logs -k ${name} -n ${at.address}` };
+  return {
+    lines: errorLines(log ?? ""),
+    command: clusterCommand`talosctl logs -k ${name} -n ${at.address}`,
+  };
 }
 
 const maxLines = 3;

@@ -1,4 +1,5 @@
-import { cliCommand, withToolCommands } from "../../../errors/commands";
+import { clusterCommand } from "../../../errors/shell-commands";
+import { chain, cliCommand } from "../../../errors/commands";
 import { type Message, msg } from "../../../errors/message";
 import { shellQuote } from "../../../errors/shell-quote";
 import type { UpgradeError } from "../../../errors/upgrade-error";
@@ -90,14 +91,14 @@ async function releaseAdvice({ ports }: RunState): Promise<Message> {
     .map((node) => annotateCommand(node.name, withoutScaleDownProtection(node)));
   return commands.length === 0
     ? msg`For the commands that restore its annotations, run: ${cliCommand("status")}`
-    : withToolCommands(`To restore its annotations, run: ${commands.join(" && ")}`);
+    : msg`To restore its annotations, run: ${chain(commands)}`;
 }
 
-export function annotateCommand(node: string, annotations: Annotations): string {
+export function annotateCommand(node: string, annotations: Annotations): Message {
   const changes = Object.entries(annotations).map(([key, value]) =>
     shellQuote(value === null ? `${key}-` : `${key}=${value}`),
   );
-  return `kubectl annotate node ${shellQuote(node)} --overwrite ${changes.join(" ")}`;
+  return clusterCommand`kubectl annotate node ${shellQuote(node)} --overwrite ${changes.join(" ")}`;
 }
 
 /**

@@ -1,3 +1,5 @@
+import { msg } from "../../../errors/message";
+import { clusterCommand } from "../../../errors/shell-commands";
 import { reasonOf, UpgradeError } from "../../../errors/upgrade-error";
 import { waitingTaint } from "../../../model/node";
 import type { UpgradeNode } from "../../../model/plan";
@@ -156,7 +158,7 @@ export async function removeTaints(
   const { key, effect } = waitingTaint;
   const selection = names.length > maxNames ? "--all" : names.join(" ");
   run.ports.reporter.warn(
-    `Cannot remove the taint ${key} from ${listed(names)}: ${reason}. To remove it: kubectl taint nodes ${selection} ${key}:${effect}-`,
+    msg`Cannot remove the taint ${key} from ${listed(names)}: ${reason}. To remove it: ${clusterCommand`kubectl taint nodes ${selection} ${key}:${effect}-`}`,
   );
   return false;
 }

@@ -1,3 +1,5 @@
+import { msg } from "../../../errors/message";
+import { clusterCommand } from "../../../errors/shell-commands";
 import { reasonOf } from "../../../errors/upgrade-error";
 import { pacedMs, unlessPortError } from "../../../ports";
 import { hasFinished, type PodFacts } from "../../../workloads/pod";
@@ -146,7 +148,7 @@ export async function removeProbePods(run: RunState): Promise<void> {
   } catch (error) {
     if (!run.inFlight.hasCreatedProbePods) return;
     reporter.warn(
-      `A temporary pod of this run may be left (${reasonOf(error)}). The next run removes it. To do that now: kubectl delete pods --namespace ${probeNamespace} --selector ${probeLabel}`,
+      msg`A temporary pod of this run may be left (${reasonOf(error)}). The next run removes it. To do that now: ${clusterCommand`kubectl delete pods --namespace ${probeNamespace} --selector ${probeLabel}`}`,
     );
   }
 }

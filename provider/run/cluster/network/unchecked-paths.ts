@@ -1,3 +1,5 @@
+import { render } from "../../../errors/render";
+import { type Message, msg } from "../../../errors/message";
 import { deployProbeCommand, isProbeDaemon, probeNamespace } from "../../../model/probe-pod";
 import { groupBy, listed } from "../../../model/text";
 import { podPaths } from "../../../model/unresolved";
@@ -38,15 +40,15 @@ export async function reportUncheckedPaths(run: RunState, nodes: readonly string
     const what = [...new Set(group.map(({ path }) => titles[path]))].join(", ");
     const where = listed([...new Set(group.map(({ node }) => node))]);
     const remedy = group.some(({ needsDaemon }) => needsDaemon)
-      ? ` A DaemonSet can check DNS and Services instead: ${deployProbeCommand}`
+      ? msg` A DaemonSet can check DNS and Services instead: ${deployProbeCommand}`
       : "";
-    reportOnce(run, `Not checked: ${what} from pods on ${where}, because ${reason}.${remedy}`);
+    reportOnce(run, msg`Not checked: ${what} from pods on ${where}, because ${reason}.${remedy}`);
   }
 }
 
-function reportOnce(run: RunState, line: string): void {
-  if (!reported(run).has(line)) run.ports.reporter.info(line);
-  reported(run).add(line);
+function reportOnce(run: RunState, line: Message): void {
+  if (!reported(run).has(render(line))) run.ports.reporter.info(line);
+  reported(run).add(render(line));
 }
 
 /** Its pods are ready only while DNS and Services work. */

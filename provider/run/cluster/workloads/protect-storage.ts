@@ -1,3 +1,4 @@
+import { clusterCommand } from "../../../errors/shell-commands";
 import { doubleTimeoutCommand } from "../../../errors/commands";
 import { UpgradeError } from "../../../errors/upgrade-error";
 import { groupBy } from "../../../model/text";
@@ -61,7 +62,7 @@ export function storageIsSafe(
     return { kind: "passed" };
   };
   const error = (reason: string): UpgradeError => {
-    const command = risks.find(isTemporary)?.command ?? "kubectl get pods -A";
+    const command = risks.find(isTemporary)?.command ?? clusterCommand`kubectl get pods -A`;
     const longer = doubleTimeoutCommand("drain.waitSeconds", waitMs);
     return new UpgradeError("STORAGE_NOT_READY", { values: { node, reason, command, longer } });
   };
@@ -168,7 +169,7 @@ function asRisk({ request }: Pick<RunState, "request">, error: unknown): readonl
 
 function unreadableRisk(cause: string): StorageRisk {
   const reason = `its volumes cannot be read (${cause})`;
-  return { kind: "unclear", reason, command: "kubectl auth can-i --list" };
+  return { kind: "unclear", reason, command: clusterCommand`kubectl auth can-i --list` };
 }
 
 function readRisks(

@@ -1,7 +1,7 @@
 import { knownAddOns } from "../../../add-ons/catalogue";
 import { findAddOn, findAdvice } from "../../../add-ons/match";
 import { configMergeCommand, configSetCommand } from "../../../errors/commands";
-import type { Message } from "../../../errors/message";
+import { type Message, msg } from "../../../errors/message";
 import type { ErrorValues } from "../../../errors/error-entry";
 import type { Request } from "../../../model/request";
 import { nameOf } from "../../../model/text";
@@ -11,11 +11,11 @@ import { exemptCommand } from "../../../workloads/resource-health";
 import type { PodFacts } from "../../../workloads/pod";
 
 /** What add-ons advise for pods that run but are not ready, in full sentences. */
-export function unreadyAdvice(request: Request, losses: readonly Loss[]): readonly string[] {
+export function unreadyAdvice(request: Request, losses: readonly Loss[]): readonly Message[] {
   const pods = losses.flatMap(({ workloads }) => workloads).flatMap((each) => each.unreadyPods);
   return pods.filter(isStarting).flatMap((pod) => {
     const advice = findAdvice(knownAddOns(request), pod, "unready");
-    return advice === undefined ? [] : `Pod ${nameOf(pod)} is not ready. ${advice}`;
+    return advice === undefined ? [] : msg`Pod ${nameOf(pod)} is not ready. ${advice}`;
   });
 }
 

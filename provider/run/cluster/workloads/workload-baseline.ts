@@ -1,5 +1,6 @@
+import { render } from "../../../errors/render";
 import { isLossAccepted } from "../../../disruption/startup/exemptions";
-import { doubleTimeoutCommand } from "../../../errors/commands";
+import { doubleTimeoutCommand, withAddresses } from "../../../errors/commands";
 import { UpgradeError } from "../../../errors/upgrade-error";
 import type { Amounts, WorkloadBaseline } from "../../../model/fallback";
 import { type Fields, fieldsOf } from "../../../model/fields";
@@ -306,8 +307,8 @@ async function awaitBaseline(
       [losses, isRecovering] = [found, watchRecovery(found)];
       reportRecovery(run, nodes, { losses, since });
       for (const advice of clock.now() < adviseAt ? [] : unreadyAdvice(run.request, found)) {
-        if (!advised.has(advice)) reporter.warn(advice);
-        advised.add(advice);
+        if (!advised.has(render(advice))) reporter.warn(withAddresses(advice, run.snapshot.nodes));
+        advised.add(render(advice));
       }
       const waiting: Waiting = { kind: "waiting", reason: found.map(describeLoss).join("; ") };
       return unlessComponentFailed(run, { what }, Promise.resolve(waiting));

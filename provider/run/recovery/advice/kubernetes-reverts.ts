@@ -1,3 +1,4 @@
+import { clusterCommand } from "../../../errors/shell-commands";
 import { joinMessages, type Message, msg } from "../../../errors/message";
 import { shellQuote } from "../../../errors/shell-quote";
 import {
@@ -56,7 +57,7 @@ export function revertKubernetes(
 
   // `rollbackOnFailure` leaves a user's add-on alone, but its owner may undo it.
   const ofUser = blame.rollouts.filter(({ isOfTalos, before }) => !isOfTalos && before);
-  const undo = (rollouts: readonly WorkloadRollout[]): string[] =>
+  const undo = (rollouts: readonly WorkloadRollout[]): Message[] =>
     rollouts.filter((each) => !restored.includes(each)).map(undoCommand);
   const rounds = listRounds(facts, blame).map(({ controlPlane, addOns, kubelets }) => {
     const others = [...undo(addOns), ...kubelets.flatMap(revertCommand)];
@@ -76,7 +77,7 @@ export function revertKubernetes(
 }
 
 /** For a Talos hop in which a kubelet may be the cause: the commands that revert those of the failing nodes. */
-export function revertSuspectKubelets({ hop, snapshot }: FailureFacts): readonly string[] {
+export function revertSuspectKubelets({ hop, snapshot }: FailureFacts): readonly Message[] {
   const suspects = changedKubelets(hop).filter(({ hasFailed }) => hasFailed);
   const mayRevert = ({ from }: Pick<ChangedNode, "from">): boolean =>
     from !== hop?.kubernetes?.replaces;
@@ -138,7 +139,7 @@ function withoutApiServer({ node, part }: PatchedNode): PatchedNode {
 }
 
 /** Omits the components that have gone back already. */
-function revertCommand({ node, part }: PatchedNode): readonly string[] {
+function revertCommand({ node, part }: PatchedNode): readonly Message[] {
   const images = imageEntries(previousImages(part, node)).filter(
     ([name]) => configuredVersion(node, name) === part.to,
   );
@@ -159,18 +160,22 @@ function replaceOnlyApiServer(node: Node, version: Version): Message {
   );
 }
 
-function undoCommand({ kind, namespace, name }: WorkloadRollout): string {
+function undoCommand({ kind, namespace, name }: WorkloadRollout): Message {
   const workload = shellQuote(`${kind.toLowerCase()}/${name}`);
-  return `kubectl rollout undo --namespace ${shellQuote(namespace)} ${workload}`;
+  return clusterCommand`kubectl rollout undo --namespace ${shellQuote(namespace)} ${workload}`;
 }
 
-function patchCommand(node: Node, images: KubernetesImages): string {
+function patchCommand(node: Node, images: KubernetesImages): Message {
   const patches = imageEntries(images).map(([name, image]) => imagePatch(node, name, image));
   const flags = patches.map((patch) => `--patch ${shellQuote(JSON.stringify(patch))}`);
-  return `${machineConfigCommand("patch", [node.talosVersion])} -n ${node.address} --mode no-reboot ${flags.join(" ")}`;
+  return machineConfigCommand(
+    "patch",
+    [node.talosVersion],
+    `-n ${node.address} --mode no-reboot ${flags.join(" ")}`,
+  );
 }
 
-/** The add-ons that have their previous template again. A second `kubectl rollout undo` would reinstall the failed one. */
+/** The add-ons that have their previous template again. A second clusterCommand`kubectl rollout undo` would reinstall the failed one. */
 export async function readRestoredRollouts(
   kubernetes: Pick<KubernetesApi, "objects">,
   { hop, isUnreachable }: FailureFacts,

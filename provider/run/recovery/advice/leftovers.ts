@@ -1,5 +1,6 @@
-import { pulumiUp } from "../../../errors/commands";
-import { msg } from "../../../errors/message";
+import { chain, withAddresses } from "../../../errors/commands";
+import { clusterCommand } from "../../../errors/shell-commands";
+import { type Message, msg } from "../../../errors/message";
 import { shellQuote } from "../../../errors/shell-quote";
 import { kubeProxyWorkload } from "../../../model/changes/kubernetes-change";
 import { isContained } from "../../../model/containment";
@@ -46,11 +47,11 @@ export async function readLeftovers(
     ...taintLeftovers(nodes),
     ...detached.map(detachedPod),
     ...(proxies ?? []).filter(isPausedByRun).map(pausedRollout),
-  ];
+  ].map((each) => ({ ...each, remedy: withAddresses(each.remedy, observed) }));
 }
 
-function leftover(message: string, commands: readonly string[]): Finding {
-  const remedy = `The next upgrade cleans that up. To do it now, run: ${commands.join(" && ")}`;
+function leftover(message: string, commands: readonly Message[]): Finding {
+  const remedy = msg`The next upgrade cleans that up. To do it now, run: ${chain(commands)}`;
   return { code: "run-leftover", severity: "warning", message, remedy };
 }
 
@@ -66,12 +67,12 @@ function nodeLeftovers(
   // With the value "true", the cordon was there before the run.
   if (node.unschedulable && (node.annotations[cordonAnnotation] === "false" || isUnverified)) {
     states.push("cordoned");
-    commands.push(`kubectl uncordon ${name}`);
+    commands.push(clusterCommand`kubectl uncordon ${name}`);
   }
   const labels = ownExclusionKeys(node.labels).map((key) => `${key}-`);
   if (labels.length > 0) {
     states.push("excluded from load balancers");
-    commands.push(`kubectl label node ${name} ${labels.join(" ")}`);
+    commands.push(clusterCommand`kubectl label node ${name} ${labels.join(" ")}`);
   }
   const restored = withoutScaleDownProtection(node);
   if (Object.keys(restored).length > 0) states.push("protected from autoscalers");
@@ -93,7 +94,7 @@ function nodeLeftovers(
       code: "node-contained",
       severity: "warning",
       message: `${node.name} is out of service (${states.join(", ")}), because no run has seen it healthy since its reboot.`,
-      remedy: msg`Once it is healthy, ${pulumiUp} returns it to service. To use it as it is, run: ${commands.join(" && ")}`,
+      remedy: msg`Once it is healthy, pulumi up returns it to service. To use it as it is, run: ${chain(commands)}`,
     },
   ];
 }
@@ -101,7 +102,7 @@ function nodeLeftovers(
 function taintLeftovers(nodes: readonly KubernetesNodeFacts[]): readonly Finding[] {
   const names = nodes.filter(({ hasWaitingTaint }) => hasWaitingTaint).map(({ name }) => name);
   if (names.length === 0) return [];
-  const command = `kubectl taint nodes ${names.map(shellQuote).join(" ")} ${waitingTaint.key}:${waitingTaint.effect}-`;
+  const command = clusterCommand`kubectl taint nodes ${names.map(shellQuote).join(" ")} ${waitingTaint.key}:${waitingTaint.effect}-`;
   return [
     leftover(`A run has left a taint on ${listed(names)}, so new pods prefer other nodes.`, [
       command,
@@ -121,16 +122,16 @@ function pausedRollout(daemonSet: Fields): Finding {
   return leftover(
     `A run has paused the rollout of ${name} (OnDelete). Resuming it installs ${listed(images)} on all nodes, so first check that this image works.`,
     [
-      `kubectl patch daemonset ${name} --namespace ${namespace} --type merge --patch ${shellQuote(JSON.stringify(resumePatch))}`,
+      clusterCommand`kubectl patch daemonset ${name} --namespace ${namespace} --type merge --patch ${shellQuote(JSON.stringify(resumePatch))}`,
     ],
   );
 }
 
 /** With its label, the ReplicaSet adopts the pod again, and deletes the one that it has too many. */
-export function reattachCommand({ namespace, name, labels }: PodFacts): string {
+export function reattachCommand({ namespace, name, labels }: PodFacts): Message {
   const metadata = {
     labels: { [templateHashLabel]: labels[templateHashLabel] },
     annotations: { [detachedAnnotation]: null },
   };
-  return `kubectl patch pod ${shellQuote(name)} -n ${shellQuote(namespace)} --type merge --patch ${shellQuote(JSON.stringify({ metadata }))}`;
+  return clusterCommand`kubectl patch pod ${shellQuote(name)} -n ${shellQuote(namespace)} --type merge --patch ${shellQuote(JSON.stringify({ metadata }))}`;
 }

@@ -1,5 +1,6 @@
 import { isAbsolute } from "node:path";
-import { cliCommand, placeholder } from "../../../errors/commands";
+import { clusterCommand, shellCommand } from "../../../errors/shell-commands";
+import { chain, cliCommand, placeholder } from "../../../errors/commands";
 import { joinMessages, type Message, msg } from "../../../errors/message";
 import { shellQuote } from "../../../errors/shell-quote";
 import type { Request } from "../../../model/request";
@@ -38,13 +39,18 @@ export function restoreConfigurations(
 
 /** A machine configuration has the cluster's keys, so an encrypted one is piped to talosctl and never saved. */
 function reapplyAdvice(location: string | undefined, address: string, request: Request): Message {
-  const apply = (file: string): string =>
-    `talosctl apply-config -n ${address} --mode=staged --file ${file} && talosctl reboot -n ${address}`;
-  if (location === undefined || location === "") return `run: ${apply("<your copy of it>")}`;
-  if (!isEncrypted(location)) return `run: ${apply(shellQuote(location))}`;
+  const stage = (file: string): Message =>
+    clusterCommand`talosctl apply-config -n ${address} --mode=staged --file ${file}`;
+  const thenReboot = (command: Message): Message =>
+    chain([command, clusterCommand`talosctl reboot -n ${address}`]);
+  if (location === undefined || location === "")
+    return msg`run: ${thenReboot(stage("<your copy of it>"))}`;
+  if (!isEncrypted(location)) return msg`run: ${thenReboot(stage(shellQuote(location)))}`;
   const key = keyFlags(request);
   const pipe = (file: string | Placeholder): Message =>
-    msg`${cliCommand("read-backup", { words: [...key, file] })} | ${apply("/dev/stdin")}`;
+    thenReboot(
+      shellCommand`${cliCommand("read-backup", { words: [...key, file] })} | ${stage("/dev/stdin")}`,
+    );
   const isInCustomStore = !isAbsolute(location) && !location.startsWith("s3://");
   if (isInCustomStore)
     return msg`download ${location}, and run: ${pipe(placeholder("downloaded file"))}`;

@@ -1,3 +1,4 @@
+import { clusterCommand } from "../../../errors/shell-commands";
 import {
   allowCommand,
   chain,
@@ -55,7 +56,7 @@ function manualAdvice(names: readonly string[], facts: FailureFacts): Message {
   const [node, other] = names.filter((name) => !isRepairable(name, facts));
   if (node === undefined) return "";
   const only = other === undefined ? node : undefined;
-  return msg`pulumi up cannot repair ${only ?? "these nodes"} now. Only if ${only ? "it" : "a node"} runs the new system and stays unhealthy, first run talosctl rollback ${nodeFlag(only ?? "<node>")}. `;
+  return msg`pulumi up cannot repair ${only ?? "these nodes"} now. Only if ${only ? "it" : "a node"} runs the new system and stays unhealthy, first run ${clusterCommand`talosctl rollback ${nodeFlag(only ?? "<node>")}`}. `;
 }
 
 /** On the legacy path, Talos itself refuses an upgrade unless every etcd member is healthy. */

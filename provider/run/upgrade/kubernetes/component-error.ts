@@ -1,3 +1,4 @@
+import { msg } from "../../../errors/message";
 import type { RunState } from "../../job/run-state";
 import type { ChangedComponent } from "./broken-components";
 import type { Version } from "../../../model/version";
@@ -25,7 +26,7 @@ export async function componentError(
       component,
       to: version,
       nodes: affected.map(({ node }) => node.name).join(", "),
-      log: `${quoted}For details, run: ${command}`,
+      log: msg`${quoted}For details, run: ${command}`,
     },
   });
 }

@@ -1,3 +1,4 @@
+import { clusterCommand } from "../../../errors/shell-commands";
 import { isLossAccepted } from "../../../disruption/startup/exemptions";
 import { UpgradeError } from "../../../errors/upgrade-error";
 import { lossEntry, commandToAllow } from "../../../model/allow";
@@ -209,7 +210,7 @@ export function concludeRollout(run: RunState, failure: RolloutFailure): Upgrade
   const values = {
     rollouts: suspects.map(describeRollout).join(", "),
     reason,
-    logs: `kubectl logs --namespace ${namespace} ${kind.toLowerCase()}/${name}`,
+    logs: clusterCommand`kubectl logs --namespace ${namespace} ${kind.toLowerCase()}/${name}`,
     accept: isOfNetwork
       ? overruleCommand(run, ["pod-network"])
       : commandToAllow(run.request, entries, "kubernetes"),

@@ -1,4 +1,3 @@
-import { pulumiUp } from "../../../errors/commands";
 import { joinMessages, type Message, msg } from "../../../errors/message";
 import { quoteWithAdvice, UpgradeError } from "../../../errors/upgrade-error";
 import { listed } from "../../../model/text";
@@ -84,7 +83,7 @@ export function containmentAdvice(
   const lines: Message[] = [];
   if (contained.length > 0)
     lines.push(
-      msg`Kept out of service (cordoned): ${listed(contained)}. The next ${pulumiUp} releases a node once it is healthy.`,
+      msg`Kept out of service (cordoned): ${listed(contained)}. The next pulumi up releases a node once it is healthy.`,
     );
   if (needed.length > 0 && run.snapshot.nodes.length > 1)
     lines.push(`Not kept out of service, because pods can run nowhere else: ${listed(needed)}.`);

@@ -1,4 +1,6 @@
 // In a large cluster, each changed Node keeps its own entry of the hop. See `state/recorded-nodes.ts`.
+import { msg } from "../../../errors/message";
+import { clusterCommand } from "../../../errors/shell-commands";
 import { changeAnnotation } from "../../../model/node";
 import { isPortError, unlessPortError } from "../../../ports";
 import { dueCopies } from "../../../state/recorded-nodes";
@@ -46,7 +48,7 @@ export async function removeCopies(run: RunState): Promise<void> {
       );
   } catch (error) {
     reporter.warn(
-      `Some Nodes still have an annotation of this upgrade: ${asWaiting(error).reason}. To remove it: kubectl annotate nodes --all ${changeAnnotation}-`,
+      msg`Some Nodes still have an annotation of this upgrade: ${asWaiting(error).reason}. To remove it: ${clusterCommand`kubectl annotate nodes --all ${changeAnnotation}-`}`,
     );
   }
 }

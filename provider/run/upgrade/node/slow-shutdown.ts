@@ -1,10 +1,10 @@
-import { shellQuote } from "../../../errors/shell-quote";
+import { joinMessages, msg } from "../../../errors/message";
 import { componentPatch } from "../../../model/configuration-patch";
 import type { Node } from "../../../model/node";
 import { describeDuration } from "../../../model/text";
 import { isAtLeastMinor } from "../../../model/version";
 import { jobCache, type RunState } from "../../job/run-state";
-import { machineConfigCommand } from "../../../model/lossy-talosctl";
+import { machinePatchCommand } from "../../../model/lossy-talosctl";
 
 const flag = "shutdown-watch-termination-grace-period";
 
@@ -19,10 +19,10 @@ export function reportSlowShutdown(run: RunState, node: Node, shutdownMs: number
   advice(run).isGiven = true;
   const commands = run.snapshot.nodes.filter(lacksFlag).map((each) => {
     const patch = componentPatch(each, "kube-apiserver", { extraArgs: { [flag]: "2s" } });
-    return `${machineConfigCommand("patch", [each.talosVersion])} -n ${each.address} -p ${shellQuote(JSON.stringify(patch))}`;
+    return machinePatchCommand(each, patch);
   });
   run.ports.reporter.warn(
-    `${node.name}: took at least ${describeDuration(shutdownMs)} to shut down. Without the flag ${flag}, kube-apiserver waits for its open watches. After the upgrade, add the flag to the source of your machine configuration, or patch one node at a time, which restarts its kube-apiserver:\n${commands.join("\n")}`,
+    msg`${node.name}: took at least ${describeDuration(shutdownMs)} to shut down. Without the flag ${flag}, kube-apiserver waits for its open watches. After the upgrade, add the flag to the source of your machine configuration, or patch one node at a time, which restarts its kube-apiserver:\n${joinMessages(commands, "\n")}`,
   );
 }
 

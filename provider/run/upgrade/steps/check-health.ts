@@ -1,3 +1,4 @@
+import { type Message, msg, withoutFullStop } from "../../../errors/message";
 import { hasCode, UpgradeError, withValues } from "../../../errors/upgrade-error";
 import { disables, type Node, type Role } from "../../../model/node";
 import { checkOverruling } from "../../../model/overrulable";
@@ -152,16 +153,16 @@ async function runTalosctlHealth(run: RunState, deadlineMs: number): Promise<str
     );
     return undefined;
   }
-  const reason = `${reasonOf(result, failing)}${await describeBooting(run)}`;
+  const reason = msg`${reasonOf(result, failing)}${await describeBooting(run)}`;
   throw new UpgradeError("HEALTH_CHECK_FAILED", { values: { reason } });
 }
 
 /** What talosctl omits about nodes that are still booting, as the continuation of a sentence; empty if none is. */
-async function describeBooting(run: RunState): Promise<string> {
+async function describeBooting(run: RunState): Promise<Message> {
   const { nodes } = await run.observe().catch(() => run.snapshot);
   const booting = nodes.filter(({ pendingServices = [] }) => pendingServices.length > 0);
   if (booting.length === 0) return "";
-  return `; ${booting.map(describeStage).join("; ")}. ${bootRemedy(booting).replace(/\.$/, "")}`;
+  return msg`; ${booting.map(describeStage).join("; ")}. ${withoutFullStop(bootRemedy(booting))}`;
 }
 
 /**

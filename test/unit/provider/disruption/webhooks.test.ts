@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { render } from "../../../../provider/errors/render";
 import {
   type FailClosedWebhook,
   failOpenCommand,
@@ -145,7 +146,7 @@ describe("a fail-closed webhook", () => {
 
   it("has a command that makes it fail open", async () => {
     assert.equal(
-      failOpenCommand(await readOne({}, "MutatingWebhookConfiguration")),
+      render(failOpenCommand(await readOne({}, "MutatingWebhookConfiguration"))),
       `kubectl patch mutatingwebhookconfiguration rules -p '{"webhooks":[{"name":"check.example.org","failurePolicy":"Ignore"}]}'`,
     );
   });

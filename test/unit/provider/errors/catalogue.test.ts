@@ -65,7 +65,7 @@ describe("the error catalogue", () => {
 // Code, values, and a pattern that the message must match.
 const remedies = rowsOf(`
   CLUSTER_UNREACHABLE | reason=10.5.0.2: the proxy http://127.0.0.1:9 refuses connections | Start the proxy .*NO_PROXY
-  ACCESS_REJECTED | api=Talos API; reason=certificate has expired | compare date on this machine with talosctl time
+  ACCESS_REJECTED | api=Talos API; reason=certificate has expired | date on this machine.*talosctl time
   ACCESS_REJECTED | api=Talos API; reason=certificate is not yet valid | a clock is wrong
   ACCESS_REJECTED | api=Talos API; reason=certificate signature failure | different cluster
   ACCESS_REJECTED | api=Talos API; reason=Hostname/IP does not match certificate's altnames | machine.certSANs

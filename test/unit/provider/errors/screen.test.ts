@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { clusterCommand } from "../../../../provider/errors/shell-commands";
 import { catalogue, type ErrorCode } from "../../../../provider/errors/catalogue";
 import {
   allowCommand,
   chain,
   configMergeCommand,
-  configSecretCommand,
   configSetCommand,
   nodeFlag,
   pulumiUp,
-  withToolCommands,
+  storeSecretCommand,
 } from "../../../../provider/errors/commands";
 import { type Message, msg } from "../../../../provider/errors/message";
 import { openScreen, renderScreen } from "../../../../provider/errors/screen";
@@ -33,30 +33,41 @@ describe("a screen", () => {
     [msg`Do:\n  ${set}\n`, `Do:\n${line}\n`],
     [msg`Run ${chain([set, pulumiUp])}.`, `Run:\n${line} &&\n  pulumi up`],
     [msg`Run ${pulumiUp} again. Wait.`, "Run pulumi up again.\n  pulumi up\nWait."],
-    [msg`Do: other && ${pulumiUp}`, "Do: other && pulumi up"],
-    ["Do: kubectl get Pod a Then wait.", "Do:\n  kubectl get Pod a\nThen wait."],
-    [msg`Then ${pulumiUp} refuses it.`, "Then pulumi up refuses it."],
+    ["Do: kubectl get pod a. Then wait.", "Do: kubectl get pod a. Then wait."],
     [
-      msg`Do: ${configSecretCommand("a")} < a.yaml.`,
+      msg`Do: ${clusterCommand`kubectl get Pod a.`} Then wait.`,
+      "Do:\n  kubectl get Pod a.\nThen wait.",
+    ],
+    [
+      msg`Do: ${storeSecretCommand("a", "a.yaml")}.`,
       "Do:\n  pulumi config set --secret a < a.yaml",
     ],
     [
-      msg`Fix it (see: talosctl dmesg ${nodeFlag("fd00::")}).`,
+      msg`Fix it (see: ${clusterCommand`talosctl dmesg ${nodeFlag("fd00::")}`}).`,
       "Fix it; see:\n  talosctl dmesg -n fd00::",
     ],
     [
-      `Do: kubectl patch -p '{"a": 1, "b": 2}'. Wait.`,
-      `Do:\n  kubectl patch -p '{"a": 1, "b": 2}'\nWait.`,
+      msg`Do: ${clusterCommand`kubectl patch -p '{"a": "b && c"}'`}. Wait.`,
+      `Do:\n  kubectl patch -p '{"a": "b && c"}'\nWait.`,
     ],
   ] as const)
     it(`lays out ${JSON.stringify(expected)}`, () => {
-      assert.equal(renderScreen(withToolCommands(message), undefined), expected);
+      assert.equal(renderScreen(message, undefined), expected);
     });
 
   it("adds no entry of an alternative to a rollback", () => {
     const rollback = chain([allowCommand([], "downgrade"), pulumiUp]);
     const advice = msg`Retry: ${allowCommand([], "retry-fallback:w-1")}. Or run: ${rollback}`;
     assert.equal(pastedSettings(renderScreen(advice, undefined)).get("allow"), '["downgrade"]');
+  });
+
+  it("prints the rollback of a node once, because a second one would undo it", () => {
+    const rollback = clusterCommand`talosctl rollback -n 10.0.0.1`;
+    const advice = msg`Run: ${rollback}\nOr run: ${rollback}`;
+    for (const clusterFiles of [undefined, { fileName: "demo" }]) {
+      const calls = paste(renderScreen(advice, { clusterFiles }));
+      assert.equal(calls.filter(([, verb]) => verb === "rollback").length, 1);
+    }
   });
 
   it("offers no command that the cause of an error quotes", () => {

@@ -39,7 +39,7 @@ describe("UpgradeError", () => {
       { name: "w-1.lan", address: "10.5.0.5" },
     ];
     const { message } = error.withChanged([], nodes);
-    assert.match(message, /talosctl -n 10\.5\.0\.5 read/);
+    assert.match(message, /talosctl read \S+ -n 10\.5\.0\.5/);
     assert.match(message, /retry-fallback:w-1\.lan/);
   });
 

@@ -1,10 +1,6 @@
 import assert from "node:assert/strict";
-import {
-  allowCommand,
-  configSetCommand,
-  explainAllow,
-  withToolCommands,
-} from "../../../../provider/errors/commands";
+import { clusterCommand } from "../../../../provider/errors/shell-commands";
+import { allowCommand, configSetCommand, explainAllow } from "../../../../provider/errors/commands";
 import { type Message, msg } from "../../../../provider/errors/message";
 import { renderScreen } from "../../../../provider/errors/screen";
 import { mergeFindings } from "../../../../provider/findings/merge";
@@ -16,7 +12,7 @@ function about(name: string, remedy: Message, more: Partial<Finding> = {}): Find
 }
 
 function onNode(node: string, address: string): Finding {
-  const remedy = `Restart it: talosctl reboot -n ${address}`;
+  const remedy = msg`Restart it: ${clusterCommand`talosctl reboot -n ${address}`}`;
   return { code: "any", severity: "blocker", node, message: `${node} hangs.`, remedy };
 }
 
@@ -24,7 +20,8 @@ const accept = (name: string): Message => msg`Accept it: ${allowCommand([], name
 const explained = (entry: string): Message => explainAllow(allowCommand([], entry));
 const wait = (seconds: number): Message =>
   msg`Wait: ${configSetCommand("drain.waitSeconds", seconds)}.`;
-const patch = (name: string): Message => `Relax it: kubectl patch pdb ${name}. Then retry.`;
+const patch = (name: string): Message =>
+  msg`Relax it: ${clusterCommand`kubectl patch pdb ${name}`}. Then retry.`;
 
 /** The findings, and for each merged one its objects and the ends of its commands. */
 const cases: Readonly<Record<string, readonly [readonly Finding[], readonly string[]]>> = {
@@ -65,7 +62,7 @@ describe("mergeFindings", () => {
       const merged = mergeFindings(findings).map(({ objects = [], remedy, message }) => {
         const names = objects.map(({ name }) => name);
         for (const name of names) assert.ok(message.includes(name), message);
-        const screen = renderScreen(withToolCommands(remedy), undefined);
+        const screen = renderScreen(remedy, undefined);
         const commands = screen.split("\n").filter((line) => line.startsWith("  "));
         return `${names.join(" ")}: ${commands.map((line) => line.split(" ").at(-1)).join(" ")}`;
       });

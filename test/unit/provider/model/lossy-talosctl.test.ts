@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { render } from "../../../../provider/errors/render";
 import { machineConfigCommand } from "../../../../provider/model/lossy-talosctl";
 
 describe("a printed command that changes a machine configuration", () => {
@@ -14,7 +15,7 @@ describe("a printed command that changes a machine configuration", () => {
   ] as const)
     it(`${isRun ? "runs" : "fails"} with talosctl ${client} on Talos ${nodes.join()}`, () => {
       const talosctl = `talosctl() { if [ $1 = version ]; then printf 'Client:\\n\\tTag: v${client}\\n'; else echo changed; fi; }`;
-      const script = `${talosctl}; ${machineConfigCommand("patch", nodes)}`;
+      const script = `${talosctl}; ${render(machineConfigCommand("patch", nodes, "-n 10.0.0.1"))}`;
       const { status, stdout } = spawnSync("sh", ["-c", script], { encoding: "utf8" });
       assert.deepEqual([status === 0, stdout.includes("changed")], [isRun, isRun]);
     });

@@ -109,7 +109,7 @@ describe("a degraded etcd", () => {
     assert.deepEqual([refusal?.code, refusal?.hazard], ["ETCD_NOT_WHOLE", undefined]);
     assertLike(
       refusal?.message,
-      "… out of space (alarm on demo-control-plane-2). … 3 voting members and needs 2. … talosctl etcd defrag -n <node>, … talosctl etcd alarm disarm -n <control-plane node>. … pulumi preview.",
+      "… out of space (alarm on demo-control-plane-2). … 3 voting members and needs 2. … talosctl etcd defrag -n <node>. … talosctl etcd alarm disarm -n <control-plane node>. … pulumi preview.",
     );
   });
 

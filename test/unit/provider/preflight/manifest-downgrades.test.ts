@@ -128,7 +128,7 @@ describe("bootstrap manifests with other versions than the live objects", () => 
     assert.match(render(findings(coreDns)[0]?.remedy ?? ""), /talosctl patch .*"disabled":true/);
     assert.match(
       render(findings(coreDns, { snapshot: { ...snapshot, nodes } })[0]?.remedy ?? ""),
-      /talosctl edit .*KubeCoreDNSConfig/,
+      /KubeCoreDNSConfig.*talosctl edit /,
     );
   });
 

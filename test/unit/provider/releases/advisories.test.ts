@@ -111,7 +111,10 @@ describe("matchAdvisories", () => {
   ] as const)
     it(`gives a command that removes ${title}`, () => {
       const match = matchOf({ when: { path: "args.*" }, fix: "remove-fields" }, [node("a", yaml)]);
-      assert.deepEqual(match.commands, expected);
+      assert.deepEqual(
+        match.commands?.map((each) => render(each)),
+        expected,
+      );
     });
 
   for (const [talosVersion, yaml, commands] of [
@@ -124,7 +127,7 @@ describe("matchAdvisories", () => {
       const when = { any: [{ path: "cluster.etcd.extraArgs.a" }, { path: "extraArgs.a" }] };
       const match = matchOf({ when, fix: "remove-fields" }, [{ ...node("a", yaml), talosVersion }]);
       assert.equal(match.commands?.length ?? 0, commands);
-      assert.equal(match.remedy?.includes("--mode=staged"), commands === 0);
+      assert.equal(render(match.remedy ?? "").includes("--mode=staged"), commands === 0);
     });
 
   it("lets no configuration value reach a match or a finding", () => {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { render } from "../../../../provider/errors/render";
 import type { Fields } from "../../../../provider/model/fields";
 import { rowsOf } from "../../../support/rows-of";
 import { skipBecause } from "../../../support/skip-because";
@@ -149,7 +150,9 @@ describe("exempting a custom resource", () => {
   ] as const)
     it(`has a command for the namespace "${namespace}"`, () => {
       assert.equal(
-        exemptCommand({ apiVersion: "example.org/v1", kind: "Store", namespace, name: "orders" }),
+        render(
+          exemptCommand({ apiVersion: "example.org/v1", kind: "Store", namespace, name: "orders" }),
+        ),
         `kubectl annotate store.example.org orders${scope} ${ignoreHealthAnnotation}=true`,
       );
     });

@@ -163,7 +163,7 @@ describe("check", () => {
     await check({ talosVersion }, { clusterUid });
     await check({ talosVersion });
     const summary = "5 reboots, ~15 min: Talos 1.12.0 → 1.13.0";
-    const backup = `info: … backup in ${join(sim.directory, "backups")}. … (backup-only-local)`;
+    const backup = `info: … backup in ${join(sim.directory, "backups")}. … (backup-planned)`;
     assertLike(sim.logs, [
       `info: Plan: ${summary}.`,
       backup,
