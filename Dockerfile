@@ -1,4 +1,4 @@
-# The image that EtcdBackupSchedule runs (docs/backups.md, "On a schedule"): this package, and the talosctl of one release.
+# The image that EtcdBackupSchedule runs (docs/backups.md, "Back up on a schedule"): this package, and the talosctl of one release.
 #
 #     docker build --build-arg TALOSCTL_VERSION=1.13.0 --tag registry.example.org/pulumi-talos-upgrade:0.11.0 .
 

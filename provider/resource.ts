@@ -288,7 +288,7 @@ export interface DrainArgs {
   barePods?: pulumi.Input<DrainPolicy>;
   /**
    * What to do with the data that pods keep on their node. `evict` gives up all of it. `refuse` protects every emptyDir
-   * volume, and a label selector, as in `leave`, those of its pods. Default: only [known data](add-ons.md#local-data) is protected.
+   * volume, and a label selector, as in `leave`, those of its pods. Default: only [known data](workloads.md#a-pod-has-local-data) is protected.
    */
   localData?: pulumi.Input<DrainPolicy> | pulumi.Input<string | Labels | LabelSelectorArgs>;
   /**
@@ -309,14 +309,14 @@ export interface DrainArgs {
    */
   taintWaitingNodes?: pulumi.Input<boolean>;
   /**
-   * How long to pause after a node has recovered before the next one is drained, in seconds: for storage or applications
-   * whose recovery cannot be checked. With a pause, `workers.parallel` is 1. Default 0.
+   * How long to wait after a node has recovered before the next one is drained, in seconds: for storage or applications
+   * whose recovery cannot be checked. If it is set, `workers.parallel` is 1. Default 0.
    */
   pauseSeconds?: pulumi.Input<number | string>;
   /**
    * When a node is drained before its kubelet changes: `never`, for a new `minor` of Kubernetes, or `always`. Kubernetes
    * requires a drain for a new minor. Pods that no other node can run stay where they are, with the pods that serve
-   * them. With `minor`, a patch replaces a few pods that pause nothing, to test the new kubelet. Default `minor`.
+   * them. With `minor`, a patch replaces a few pods without downtime, to test the new kubelet. Default `minor`.
    */
   kubelets?: pulumi.Input<"never" | "minor" | "always">;
 }
@@ -369,8 +369,8 @@ export interface AfterArgs {
   stacks: pulumi.Input<pulumi.Input<string>[]>;
   /**
    * How long they must have run the new versions in good health, such as `"1w"`, `"1d12h"` or `"0s"`. Outages of up to
-   * 90 minutes each, and of 5% of this time in total, are tolerated. A restart counts as an outage since the previous job.
-   * So with hourly jobs, one can restart a soak of less than 20 hours. At most 365 days. Default `"7d"`.
+   * 90 minutes each, and of 5% of this time in total, are tolerated. A restart counts as an outage since the previous run.
+   * So with hourly runs, one can restart a soak of less than 20 hours. At most 365 days. Default `"7d"`.
    */
   soak?: pulumi.Input<string>;
   /** Let a newer version that has soaked vouch for one that they never ran. Default false. */
@@ -578,7 +578,7 @@ export interface TalosClusterVersionArgs {
    */
   after?: pulumi.Input<string | pulumi.Input<string>[] | AfterArgs>;
   /**
-   * Descriptions of your own operators and storage systems, as in [Describe your own](add-ons.md#describe-your-own). One
+   * Descriptions of your own operators and storage systems, as in [the manual](workloads.md#describe-your-own-operator). One
    * with the name of a bundled add-on replaces it. Write `satisfies AddOn` to have the compiler check one. Default: none.
    */
   addOns?: pulumi.Input<pulumi.Input<AddOn | object>[]>;

@@ -7,10 +7,8 @@ import type { Command, Flag } from "../cli/command-line/command";
 import { defaultExitCodes, flagUsage, invocation, usage } from "../cli/command-line/usage";
 import { argumentGroups } from "./argument-groups";
 import { drawTerminal, wrapLine } from "./demo/draw-terminal";
-import { errorCauses } from "./error-causes";
-import { catalogue, explain, type ErrorCode } from "../provider/errors/catalogue";
-import { type CurrentStack, render } from "../provider/errors/render";
-import type { ErrorEntry, ErrorValues } from "../provider/errors/error-entry";
+import { errorGuides } from "./error-guides";
+import { catalogue, type ErrorCode } from "../provider/errors/catalogue";
 import { safetyArguments } from "../provider/inputs/argument-traits";
 import { hazards } from "../provider/model/request";
 import { builtInMatrix } from "../provider/releases/matrix";
@@ -20,8 +18,6 @@ import { pluginSchema, pluginSchemaPath } from "./plugin-schema";
 import { projectRoot } from "./project-root";
 import { type Member, readChoices, readDeclaration } from "./read-declaration";
 import { renovatePreset, renovatePresetPath } from "./renovate-preset";
-import { fieldsOf } from "../provider/model/fields";
-import { yamlValue } from "../provider/model/parse-yaml";
 import {
   checkOverruling,
   findingOverruling,
@@ -50,10 +46,11 @@ async function writeDocs(root: string): Promise<void> {
 export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   const pages = {
     "docs/arguments.md": argumentsPage(),
-    "docs/backups.md": backupsPage(),
     "docs/command-line.md": commandLinePage(),
+    "docs/environment.md": environmentPage(),
     "docs/findings.md": findingsPage(),
     "docs/reference.md": referencePage(),
+    "docs/troubleshooting.md": troubleshootingPage(),
   };
   const formatted = Object.entries(pages).map(
     async ([path, text]) =>
@@ -184,7 +181,7 @@ function findingsPage(): string {
 }
 
 /** Only the table of verification levels is generated. */
-function backupsPage(): string {
+function environmentPage(): string {
   const detected = JSON.parse(readText("test/simulation/noticed-defects.json")) as Readonly<
     Record<string, readonly VerificationLevel[]>
   >;
@@ -193,7 +190,15 @@ function backupsPage(): string {
     defect,
     ...verificationLevels.map((level) => (levels.includes(level) ? "yes" : "no")),
   ]);
-  return withSection(readText("docs/backups.md"), "verification levels", table(header, rows));
+  return withSection(readText("docs/environment.md"), "verification levels", table(header, rows));
+}
+
+/** Only the example of an error is generated, from the recorded screen of a simulated run. */
+function troubleshootingPage(): string {
+  const screen = readText("test/simulation/screens/automatic-rollback.txt").trimEnd();
+  const lines = screen.slice(screen.search(/^error: /m)).split("\n");
+  const block = ["```text", ...lines, "```"].join("\n");
+  return withSection(readText("docs/troubleshooting.md"), "failure", block);
 }
 
 function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
@@ -415,56 +420,17 @@ function referencePage(): string {
     ].join("\n"),
     "### Hazards\n\nA plan names these entries as the hazards of its steps. Allow one only if you have:",
     bulleted(hazards.map((name) => `\`${name}\`: ${entryKinds[name].needs}.`)),
-    "## Errors\n\nError codes are stable. A message has the actual names for placeholders such as `<node>`, says what has changed so far, and often gives a more specific remedy than this page. Prefer the commands of the message, which keep your settings. Those below are for a stack `prod` with the template's defaults. After a remedy for a failed `pulumi up`, run it again: it skips what is done. See also [Recovery](operations.md).",
-    ...(Object.keys(catalogue) as ErrorCode[]).toSorted().map(describeError),
+    "## Errors\n\nError codes are stable. Each error starts with the message below, or with a more specific one. It then gives the cause, what has changed so far, and the commands for your stack.",
+    table(
+      ["Code", "Message", "See"],
+      (Object.keys(catalogue) as ErrorCode[]).toSorted().map(describeError),
+    ),
   ].join("\n\n");
 }
 
-/** Gives each value of a message its own name, as in `<node>`. */
-const placeholders = new Proxy<ErrorValues>({}, { get: (_values, name) => `<${String(name)}>` });
-
-/** Other values keep their defaults, but those of these do not fit into a command. */
-const commandPlaceholders = {
-  node: "<node>",
-  name: "<name>",
-  path: "<file>",
-  directory: "<directory>",
-  folder: "<directory>",
-};
-
-/** A stack that inherits the template's defaults, so that the documented commands keep them. */
-function templateStack(): CurrentStack {
-  const { config } = fieldsOf(yamlValue(readText("stacks/template/Pulumi.yaml")));
-  const settings = Object.entries(fieldsOf(config)).map(
-    ([name, setting]) =>
-      [name, { value: fieldsOf(setting)["value"] ?? setting, isEditable: false }] as const,
-  );
-  return { name: "prod", settings: new Map(settings) };
-}
-
-/** Most remedies end with this, so the page says it once. */
-const finalRetry =
-  /(?:, then|\. Then) run pulumi up --stack prod again(?:: it skips what is done)?\.$/;
-
-function describeError(code: ErrorCode): string {
-  const { title, why } = catalogue[code] as ErrorEntry;
-  const causes = errorCauses[code] ?? [escapeMarkdown(render(why(placeholders)))];
-  const items = causes.map((item) => {
-    const [cause, values] = typeof item === "string" ? [item, {}] : item;
-    const advice = render(
-      explain(code, { ...commandPlaceholders, ...values }).next,
-      templateStack(),
-    );
-    const remedy = escapeMarkdown(
-      advice.replace(finalRetry, ".").replaceAll(": it skips what is done", ""),
-    ).replace(/\n */g, "<br>");
-    return { cause, remedy };
-  });
-  const lines = [...groupBy(items, ({ remedy }) => remedy)].map(
-    ([remedy, group]) =>
-      `**Cause:** ${group.map(({ cause }) => cause).join(" Or: ")}\\\n  **Remedy:** ${remedy}`,
-  );
-  return [`### ${code}`, title, bulleted(lines)].join("\n\n");
+function describeError(code: ErrorCode): readonly string[] {
+  const guide = Object.keys(errorGuides).find((link) => errorGuides[link]?.includes(code));
+  return [`\`${code}\``, escapeMarkdown(catalogue[code].title), guide ?? ""];
 }
 
 function describeEntry([name, kind]: [string, EntryKind]): string {

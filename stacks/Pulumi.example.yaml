@@ -77,7 +77,7 @@ config:
   # Node resources whose quantity varies on its own. They are not compared after an upgrade.
   # pulumi-talos-upgrade:varyingResources: [example.org/spare-cpu]
 
-  # Your own operators, and when their resources can lose a node; see docs/add-ons.md.
+  # Your own operators, and when their resources can lose a node; see docs/workloads.md.
   # pulumi-talos-upgrade:addOns:
   #   - name: Store operator
   #     pods: [{ labels: example.org/store }]
@@ -107,7 +107,7 @@ config:
   # Succeed without upgrading outside a window, instead of failing.
   # pulumi-talos-upgrade:onClosedWindow: wait
 
-  # Install new versions only after these stacks have run them for this long; see docs/many-clusters.md.
+  # Install new versions only after these stacks have run them for this long; see docs/ci.md.
   # pulumi-talos-upgrade:after:
   #   stacks: [canary]
   #   soak: 7d
@@ -149,7 +149,7 @@ config:
   # pulumi-talos-upgrade:allow:
   #   - control-plane-downtime
 
-  # A file that provides the versions that are not set here; docs/planning.md lists the supported formats.
+  # A file that provides the versions that are not set here; docs/environment.md lists the supported formats.
   # pulumi-talos-upgrade:profile: profiles/production.yaml
   # pulumi-talos-upgrade:profileSchematic: true # also read the schematic from it
   # pulumi-talos-upgrade:profileCommit: true    # commit it with git after an upgrade updates it
@@ -159,7 +159,7 @@ config:
   #   - worker-1
   # pulumi-talos-upgrade:nodeSelector: pool=batch # or by label
 
-  # Nodes that differ from the rest; see docs/configuration.md.
+  # Nodes that differ from the rest; see docs/recipes.md.
   # pulumi-talos-upgrade:overrides:
   #   - nodes: [storage-1]
   #     talosVersion: "1.13.14"

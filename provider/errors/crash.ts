@@ -14,7 +14,7 @@ export function describeCrash(error: unknown, version: string): string | undefin
 export function describeException(exception: Error, version: string): string {
   const frames = framesOf(exception).map((frame) => `  ${frame}`);
   return [
-    `For a bug report ("If the tool is wrong" in docs/operations.md): pulumi-talos-upgrade ${version}, ${exception.name}`,
+    `For a bug report ("If the tool is wrong" in docs/troubleshooting.md): pulumi-talos-upgrade ${version}, ${exception.name}`,
     ...frames,
   ].join("\n");
 }

@@ -5,7 +5,7 @@ export type ErrorValues = Readonly<Record<string, Message | number>>;
 
 /**
  * One kind of failure. `why` and `next` declare its values by destructuring them, and each default gives the value's
- * type. A value is required unless its default is `optional()`. The reference shows the defaults of `next`.
+ * type. A value is required unless its default is `optional()`. The reference shows the title.
  */
 export interface ErrorEntry<Values = ErrorValues> {
   /** A short sentence with a full stop: what happened. */

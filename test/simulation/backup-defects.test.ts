@@ -17,7 +17,7 @@ import { brokenLease } from "../support/bbolt-builder";
 import { assertNoViolation } from "./assertions";
 import { simulate, type Simulation } from "./simulate";
 
-/** The table in docs/backups.md: which verification level detects which defect. */
+/** The table in docs/environment.md: which verification level detects which defect. */
 const noticedDefects = JSON.parse(
   readFileSync(join(projectRoot(), "test/simulation/noticed-defects.json"), "utf8"),
 ) as Readonly<Record<string, readonly VerificationLevel[]>>;
@@ -31,7 +31,7 @@ interface Row {
   readonly times: number;
 }
 
-/** By the names in the table of docs/backups.md. */
+/** By the names in the table of docs/environment.md. */
 const rows: Readonly<Record<string, Row>> = {
   "truncated at any point": {
     defect: (snapshot, _sim, number) =>

@@ -95,6 +95,6 @@ export const leaseErrors = {
     why: ({ namespace = "", name = "", version = "" }) =>
       `The record on the Lease ${namespace}/${name} has version ${version}, so a newer release has probably written it. It may describe an unfinished upgrade, or hold back a version that has failed. Neither the record nor the cluster was changed.`,
     next: ({ namespace = "", name = "" }) =>
-      msg`Update the package to the release that the cluster's other stacks use (in a project from the template: npm run update), then run ${pulumiUp} again. Only if you must stay on this release and no upgrade is running, delete the record, which ends its holds: ${clusterCommand`kubectl annotate lease ${name} -n ${namespace} talos-upgrade.pulumi.com/run-`}`,
+      msg`Update the package to the release that the cluster's other stacks use (in a project from the template: npm run update-package -- <checkout>), then run ${pulumiUp} again. Only if you must stay on this release and no upgrade is running, delete the record, which ends its holds: ${clusterCommand`kubectl annotate lease ${name} -n ${namespace} talos-upgrade.pulumi.com/run-`}`,
   },
 };

@@ -34,7 +34,7 @@ export function bootMenuAdvice(target: Message): Message {
 
 /** For a node that came back by itself. Talos has then usually reverted the entry, so the command is not offered. */
 const bootMenuWarning =
-  'If the old system was started from the boot menu, by you or by GRUB\'s own fallback, the next installation would delete it. Read "A node failed to upgrade" in docs/operations.md first.';
+  'If the old system was started from the boot menu, by you or by GRUB\'s own fallback, the next installation would delete it. Read "A node failed to upgrade" in docs/troubleshooting.md first.';
 
 export const rebootErrors = {
   LEADER_NOT_HANDED_OFF: {

@@ -67,7 +67,7 @@ export const runErrors = {
     why: ({ reason = "" }) => `${reason}.`,
     next: ({
       longer = msg`raise drain.waitSeconds`,
-      ignoreHealth = optionalMessage("see docs/add-ons.md"),
+      ignoreHealth = optionalMessage("see docs/workloads.md"),
     }) =>
       msg`Repair the application. If it is still recovering, wait longer (${longer}). If that status is harmless, exempt the resource from all later checks (${ignoreHealth}). Then ${again}`,
   },

@@ -19,7 +19,7 @@ describe("engine: a stack that disables default providers", () => {
   let fixture: Fixture;
 
   before(async () => {
-    const page = join(projectRoot(), "docs/configuration.md");
+    const page = join(projectRoot(), "docs/languages.md");
     const snippet = codeBlock(page, "Stacks that disable default providers", "js");
     directory = mkdtempSync(join(tmpdir(), "default-providers-"));
     fixture = await openFixture({ engine: { program: makeProgram(directory, imports + snippet) } });

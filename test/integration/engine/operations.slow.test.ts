@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { execa } from "execa";
 import { armFault } from "../../../simulator/cluster/faults";
 import { findTalosctl } from "../../../scripts/find-tools";
-import { projectRoot } from "../../../scripts/project-root";
+import { commandsOf, readPage } from "../../support/manual";
 import { tempDirectory } from "../../support/temp-directory";
 import { rawRequests } from "../contract/kubernetes-under-test";
 import type { RawRequest } from "../contract/kubernetes-under-test";
@@ -18,33 +18,17 @@ import {
   whenProviderExits,
 } from "./support/traces";
 
-const programs = "pulumi|kubectl|talosctl|npx|npm|node|etcdctl|etcdutl";
-
-/** All commands of a Markdown page, from code blocks and between backticks, without duplicates. */
-function commandsOf(markdown: string): readonly string[] {
-  const lines: string[] = [];
-  const fenced = /^ *```\w*\n([^]*?)^ *```$/gm;
-  const prose = markdown
-    .replace(fenced, (_block, text: string) => {
-      lines.push(...text.split("\n"));
-      return "";
-    })
-    .replace(/^ {4}(\S.*)$/gm, (_line, text: string) => {
-      lines.push(text);
-      return "";
-    });
-  const spans = [...prose.matchAll(/`([^`]+)`/g)].map(([, span = ""]) => span.replace(/\s+/g, " "));
-  const isCommand = new RegExp(`^(?:${programs}) `);
-  return [...new Set([...lines, ...spans].filter((text) => isCommand.test(text)))];
-}
-
 const ourProgram = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 
 /** Documented commands that are not run here: where they are tested, or what they mean. */
 const elsewhere: Readonly<Record<string, string>> = {
   "talosctl rollback -n <address>": "test/simulation/cases/overrides.test.ts",
   "talosctl upgrade": "test/e2e/real/disturbances.test.ts",
-  "talosctl upgrade-k8s": "test/integration/wire/suites/kubernetes-upgrades.ts",
+  "talosctl apply-config -n 10.5.0.2 --mode=staged --file controlplane-1.yaml":
+    "test/integration/engine/recovery.slow.test.ts",
+  "pulumi preview --diff": "test/integration/plugin/guided-project.ts",
+  "kubectl uncordon": "test/simulation/bad-changes/containment.test.ts",
+  "kubectl rollout restart": "test/e2e/real/surge.test.ts",
   "kubectl describe node": "test/integration/contract/kubernetes-suite.ts",
   "npm run update-package -- <checkout, tarball or git+URL>":
     "test/integration/package/pack.slow.test.ts",
@@ -52,8 +36,7 @@ const elsewhere: Readonly<Record<string, string>> = {
   "pulumi stack output": "test/integration/engine/support/engine.ts",
 };
 
-const pages = ["docs/operations.md", "docs/configuration.md"];
-const readPage = (page: string): string => readFileSync(join(projectRoot(), page), "utf8");
+const pages = ["docs/troubleshooting.md", "docs/recipes.md"];
 const documented = commandsOf(pages.map(readPage).join("\n"));
 
 describe(`engine: the commands in ${pages.join(" and ")}`, () => {
@@ -171,7 +154,11 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     up.signal("SIGKILL");
     signalProvider(fixture, "SIGKILL");
     await Promise.all([up.ended, whenProviderExits(fixture)]);
-    const status = await ours("npx --no-install pulumi-talos-upgrade status --talosconfig <file>");
+    const status = await ours(
+      "npx --no-install pulumi-talos-upgrade status",
+      "--talosconfig",
+      fixture.simulator.talosconfigPath,
+    );
     assert.equal(status.exitCode, 0, status.stderr);
     assert.match(status.stdout, /demo-worker-2/);
     const unconfirmed = await ours(
@@ -195,7 +182,6 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     assert.deepEqual(talosOn(fixture), ["1.13.0", "1.13.0", "1.13.0"]);
     await assertNothingLeft(fixture);
     succeed(await pulumi("pulumi refresh --yes --clear-pending-creates"));
-    succeed(await pulumi("pulumi refresh"));
     const { output } = succeed(await pulumi("pulumi destroy"));
     assert.match(output, /The cluster is not changed/);
     await kubectl("kubectl -n kube-system delete lease pulumi-talos-upgrade");
@@ -211,26 +197,21 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     assert.ok(!fixture.engine.state("dev").includes("/talos:Talos"));
   });
 
-  it("create a talosconfig with flags that talosctl supports", async () => {
-    for (const command of [
-      "talosctl config new ~/.talos/<name> --roles os:admin -n <control-plane node>",
-      "talosctl gen config --with-secrets",
-    ]) {
-      const [, group = "", name = "", ...rest] = type(command).split(" ");
-      const { stdout } = await execa(await findTalosctl("1.13.0"), [group, name, "--help"]);
-      const flags = rest.filter((word) => word.startsWith("-"));
-      assert.deepEqual(
-        flags.filter((flag) => !stdout.includes(` ${flag}`)),
-        [],
-        stdout,
-      );
+  it("list the hops and the images for an air-gapped cluster", async () => {
+    const { stdout } = await ours(
+      "npx --no-install pulumi-talos-upgrade path --from 1.12.4/1.34.1 --to 1.14.8/1.35.8",
+    );
+    assert.match(stdout, /Talos 1\.12\.4 → 1\.13\./);
+    for (const command of ["talosctl image k8s-bundle", "talosctl image default"]) {
+      const [, ...words] = type(command).split(" ");
+      assert.match((await execa(await findTalosctl("1.13.0"), words)).stdout, /\/etcd:/);
     }
   });
 
   it("are all run above or tested elsewhere", () => {
     assert.deepEqual([...documented].toSorted(), [...typed, ...Object.keys(elsewhere)].toSorted());
     for (const [command, file] of Object.entries(elsewhere)) {
-      const text = readFileSync(join(projectRoot(), file), "utf8");
+      const text = readPage(file);
       const [, word = ""] = command.split(" ");
       assert.ok(text.includes(word), `${file} does not test ${command}`);
     }

@@ -43,12 +43,13 @@ async function pressCtrlC({ process: child }: Sandbox): Promise<void> {
 }
 
 function commandsOfPage(): readonly string[] {
-  const page = readFileSync(join(projectRoot(), "docs/sandbox.md"), "utf8");
-  const blocks = [...page.matchAll(/^```sh\n(.*?)\n```/gms)];
+  const page = readFileSync(join(projectRoot(), "docs/getting-started.md"), "utf8");
+  const [, section = ""] = page.split("\n## Practise in the sandbox\n");
+  const blocks = [...section.matchAll(/^```sh\n(.*?)\n```/gms)];
   return blocks.flatMap(([, block = ""]) => block.split("\n"));
 }
 
-describe("docs/sandbox.md, word for word in a temporary directory and at 100 columns", () => {
+describe("the sandbox tutorial, word for word in a temporary directory and at 100 columns", () => {
   let directory: string;
   let terminal: Terminal;
   const sandboxes: Sandbox[] = [];

@@ -41,7 +41,7 @@ export async function runOperatorSeed(seed: number): Promise<readonly string[]> 
   const checker = watchSafety(stack);
   const events = [`a bad ${change.kind} on a ${change.role}`];
   const scenario = () => `seed ${seed}: ${events.join(", ")}`;
-  // After a rollback by request, requesting the failed version is a new attempt (docs/operations.md, "Roll back").
+  // After a rollback by request, requesting the failed version is a new attempt (docs/troubleshooting.md, "Roll back").
   // A DaemonSet that recovers after an automatic rollback earns the version a second one.
   let attempts = change.kind === "version" && request["rollbackOnFailure"] ? 2 : 1;
   const isInstalled = (): boolean => nodesOf(stack, change.role).some(change.affects);

@@ -45,8 +45,8 @@ describe("the documented recipes", () => {
     const cluster = smallCluster("1.13.0");
     const states: string[] = [];
     for (const request of [
-      ...recipe("docs/configuration.md", "Try a version"),
-      ...recipe("docs/operations.md", "Roll back one node"),
+      ...recipe("docs/recipes.md", "Try a version"),
+      ...recipe("docs/troubleshooting.md", "Roll back one node"),
     ])
       states.push(await settle(cluster, request));
     assert.deepEqual(states, [

@@ -46,7 +46,7 @@ describe("the links in the documentation", () => {
     const ours = /(?<=(?:see |in |as |[(;.] ?|talos-upgrade\/)docs\/)[\w-]+\.md(?:#[\w-]+)?/gi;
     const links = productText().match(ours) ?? assert.fail("there are none");
     assert.deepEqual(
-      links.filter((link) => isBroken(link, "docs/operations.md")),
+      links.filter((link) => isBroken(link, "docs/troubleshooting.md")),
       [],
     );
   });

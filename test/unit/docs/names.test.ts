@@ -1,17 +1,11 @@
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import { allCommands } from "../../../cli/all-commands";
 import * as components from "../../../components";
 import * as provider from "../../../provider";
-import { catalogue } from "../../../provider/errors/catalogue";
-import { projectRoot } from "../../../scripts/project-root";
+import { manualPages, readPage } from "../../support/manual";
 import { productText } from "./product-text";
 
-const pages = readdirSync(join(projectRoot(), "docs")).filter((file) => file.endsWith(".md"));
-const manual = ["../README.md", ...pages]
-  .map((page) => readFileSync(join(projectRoot(), "docs", page), "utf8"))
-  .join("\n");
+const manual = manualPages.map(readPage).join("\n");
 const product = productText();
 
 function isInProduct(name: string): boolean {
@@ -46,7 +40,7 @@ const kinds: readonly (readonly [string, RegExp, (name: string) => boolean])[] =
     /(?<=--no-install pulumi-talos-upgrade )[a-z](?:(?![.,] )[^`|\n])*/g,
     isCommandLine,
   ],
-  ["error codes", /(?<=reference\.md#)[a-z]+_\w+/g, (code) => code.toUpperCase() in catalogue],
+  ["error codes", /(?<=^|[^:] |\()[A-Z]+(?:_[A-Z]+)+(?=[ .,:)])/gm, isInProduct],
   ["variables", /PULUMI_TALOS_UPGRADE_[A-Z_]+/g, isInProduct],
   ["annotations and labels", /talos-upgrade\.pulumi\.com\/[a-z-]*[a-z]/g, isInProduct],
 ];

@@ -33,7 +33,7 @@ describe("stacks/Pulumi.example.yaml", () => {
   it("shows each group with all of its settings", () => {
     for (const [group, value] of Object.entries(example)) {
       const names = argumentNames[group];
-      // Their settings exclude each other; docs/health-checks.md and docs/configuration.md show them all.
+      // Their settings exclude each other; docs/health-checks.md and docs/recipes.md show them all.
       if (names === undefined || ["healthChecks", "overrides"].includes(group)) continue;
       const shown: unknown = Array.isArray(value) ? value[0] : value;
       assert.deepEqual(Object.keys(shown as object).toSorted(), [...names].toSorted(), group);

@@ -96,7 +96,7 @@ describe("the Prometheus queries that the preview prints", () => {
     });
 
     it(`are those in the manual: ${name}`, () => {
-      assert.ok(readFileSync(join(projectRoot(), "docs/add-ons.md"), "utf8").includes(query));
+      assert.ok(readFileSync(join(projectRoot(), "docs/workloads.md"), "utf8").includes(query));
     });
   }
 });
