@@ -38,13 +38,13 @@ export const pulumi: Tool = {
   packageFiles: [{ file: launcher, from: `node_modules/@pulumi/pulumi/${launcher}` }],
 };
 
-const currentVersion = "3.277.0";
+const currentVersion = "3.281.0";
 
 /** A recent Pulumi CLI, for the matrix. */
 export const currentPulumi: Tool = {
   ...pulumi,
   version: currentVersion,
-  wanted: "3.277 or newer, below 4",
+  wanted: "3.281 or newer, below 4",
   accepts: (version) => satisfies(version, `^${currentVersion}`),
   variables: [{ name: "PULUMI_TALOS_UPGRADE_PULUMI", isExact: false }],
   release: pulumiRelease(currentVersion),
