@@ -8,6 +8,7 @@ import { retainBackups } from "./archive/retain-backups";
 import type { BackupManifest } from "./manifest";
 import { withStore } from "./ports";
 import { expectedFingerprint } from "./encryption/encrypt";
+import { readStoredConfiguration } from "./read-configuration";
 import {
   type BackupStorage,
   nameOf,
@@ -52,11 +53,17 @@ type ReuseOptions = Pick<
 
 /** Reads a recent backup back from its stores. Returns undefined unless enough of them have an intact copy. */
 async function reuseBackup(
-  ports: ReusePorts,
-  options: ReuseOptions,
+  ports: BackupPorts,
+  options: EnsureBackupOptions,
 ): Promise<BackupState | undefined> {
   const recent = await findReusableBackup(ports, options);
   if (recent === undefined) return undefined;
+  if (options.storage.encryption === undefined && !(await hasCurrentKey(ports, recent, options))) {
+    ports.reporter.info(
+      `The cluster's current key does not decrypt the backup ${recent.base}, so it is not reused.`,
+    );
+    return undefined;
+  }
   ports.reporter.emit({ kind: "status", text: `reading the backup ${recent.base} back` });
   const places: string[] = [];
   for (const setting of recent.stores) {
@@ -78,6 +85,22 @@ async function reuseBackup(
     ...(etcd.keys === undefined ? {} : { keys: etcd.keys }),
     ...(places.length === 1 ? {} : { places }),
   };
+}
+
+/** A rotation of etcd's CA changes the cluster's key, which a manifest does not show. */
+async function hasCurrentKey(
+  ports: BackupPorts,
+  { manifest }: RecentBackup,
+  { subject, directory, storage }: EnsureBackupOptions,
+): Promise<boolean> {
+  const configuration = await readStoredConfiguration(ports, {
+    location: manifest.machineConfigurations[0]?.name ?? "",
+    request: { backupDirectory: directory, backupStorage: { ...storage, keyPath: undefined } },
+    controlPlane: subject.nodes
+      .filter(({ role }) => role === "controlplane")
+      .map(({ address }) => address),
+  });
+  return configuration !== undefined;
 }
 
 interface RecentBackup {

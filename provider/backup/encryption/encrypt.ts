@@ -191,7 +191,7 @@ function configuredFingerprint({ recipients, passphrasePath }: BackupEncryption)
 
 /**
  * A SHA-256 fingerprint of the recipients, for the manifest. A passphrase and the cluster's key count only by a label:
- * a hash of the former would allow offline guessing, and the latter is the same for all backups of a cluster.
+ * a hash of the former would allow offline guessing, and a preview does not read the latter.
  */
 function fingerprintOf(recipients: readonly string[], ...labels: readonly string[]): string {
   const all = [...recipients.toSorted(), ...labels];

@@ -50,10 +50,18 @@ interface Given {
   readonly needed?: EnsureBackupOptions["needed"];
   /** What happened to the recent backup after it was listed. */
   readonly damage?: "altered" | "gone";
+  /** The key of etcd's CA with which another backup is taken first. */
+  readonly earlierKey?: string;
 }
 
 /** Starts with an old backup, a recent one, and two snapshots that failed verification. */
-async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), damage }: Given) {
+async function ensure({
+  maxAgeMs,
+  at,
+  needed = () => Promise.resolve([]),
+  damage,
+  earlierKey,
+}: Given) {
   const { signal } = new AbortController();
   const ports = diskWith(
     ({ read }) => ({
@@ -82,35 +90,38 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), damage
     },
   };
   const unexpected = () => Promise.reject(new Error("nothing is restored"));
-  const backup = await ensureBackup(
-    {
-      ...ports,
-      talosctl: talosctl as Talosctl,
-      talos: {
-        persistentConfiguration: () => Promise.resolve(undefined),
-        machineConfiguration: () => Promise.resolve(configurationWithKey()),
+  const run = (key: string, maxAgeMs: number | undefined) =>
+    ensureBackup(
+      {
+        ...ports,
+        talosctl: talosctl as Talosctl,
+        talos: {
+          persistentConfiguration: () => Promise.resolve(undefined),
+          machineConfiguration: () => Promise.resolve(configurationWithKey(key)),
+        },
       },
-    },
-    {
-      subject,
-      directory: backupDir,
-      clusterName: "demo",
-      deadlineMs: 1_000,
-      proof: "checksum",
-      storage: {
-        stores: [],
-        required: 1,
-        encryption: undefined,
-        maxAgeMs,
-        retention: { newest: 2, youngerThanMs: undefined, perVersionPair: false },
+      {
+        subject,
+        directory: backupDir,
+        clusterName: "demo",
+        deadlineMs: 1_000,
+        proof: "checksum",
+        storage: {
+          stores: [],
+          required: 1,
+          encryption: undefined,
+          maxAgeMs,
+          retention: { newest: 2, youngerThanMs: undefined, perVersionPair: false },
+        },
+        tool: "1.2.3",
+        needed,
+        restorations: { assertReady: unexpected, restore: unexpected },
+        countObjects: unexpected,
+        signal,
       },
-      tool: "1.2.3",
-      needed,
-      restorations: { assertReady: unexpected, restore: unexpected },
-      countObjects: unexpected,
-      signal,
-    },
-  );
+    );
+  if (earlierKey !== undefined) await run(earlierKey, undefined);
+  const backup = await run("current", maxAgeMs);
   const left = [...files.contents.keys()]
     .filter((path) => /\.(snapshot(\.age)?|bad)$/.test(path))
     .map((path) => path.replace(`.${cluster.uid}`, "").slice(`${backupDir}/demo-`.length))
@@ -172,6 +183,15 @@ describe("ensureBackup", () => {
       assert.equal(backup.etcdRevision, isReused ? 4_711 : 77);
       assert.match(found.lines, logged);
       assert.equal(found.left, left.join(" "));
+    });
+  }
+
+  for (const [earlierKey, reused] of [
+    ["current", true],
+    ["rotated", undefined],
+  ] as const) {
+    it(`${reused ? "reuses" : "does not reuse"} a backup for the ${earlierKey} key of etcd's CA`, async () => {
+      assert.equal((await ensure({ maxAgeMs, earlierKey })).backup.reused, reused);
     });
   }
 });
