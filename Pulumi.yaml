@@ -5,7 +5,5 @@ runtime:
   options:
     # The program is the compiled index.ts: `npm run build` makes it.
     typescript: false
-    # On Node.js 26, Pulumi's SDK causes a harmless warning in every run.
-    nodeargs: --disable-warning=ExperimentalWarning
 main: program.js
 stackConfigDir: stacks

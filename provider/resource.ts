@@ -12,6 +12,7 @@ import type {
 } from "./model/state";
 import { describeOldNode } from "./errors/old-node";
 import { programError } from "./errors/program-error";
+import { preloadFfi } from "./ffi-warning";
 import { argumentsWith } from "./inputs/argument-traits";
 import { splitNames } from "./model/text";
 import { settingsUse, unreadSafetySettings } from "./settings";
@@ -672,6 +673,7 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
   constructor(name: string, args: TalosClusterVersionArgs, opts?: pulumi.CustomResourceOptions) {
     assertNodeVersion();
     assertEngine();
+    preloadFfi();
     const use = settingsUse(args);
     // ClusterUpgrade adds what its `clusterStack` declares.
     const given: TalosClusterVersionArgs & { readonly __clusterStack?: unknown } = args;

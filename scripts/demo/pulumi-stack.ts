@@ -82,8 +82,6 @@ function environmentOf({
 }: PulumiStackOptions) {
   return {
     PATH: [pulumiDirectory, process.env["PATH"] ?? ""].join(delimiter),
-    // Pulumi's SDK causes a harmless warning, and older language hosts ignore `nodeargs` in Pulumi.yaml.
-    NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --disable-warning=ExperimentalWarning`,
     PULUMI_BACKEND_URL: `file://${join(directory, "state")}`,
     PULUMI_HOME: join(directory, "home"),
     XDG_STATE_HOME: join(directory, "user-state"),

@@ -5,8 +5,6 @@ runtime:
   options:
     packagemanager: npm
     typescript: false
-    # On Node.js 26, Pulumi's SDK causes a harmless warning in every run.
-    nodeargs: --disable-warning=ExperimentalWarning
 # Defaults for all stacks. An object in Pulumi.<stack>.yaml replaces the whole object of the same name.
 config:
   # In CI, nothing is upgraded until backups have a location that outlives the runner.

@@ -74,8 +74,6 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
         PULUMI_TALOS_UPGRADE_PACE: "0.2",
         PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(dir, "tmp"),
         NO_PROXY: "127.0.0.1",
-        // Pulumi's SDK causes a warning that contains a process ID. The language host 3.60 does not pass on `nodeargs`.
-        NODE_OPTIONS: "--disable-warning=ExperimentalWarning",
       },
     });
   });
