@@ -25,6 +25,8 @@ export function parseCommandLine(words: readonly string[], program: Program): Co
   }
   const ordered = withCommandFirst(words.length === 0 ? ["--help"] : words);
   const command = program.commands.find(({ name }) => name === ordered[0]);
+  const problem = command && findMisreadFlag(ordered, command);
+  if (problem !== undefined) return { kind: "invalid", command, problem };
   const output: string[] = [];
   const parser = programParser(program, (text) => output.push(text));
   try {
@@ -47,6 +49,26 @@ function withCommandFirst(given: readonly string[]): readonly string[] {
     (word, index) => !word.startsWith("-") && !["-s", "--stack"].includes(words[index - 1] ?? ""),
   );
   return at <= 0 ? words : [words[at] ?? "", ...words.toSpliced(at, 1)];
+}
+
+/** The mistakes that the parser would accept, or report as something else. A value is never quoted: it may be a secret. */
+function findMisreadFlag(words: readonly string[], { flags }: Command): string | undefined {
+  const remaining = [...words];
+  for (
+    let word = remaining.shift();
+    word !== undefined && word !== "--";
+    word = remaining.shift()
+  ) {
+    if (/^-s./.test(word)) return "a long flag needs two dashes, and -s a space before the stack";
+    const [, name = "", equals] = /^--([^=]+)(=)?/.exec(word === "-s" ? "--stack" : word) ?? [];
+    if (!Object.hasOwn(flags, name)) continue;
+    const isSwitch = flags[name]?.kind === "switch";
+    if (isSwitch && equals !== undefined) return `--${name} takes no value`;
+    // The next flag would become the value.
+    if (!isSwitch && equals === undefined && remaining.shift()?.startsWith("--"))
+      return `--${name} needs a value`;
+  }
+  return undefined;
 }
 
 function programParser(
@@ -96,8 +118,8 @@ function optionOf(name: string, flag: Flag): Option {
   const option = new Option(flagUsage(name, flag), flag.description);
   if (flag.kind === "switch") return option;
   return option.argParser((value: string, earlier: readonly string[] | undefined) => {
-    // By default the next flag would become the value, and a second `--stack` would replace the first.
-    if (value === "" || value.startsWith("--")) throw syntaxError(`--${name} needs a value`);
+    if (value === "") throw syntaxError(`--${name} needs a value`);
+    // By default a second `--stack` would replace the first.
     if (flag.kind === "text" && earlier) throw syntaxError(`--${name} is given more than once`);
     return [...(earlier ?? []), value];
   });

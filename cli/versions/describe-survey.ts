@@ -36,7 +36,7 @@ export function describeSurvey(survey: Survey, layout: Layout): string {
       ...describeHazards(options, layout),
       ...describeAllowCommands(options, survey, layout),
     ],
-    mergeAdvisories(options).map((match) => advisoryLine(match, layout.paint)),
+    mergeAdvisories(options).flatMap((match) => describeAdvisoryMatch(match, layout)),
     [
       ...survey.notes,
       // For a live cluster, the preview names those on the path that was chosen.
@@ -120,10 +120,16 @@ function describeAllowCommands(
 
 type MergedAdvisory = ReturnType<typeof mergeAdvisories>[number];
 
-/** Most concern versions that the user will not choose, so their text waits for the plan. */
-function advisoryLine({ advisory, isCertain, levels }: MergedAdvisory, paint: Paint): string {
+/** Most notes concern versions that the user will not choose, so their text waits for the plan. */
+function describeAdvisoryMatch(
+  { advisory, isCertain, levels }: MergedAdvisory,
+  layout: Layout,
+): readonly string[] {
+  const { paint } = layout;
   const colours = { blocker: paint.bad, warning: paint.warn, note: paint.faint };
   const rows = labelsOf(levels.map((level) => ({ level })));
   const scope = isCertain ? rows : `may apply to ${rows}`;
-  return `${colours[advisory.severity](advisory.severity)} ${advisory.code} (${scope})`;
+  const { severity, code, message, summary = message } = advisory;
+  const heading = `${colours[severity](severity)} ${code} (${scope})`;
+  return entry(heading, severity === "note" ? [] : [summary], layout);
 }

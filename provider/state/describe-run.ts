@@ -26,8 +26,7 @@ export function describeUnfinishedRun(record: LeaseRecord, { omitsFailure = fals
   const left =
     nodes.length === 0 ? "" : ` It left annotations on ${listed(names, maxListedNodes)}.`;
   const saved = backup === undefined ? "" : ` ${backupText(backup, run)}`;
-  const ending =
-    failure === undefined ? " It was stopped or interrupted, or could not record a failure." : "";
+  const ending = failure === undefined ? " It recorded no failure." : "";
   const summary = `${began}${ending}${at}${left}${saved}`;
   if (omitsFailure) return summary;
   const failed =

@@ -5,18 +5,16 @@ import { decodeText } from "../../adapters/system/files";
 
 /**
  * Returns the YAML of a talosconfig or kubeconfig that may be base64-encoded, as CI secrets often are, or pasted with
- * no-break spaces. The result is secret.
+ * no-break spaces. The result is secret. Throws if the encoded text is not UTF-8.
  */
 export function decodeCredential(text: string): string {
   const clean = replaceInvisible(text);
   // A YAML mapping has a colon, so it is never mistaken for base64.
   if (!/^[\w+/=\s-]+$/.test(clean)) return clean;
-  try {
-    const decoded = decodeText(Buffer.from(clean, "base64"));
-    return decoded.includes("contexts") ? replaceInvisible(decoded) : clean;
-  } catch {
-    return clean;
-  }
+  const bytes = Buffer.from(clean, "base64");
+  // Without the zeros, the key is also found in UTF-16.
+  const isCredential = bytes.toString("latin1").replaceAll("\0", "").includes("contexts");
+  return isCredential ? replaceInvisible(decodeText(bytes)) : clean;
 }
 
 /** Files that are easily confused. */

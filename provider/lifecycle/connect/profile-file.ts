@@ -180,7 +180,9 @@ export async function writeProfileVersions(
   const file = await findVersionsFile(path, files);
   const updated = updateProfile(file.text, versions, file.path);
   const target = await resolveFile(expandHome(file.path));
-  await files.writeText(target.path, updated, target.mode);
+  // `readText` omits a byte order mark.
+  const start = Buffer.from(await files.readBytes(target.path, 0, 3)).toString();
+  await files.writeText(target.path, start === "\ufeff" ? start + updated : updated, target.mode);
   return target.path;
 }
 
@@ -191,7 +193,7 @@ export interface ResolvedFile {
 }
 
 interface ProfilePorts {
-  readonly files: Pick<Files, "readText" | "writeText">;
+  readonly files: Pick<Files, "readText" | "readBytes" | "writeText">;
   readonly resolveFile: (path: string) => Promise<ResolvedFile>;
 }
 

@@ -85,7 +85,7 @@ export async function readKubeconfig(
   return kubeconfig.kind === "path" ? resolveRelativePaths(text, dirname(kubeconfig.path)) : text;
 }
 
-/** The decoded text, which is not validated. Throws if its file cannot be read. */
+/** The decoded text, which is not validated. Throws if it cannot be read. */
 export async function readCredential(
   credential: Credential,
   files: Pick<Files, "readText">,

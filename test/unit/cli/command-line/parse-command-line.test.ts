@@ -59,6 +59,8 @@ describe("parseCommandLine", () => {
     ],
     // Choices are only for completion; the command validates the value.
     ["path --allow luck", given({ lists: { allow: ["luck"] } })],
+    ["path --from=--urgent", given({ texts: { from: "--urgent" } })],
+    ["path --from -soon", given({ texts: { from: "-soon" } })],
     ["completion zsh", given({ positional: "zsh" })],
     ["completion", given({})],
   ];
@@ -78,7 +80,8 @@ describe("parseCommandLine", () => {
     path --allow=              | --allow
     path --from                | --from
     path --from=1 --from 2     | --from
-    path --json=yes            | --json
+    path --json=yes            | --json takes no value
+    path -secret               | two dashes
     path --no-json             | --no-json
     path --from 1 --dry-run    | --dry-run
     path --toString            | --toString

@@ -73,7 +73,9 @@ Newest       1.14.4         1.37.2     3 hops, 5 reboots, ~43 min, 2 advisories,
 Not yet: Kubernetes 1.38 needs Talos 1.15, which has no stable release.
 
 blocker conditional (may apply to Newest)
+  It breaks.
 warning always (Next minor, Newest)
+  It breaks.
 
 Advisories may be missing, because these Talos releases were not reviewed:
   1.14.4 (last reviewed: 1.14.1).

@@ -207,12 +207,12 @@ describe("the profile file", () => {
     assert.ok(lstatSync(link).isSymbolicLink());
   });
 
-  it("may have a byte order mark, and keeps its CRLF line endings", async () => {
+  it("keeps its byte order mark and its CRLF line endings", async () => {
     const windows = text.replaceAll("\n", "\r\n");
     writeFileSync(profile, `\ufeff${windows}`);
     assert.equal((await readProfileVersions(profile, systemFiles)).talosVersion, "1.12.0");
     await writeProfileVersions(profile, { talosVersion: "1.13.0" }, disk);
-    assert.equal(readFileSync(profile, "utf8"), windows.replace("1.12.0", "1.13.0"));
+    assert.equal(readFileSync(profile, "utf8"), `\ufeff${windows.replace("1.12.0", "1.13.0")}`);
   });
 
   it("must exist and be a file", async () => {

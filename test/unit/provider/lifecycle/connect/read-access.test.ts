@@ -106,6 +106,7 @@ describe("reading credentials", () => {
     const text = await talosconfigText();
     const [in2020, in2040] = [Date.parse("2020-01-01"), Date.parse("2040-01-01")];
     const cases: readonly (readonly [string, RegExp, number?])[] = [
+      [Buffer.from(`\ufeff${text}`, "utf16le").toString("base64"), /UTF-8/],
       [kubeconfigText(), /is a kubeconfig, not a talosconfig/],
       ["version: v1alpha1\nmachine: {}\n---\nkind: X\n", /is a machine configuration/],
       [await talosconfigText(""), /Do next: [^\n]*--talosconfig \S+\/t config endpoint/],
