@@ -1,7 +1,7 @@
 import { clusterCommand } from "../errors/shell-commands";
 import { knownAddOns } from "../add-ons/catalogue";
 import { findAdvice } from "../add-ons/match";
-import { type Message, msg } from "../errors/message";
+import { joinMessages, type Message, msg } from "../errors/message";
 import { shellQuote } from "../errors/shell-quote";
 import type { Request } from "../model/request";
 import { counted, listed, nameOf } from "../model/text";
@@ -35,7 +35,7 @@ export function pdbRemedy(
 ): Message {
   const { pdb, outlook } = blocking;
   const inspect = clusterCommand`kubectl describe pdb ${pdb.name} --namespace ${pdb.namespace}`;
-  const advice = addOnAdvice(blocking, request, "blockedPdb");
+  const advice = blockedPdbAdvice(blocking, request);
   const orForce = (remedy: Message): Message => withForceDrain(remedy, blocking, request);
   if (pdb.hasNoLimit && outlook !== "finishing")
     return orForce(
@@ -75,6 +75,17 @@ export function pdbRemedy(
   }
 }
 
+/** An add-on's advice changes the application for good. A single instance has no quorum to lose, so an entry comes first. */
+function blockedPdbAdvice(
+  coverage: PdbCoverage,
+  request: AllowFields & Pick<Request, "addOns">,
+): Message | undefined {
+  const advice = addOnAdvice(coverage, request, "blockedPdb");
+  const { expectedPods, siblingPods = [] } = coverage.pdb;
+  if (advice === undefined || expectedPods + siblingPods.length > 1) return advice;
+  return joinMessages([...forceDrainOffer(coverage, request), advice], " ");
+}
+
 /** The advice of the add-on that the PDB's pods belong to, if it has any. */
 export function addOnAdvice(
   { pods }: PdbCoverage,
@@ -96,18 +107,18 @@ export function mayOpenLater({ pdb, outlook }: BlockingPdb): boolean {
   return outlook !== "never" && outlook !== "degraded" && unschedulable(pdb) === undefined;
 }
 
-/** Replicas with an identity may form a quorum, and an upgrade may be what took the missing ones down. */
-function withForceDrain(
-  remedy: Message,
-  { pdb, pods }: PdbCoverage,
-  request: AllowFields,
-): Message {
+function withForceDrain(remedy: Message, coverage: PdbCoverage, request: AllowFields): Message {
+  return joinMessages([remedy, ...forceDrainOffer(coverage, request)], " ");
+}
+
+/** None if replicas with an identity are missing: they may form a quorum, and an upgrade may be what took them down. */
+function forceDrainOffer({ pdb, pods }: PdbCoverage, request: AllowFields): readonly Message[] {
   const unready = unreadyReplicas(pdb);
   const isReduced = unready.length > 0 || pdb.currentHealthy < pdb.expectedPods;
   const hasIdentity = [...pods, ...unready].some((pod) => pod.controller?.kind !== "ReplicaSet");
   return isReduced && hasIdentity
-    ? remedy
-    : msg`${remedy} ${offerToAllow(request, [forceEntry(nameOf(pdb))])}.`;
+    ? []
+    : [msg`${offerToAllow(request, [forceEntry(nameOf(pdb))])}.`];
 }
 
 function blocksOnlyUnready({ pdb, pods }: PdbCoverage): boolean {

@@ -24,7 +24,7 @@ export interface EntryKind {
   readonly subject?: string;
   /** Completes "To …". */
   readonly permits: (subject: string) => string;
-  /** Completes "although …". That of a hazard must fit on one line of a plan. */
+  /** Completes "Risk: …". That of a hazard must fit on one line of a plan. */
   readonly risks: string;
   /** Completes "You need …". */
   readonly needs?: string;
@@ -265,26 +265,41 @@ export function withVersion(entry: string, versions: readonly string[]): string 
   return version !== undefined && lacksVersion(entry) ? `${entry}@${version}` : entry;
 }
 
-/** What the entries permit, for how long and at which risk. Completes "To …". Names at most `limit` objects of a kind. */
+/** What the entries permit, and for how long. Completes "To …". Names at most `limit` objects of a kind. */
 export function describeEntries(entries: readonly string[], limit = Infinity): string {
-  const permissions = new Map<string, string[]>();
+  const permissions = new Map<string, { readonly phrase: string; readonly all: string[] }>();
   for (const entry of new Set(entries)) {
-    const { kind, subject } = splitEntry(entry);
+    const { name, kind, subject } = splitEntry(entry);
     if (kind === undefined) continue;
     const { phrase } =
       lifetimes[lacksVersion(entry) && !missingPart(entry) ? "cluster" : kind.lifetime];
-    const terms = `${phrase && ` ${phrase}`}, although ${kind.risks}`;
-    const earlier = permissions.get(terms) ?? [];
+    const group = permissions.get(name + phrase) ?? { phrase, all: [] };
+    permissions.set(name + phrase, group);
     const permitted = kind.permits(subject);
     // "stop checking a/b and a/c"
     const verb =
       subject !== "" && permitted.endsWith(subject) && permitted.slice(0, -subject.length);
-    const isContinued = verb !== false && earlier[0]?.startsWith(verb) === true;
-    permissions.set(terms, [...earlier, isContinued ? subject : permitted]);
+    const isContinued = verb !== false && group.all[0]?.startsWith(verb) === true;
+    group.all.push(isContinued ? subject : permitted);
   }
   const named = (all: readonly string[]): readonly string[] =>
     all.length > limit ? [...all.slice(0, limit), `${all.length - limit} more`] : all;
-  return [...permissions]
-    .map(([terms, all]) => `${named(all).join(" and ")}${terms}`)
-    .join("; and ");
+  return [...permissions.values()]
+    .map(({ phrase, all }) => `${named(all).join(" and ")} ${phrase}`.trimEnd())
+    .join(", and ");
+}
+
+/** The sentence that follows what the entries permit. Empty if none of them is known. */
+export function describeRisks(entries: readonly string[]): string {
+  const risks = new Set(entries.flatMap((entry) => splitEntry(entry).kind?.risks ?? []));
+  return risks.size === 0 ? "" : `Risk${risks.size > 1 ? "s" : ""}: ${[...risks].join("; ")}.`;
+}
+
+/** The action and then its risk, before the command or the setting that adds the entries. */
+export function introduceEntries(
+  entries: readonly string[],
+  { action = "run this", limit = Infinity }: { action?: string; limit?: number | undefined } = {},
+): string {
+  const permitted = describeEntries(entries, limit) || "accept this";
+  return `To ${permitted}, ${action}. ${describeRisks(entries)}`.trimEnd();
 }

@@ -18,7 +18,13 @@ export type Part =
   /** The suggestion to add an entry to `allow`. */
   | { readonly kind: "hazard"; readonly name: string }
   /** Says what these entries of `allow` permit, before the command that adds them. Names at most `limit` objects of a kind. */
-  | { readonly kind: "permission"; readonly entries: readonly string[]; readonly limit?: number }
+  | {
+      readonly kind: "permission";
+      readonly entries: readonly string[];
+      readonly limit?: number;
+      /** Default: `run this`. */
+      readonly action?: string;
+    }
   /** The `&&` between two commands. */
   | { readonly kind: "and" };
 

@@ -1,4 +1,4 @@
-import { describeEntries } from "./allow-entries";
+import { introduceEntries } from "./allow-entries";
 import { type ClusterFiles, clusterFlags } from "./cluster-files";
 import type { CliCommand, ConfigEdit, Message, Part, Placeholder } from "./message-parts";
 import { redact } from "./redact";
@@ -70,7 +70,7 @@ function renderPart(part: Part, stack: CurrentStack | undefined, earlier: Earlie
     case "hazard":
       return `add "${part.name}" to allow`;
     case "permission":
-      return `To ${describeEntries(part.entries, part.limit) || "accept this"}: `;
+      return `${introduceEntries(part.entries, part)} `;
     case "shell":
       return part.parts.map((each) => renderPart(each, stack, earlier)).join("");
     case "cluster-flags":

@@ -60,8 +60,9 @@ function accumulate(parts: readonly Part[], edits: Edits): readonly Part[] {
 }
 
 function withNoteOnEntries(lead: Part): Part {
-  if (typeof lead !== "string" && lead.kind !== "permission") return lead;
-  return render({ parts: [lead] }).replace(/:(\s*)$/, " (includes the entries above):$1");
+  const note = "(includes the entries above)";
+  if (typeof lead === "string") return lead.replace(/:(\s*)$/, ` ${note}:$1`);
+  return lead.kind === "permission" ? { ...lead, action: `run this ${note}` } : lead;
 }
 
 /** Whether the chain at this index only edits `allow` before it runs Pulumi. */

@@ -12,6 +12,8 @@ export interface Diagnosis {
   readonly isOfKubelets?: true | undefined;
   /** Only health checks that guard the next change have failed, such as one for a volume that is being rebuilt. */
   readonly isOfGuards?: true | undefined;
+  /** Only pods that cannot pull their images have failed. */
+  readonly isOfPulls?: true | undefined;
 }
 
 /** The headline and the evidence, on one line. */

@@ -33,7 +33,6 @@ import {
   allows,
   allowedSubjects,
 } from "../model/allow";
-import { describeEntries } from "../errors/allow-entries";
 import { configSetCommand } from "../errors/commands";
 import type { Component, TargetVersions } from "../model/gate";
 import { runningVersions } from "../model/target-versions";
@@ -155,7 +154,7 @@ export function fallbackRefusals(
       ...(!isRetry && { retry }),
       line,
       command: commandToAllow(request, [...missing, ...entries]),
-      effect: describeEntries(own),
+      entries: own.join(" "),
     };
     const { message } = refuse({ code, values: { ...values, omitsWayBack: "yes" } });
     return {

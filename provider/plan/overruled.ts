@@ -1,11 +1,12 @@
-import { explainAllow } from "../errors/commands";
+import { explainAllow, pulumiPreview } from "../errors/commands";
+import { stepsOf } from "../errors/steps";
 import { type Message, msg } from "../errors/message";
 import { type AllowFields, commandToAllow, overrulePrefix, allowedSubjects } from "../model/allow";
 import { isOverrulable } from "../model/overrulable";
 import type { Finding, Hop, Plan } from "../model/plan";
 import type { Request } from "../model/request";
 import type { Unresolved } from "../model/unresolved";
-import { describeEntries } from "../errors/allow-entries";
+import { describeEntries, describeRisks } from "../errors/allow-entries";
 
 /** What is pending, and what unfinished runs have done. */
 export interface CurrentUpgrade {
@@ -42,9 +43,15 @@ export function applyOverrules(
     const command = commandToOverrule(remaining, request);
     return {
       ...finding,
-      remedy: msg`${finding.remedy}\nIf this finding is wrong, you can overrule it. ${explainAllow(command)}`,
+      remedy: msg`${withCommand(finding.remedy)}\nIf this finding is wrong, you can overrule it. ${explainAllow(command)}`,
     };
   });
+}
+
+/** A reader pastes the first command, and that must not be the one that switches a check off. */
+function withCommand(remedy: Message): Message {
+  const hasCommand = stepsOf(remedy).some(({ command }) => command !== undefined);
+  return hasCommand ? remedy : msg`${remedy} Then check again: ${pulumiPreview}`;
 }
 
 export function describeOverruled(names: readonly string[]): string {
@@ -54,12 +61,13 @@ export function describeOverruled(names: readonly string[]): string {
 export function overruledFindings(upgrade: CurrentUpgrade): readonly Finding[] {
   const names = allowedSubjects(upgrade.request, "overrule");
   if (names.length === 0 || upgrade.plan.hops.length === 0) return [];
+  const entries = names.map((name) => `${overrulePrefix}${name}@<version>`);
   return [
     {
       code: "overruled",
       severity: "warning",
       message: describeOverruled(names),
-      remedy: `The run will ${describeEntries(names.map((name) => `${overrulePrefix}${name}@<version>`))}.`,
+      remedy: `The run will ${describeEntries(entries)}. ${describeRisks(entries)}`,
     },
   ];
 }

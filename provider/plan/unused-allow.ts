@@ -10,7 +10,13 @@ import { talosDowngrades } from "./path/downgrades";
 import { pathRequest } from "./requested";
 import { isUpgradeInProgress } from "../model/concurrent-run";
 import { withAllowScope } from "./allow-scope";
-import { describeEntries, lacksVersion, splitEntry, missingPart } from "../errors/allow-entries";
+import {
+  describeEntries,
+  describeRisks,
+  lacksVersion,
+  splitEntry,
+  missingPart,
+} from "../errors/allow-entries";
 
 interface PlannedRequest {
   readonly request: Request;
@@ -87,8 +93,8 @@ function inForceFindings(entries: readonly string[], request: Request): readonly
     {
       code: "allow-in-force",
       severity: lasting.length === 0 ? "note" : "warning",
-      message: `allow has ${quoted(silent)}, which lets a run ${describeEntries(silent)}.`,
-      summary: `allow lets a run ${describeEntries(silent, 3)}.`,
+      message: `allow has ${quoted(silent)}, which lets a run ${describeEntries(silent)}. ${describeRisks(silent)}`,
+      summary: `allow lets a run ${describeEntries(silent, 3)}. ${describeRisks(silent)}`,
       remedy:
         lasting.length === 0
           ? "No action is needed."

@@ -121,6 +121,7 @@ const diagnosis = z.object({
   failsWithoutChange: orAbsent(z.literal(true)),
   isOfKubelets: orAbsent(z.literal(true)),
   isOfGuards: orAbsent(z.literal(true)),
+  isOfPulls: orAbsent(z.literal(true)),
 });
 
 function upTo<Item>(max: number, item: z.ZodType<Item>): z.ZodType<Item[]> {

@@ -1,7 +1,7 @@
 import { chain, configRemoveCommand, configSetCommand, placeholder, pulumiUp } from "../commands";
 import { msg } from "../message";
 import { optional } from "../error-entry";
-import { describeEntries } from "../allow-entries";
+import { introduceEntries } from "../allow-entries";
 
 const example = "generic-image:<extension>@<version>";
 
@@ -14,12 +14,12 @@ export const imageErrors = {
     next: ({
       lost = "them",
       merged = optional("officialExtensions: [<the new and the running extensions>]"),
-      permits = describeEntries([example]),
+      offer = introduceEntries([example], { action: "set this" }),
       line = msg`allow: ["${example}"]`,
     }) =>
       merged === ""
-        ? msg`Set schematicId or schematic to one that has ${lost}, or installerImage to an image that has them. To ${permits}, set: ${line}`
-        : msg`A schematic replaces the running one. To keep ${lost}, give it this list under customization.systemExtensions:\n  ${merged}\nTo ${permits}, set: ${line}`,
+        ? msg`Set schematicId or schematic to one that has ${lost}, or installerImage to an image that has them. ${offer} ${line}`
+        : msg`A schematic replaces the running one. To keep ${lost}, give it this list under customization.systemExtensions:\n  ${merged}\n${offer} ${line}`,
   },
   INSTALLER_IMAGE_WRONG: {
     title: "The installer image cannot be used.",

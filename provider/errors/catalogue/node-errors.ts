@@ -274,7 +274,7 @@ export const rollErrors = {
     title: "A changed node has lost a part of its network, a service, or its ability to keep pods.",
     why: ({ node = "", change = "", component = "", from = "", symptom = "" }) =>
       `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. It is not known whether the change is the cause.`,
-    next: () => msg`Repair the node or its network, and run ${pulumiUp} again.`,
+    next: () => msg`To continue, repair the node or its network, and then run: ${pulumiUp}`,
     accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) =>
       acceptAdvice({ accept }),
   },
@@ -296,7 +296,7 @@ export const rollErrors = {
     why: ({ node = "", change = "" }) =>
       `${node} passed its verification with ${change}, and has since booted again without a request from this tool.`,
     next: ({ node = "<node>" }) =>
-      msg`Check the console of ${node} for a kernel panic or a watchdog reset. The next pulumi up continues once the node stays up.`,
+      msg`Check the console of ${node} for a kernel panic or a watchdog reset. Once the node stays up, run: ${pulumiUp}`,
     accept: acceptAdvice,
   },
   CLUSTER_KEEPS_CHANGING: {

@@ -9,12 +9,12 @@ import {
   placeholder,
   pulumiPreview,
 } from "../commands";
-import { joinMessages, type Message, msg } from "../message";
+import { fromParts, joinMessages, type Message, msg } from "../message";
 import { render } from "../render";
 import { optional, optionalMessage } from "../error-entry";
 import { bootMenuAdvice } from "./node-errors";
 import { documentLossFixedIn } from "../client-check";
-import { describeEntries } from "../allow-entries";
+import { introduceEntries } from "../allow-entries";
 
 const onlyTalos = configSetCommand("upgradeType", "os");
 
@@ -283,21 +283,23 @@ export const planErrors = {
       command = allowCommand([], "retry-fallback:<node>@<version>"),
       previous = optional("the previous version"),
       line = msg`allow: ["retry-fallback:<node>@<version>"]`,
-      effect = optional(describeEntries(["retry-fallback:<node>@<version>"])),
+      entries = optional("retry-fallback:<node>@<version>"),
       stay = optionalMessage(),
       retry = optional(),
       omitsWayBack = optional(),
     }) => {
+      const offered = entries.split(" ");
       if (kind === "removed" || kind === "rolled-back") {
+        const offer = msg`${fromParts([{ kind: "permission", entries: offered }])}${command}`;
         const back =
           stay === "" ? `Request ${previous} again. ` : msg`To stay on ${previous}: ${stay}\n`;
         const again =
           retry === ""
-            ? msg`Once you have fixed the cause, you can retry it with all checks. To ${effect}: ${command}`
-            : msg`If you have fixed the cause, add ${retry} to allow. Otherwise, to ${effect}: ${command}`;
+            ? msg`Once you have fixed the cause, you can retry it with all checks. ${offer}`
+            : msg`If you have fixed the cause, add ${retry} to allow. ${offer}`;
         return msg`${omitsWayBack === "" ? back : ""}For another patch or a fixed release, see: ${cliCommand("versions")}\n${again}`;
       }
-      return msg`Find the cause on its console, or with: ${clusterCommand`talosctl dmesg -n ${address}`}. Then request another version, schematic or installer image. Or fix the cause or replace the machine, and then, to ${effect}, set: ${line}\n${bootMenuAdvice(`-n ${address}`)}`;
+      return msg`Find the cause on its console, or with: ${clusterCommand`talosctl dmesg -n ${address}`}. Then request another version, schematic or installer image. Or fix the cause or replace the machine, and retry. ${introduceEntries(offered, { action: "set this" })} ${line}\n${bootMenuAdvice(`-n ${address}`)}`;
     },
   },
   ETCD_TWO_MEMBERS: {

@@ -16,7 +16,7 @@ export const rollbackErrors = {
     },
     next: ({ released = optional() }) =>
       released
-        ? msg`The recovery does not show that the change was the cause, so the next pulumi up tries it once more.`
+        ? "One recovery may be a coincidence, so the next pulumi up tries the change once more."
         : "The change is held: every later run refuses it, also after you have gone back.",
     accept: acceptAdvice,
   },

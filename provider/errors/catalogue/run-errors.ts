@@ -1,3 +1,4 @@
+import { pullAdvice } from "./pull-advice";
 import { clusterCommand, shellCommand } from "../shell-commands";
 import {
   allowCommand,
@@ -221,10 +222,12 @@ export const runErrors = {
       namespace = "<namespace>",
       cause = optional(),
       longer = msg`raise drain.timeoutSeconds`,
-    }) =>
-      cause === "denied"
-        ? msg`Do not delete the old pod, because nothing would replace it. Make its template meet the policy, or exempt it from the policy. Then ${again}`
-        : msg`Check why a new pod does not start (${clusterCommand`kubectl get events --namespace ${namespace}`}), or wait longer: ${longer}. To accept downtime instead, set drain.surge to a label selector that excludes these pods, or turn it off for all Deployments: ${configSetCommand("drain.surge", false)}. Then ${again}`,
+    }) => {
+      if (cause === "denied")
+        return msg`Do not delete the old pod, because nothing would replace it. Make its template meet the policy, or exempt it from the policy. Then ${again}`;
+      if (cause === "image-pull") return msg`${pullAdvice} Then ${again}`;
+      return msg`Check why a new pod does not start (${clusterCommand`kubectl get events --namespace ${namespace}`}), or wait longer: ${longer}. To accept downtime instead, set drain.surge to a label selector that excludes these pods, or turn it off for all Deployments: ${configSetCommand("drain.surge", false)}. Then ${again}`;
+    },
   },
   GUARDED_POD_LEFT: {
     title: "A pod covered by a PodDisruptionBudget appeared on a drained node.",

@@ -8,7 +8,7 @@ import {
 import type { Node } from "../../model/node";
 import type { Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
-import { describeEntries } from "../../errors/allow-entries";
+import { introduceEntries } from "../../errors/allow-entries";
 import { allowLine, refuse } from "../refusal";
 import { customSchematics } from "../../model/desired-system";
 import {
@@ -77,7 +77,7 @@ export function extensionsLost(loss: {
       // Without a schematic, a node's extensions need not be official ones.
       ...(node.schematic &&
         readImage(image).schematic !== undefined && { merged: mergedExtensions(held, lost) }),
-      permits: describeEntries(forThisUpgrade(request, entries)),
+      offer: introduceEntries(forThisUpgrade(request, entries), { action: "set this" }),
       line: allowLine(request, entries),
     },
     hazard: "generic-image",

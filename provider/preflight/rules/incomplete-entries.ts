@@ -1,5 +1,5 @@
-import { describeEntries, entryForm, missingPart } from "../../errors/allow-entries";
-import { replaceEntriesCommand } from "../../errors/commands";
+import { entryForm, missingPart } from "../../errors/allow-entries";
+import { explainAllow, replaceEntriesCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import { allowEntries, forThisUpgrade } from "../../model/allow";
 import type { Finding } from "../../model/plan";
@@ -24,13 +24,14 @@ export function incompleteEntries(facts: Facts): readonly Finding[] {
     added.length < without.length
       ? "A refusal prints the entry for each object that needs one. "
       : "";
-  const effect = added.length === 0 ? "remove what has no effect" : describeEntries(added);
+  const offer =
+    added.length === 0 ? msg`To remove what has no effect: ${command}` : explainAllow(command);
   return [
     {
       code: "allow-incomplete",
       severity: isOnWayOut(facts, plan.hops[0]) ? "warning" : "blocker",
       message: `An entry of allow permits nothing unless it names its version or its object: ${forms.join("; ")}.`,
-      remedy: msg`${objects}To ${effect}: ${command}.`,
+      remedy: msg`${objects}${offer}.`,
     },
   ];
 }

@@ -79,6 +79,11 @@ export function isOfGuards({ cause }: UpgradeError): boolean {
   return cause === failingGuards;
 }
 
+/** Whether all that fails are pods that cannot pull their images. */
+export function isOfPulls({ values }: UpgradeError): boolean {
+  return values["cause"] === "image-pull";
+}
+
 /** Whether the error describes how a reboot has ended. */
 export function isOfBoot(error: unknown): boolean {
   return hasKind(error, "bad-boot", "stuck", "fell-back");

@@ -61,6 +61,14 @@ describe("the printed command for a Longhorn volume with one replica", () => {
 });
 
 describe("the printed command for a single CloudNativePG instance", () => {
+  it("is first an entry that ends with this upgrade", async () => {
+    const stack = await existingStack({ controlPlanes: 1, workers: 2 });
+    installCloudNativePg(stack.sim, { instances: 1 });
+    const text = await refusal(stack, "drain-blocked-by-budget");
+    assert.match(text, /force-drain:\S+@[^]*enablePDB/);
+    assert.equal((await stack.up(withPrintedEntry(request, text, "force-drain"))).code, "done");
+  });
+
   it("lets the upgrade pass without deleting a pod despite a PDB", async () => {
     const stack = await existingStack({ controlPlanes: 1, workers: 2 });
     installCloudNativePg(stack.sim, { instances: 1, storage: "network" });

@@ -43,6 +43,7 @@ interface Delay {
   readonly startMs?: number;
   /** Admission denies its new pods, so an eviction would take it down for good. */
   readonly isDenied?: boolean;
+  readonly cannotPull?: boolean;
   /** The scheduler has no node for the replacement. */
   readonly lacksRoom?: boolean;
 }
@@ -163,7 +164,8 @@ interface Failure {
 
 function notReadyError({ node, reason, delays, waitedMs }: Failure): UpgradeError {
   const namespace = delays[0]?.pod.namespace ?? "default";
-  const cause = delays.some(({ isDenied }) => isDenied) ? "denied" : "";
+  let cause = delays.length > 0 && delays.every(({ cannotPull }) => cannotPull) ? "image-pull" : "";
+  if (delays.some(({ isDenied }) => isDenied)) cause = "denied";
   const longer = configSetCommand("drain.timeoutSeconds", 120 * Math.ceil(waitedMs / 60_000));
   const values = { node, reason, namespace, after: describeDuration(waitedMs), longer, cause };
   return new UpgradeError("REPLACEMENT_NOT_READY", { values });
@@ -222,7 +224,11 @@ function explainDelay(
   const unready = others.find(({ ready }) => !ready);
   const stall = unready && stallReason(unready);
   if (unready && stall)
-    return { reason: `pod ${unready.name}: ${stall}`, lacksRoom: stall === "Unschedulable" };
+    return {
+      reason: `pod ${unready.name}: ${stall}`,
+      lacksRoom: stall === "Unschedulable",
+      cannotPull: isPullFailing(unready),
+    };
   if (others.length < wanted) {
     const denial = reportedDenial({ status });
     if (denial !== undefined) return { reason: denial, isDenied: true };

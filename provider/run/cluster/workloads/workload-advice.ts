@@ -6,7 +6,7 @@ import type { ErrorValues } from "../../../errors/error-entry";
 import type { Request } from "../../../model/request";
 import { nameOf } from "../../../model/text";
 import type { Loss } from "./workload-recovery";
-import { isStarting } from "../../../workloads/failing-pods";
+import { isPullFailing, isStarting } from "../../../workloads/failing-pods";
 import { exemptCommand } from "../../../workloads/resource-health";
 import type { PodFacts } from "../../../workloads/pod";
 
@@ -35,6 +35,7 @@ export function recoveryAdvice(
   const varying = [...new Set([...request.varyingResources, ...resources])];
   const [action] = unreadyAdvice(request, losses);
   return {
+    ...(losses.length > 0 && losses.every(isOfPulls) && { cause: "image-pull" }),
     ...(action !== undefined && { action }),
     ...(pods.length === 0 ? {} : { ignorePods: brokenPodsAdvice(request, pods) }),
     ...(unhealthy && { ignoreHealth: exemptCommand(unhealthy.owner) }),
@@ -42,6 +43,14 @@ export function recoveryAdvice(
       ? {}
       : { ignoreResources: configMergeCommand("varyingResources", varying) }),
   };
+}
+
+function isOfPulls({ workloads, unhealthy, resources }: Loss): boolean {
+  return (
+    workloads.length > 0 &&
+    unhealthy.length + resources.length === 0 &&
+    workloads.every(({ unreadyPods }) => unreadyPods.length > 0 && unreadyPods.every(isPullFailing))
+  );
 }
 
 /** Labels that name an application, best first. */

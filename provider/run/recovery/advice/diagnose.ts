@@ -9,7 +9,7 @@ import { isFailing } from "../../../model/regression";
 import { boundedLine } from "../../../model/text";
 import type { BegunHop, ChangedNode } from "../../../model/unresolved";
 import { upgradesOf } from "../../../state/way-back";
-import { causesOf, hasKind, isOfGuards } from "../../job/error-kinds";
+import { causesOf, hasKind, isOfGuards, isOfPulls } from "../../job/error-kinds";
 import { areAllApiServersFailing } from "../../analysis/only-api-server";
 import { recordFailure, recordSuspectRollouts } from "../../job/hop/begun-hop";
 import { isRolledBack, type KnownFacts, type RunState } from "../../job/run-state";
@@ -29,6 +29,7 @@ export async function diagnose(run: RunState, error: UpgradeError): Promise<Diag
     headline: findHeadline(run, error) ?? catalogue[error.code].title,
     cause: boundedLine(causes.join(" "), maxCauseLength),
     ...(causesOf(error).every(isOfGuards) && { isOfGuards: true }),
+    ...(causesOf(error).every(isOfPulls) && { isOfPulls: true }),
     ...(run.regressions.kubelets === "reverted" && { isOfKubelets: true }),
   };
   const earlier = run.progress.begun.length === 0 ? run.unresolved.diagnosis : undefined;

@@ -1,4 +1,5 @@
 import { withAddresses, chain, configSetCommand, pulumiUp } from "../../../errors/commands";
+import { pullAdvice } from "../../../errors/catalogue/pull-advice";
 import { type Message, joinMessages, msg } from "../../../errors/message";
 import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { hasNode } from "../../../model/snapshot";
@@ -38,17 +39,23 @@ export async function explainFailure(
 ): Promise<Message | undefined> {
   const { nodes, unreadable } = facts.snapshot;
   const wayBack = (await nextSteps(facts, kubernetes)).filter((line) => line !== undefined);
-  const lines = facts.diagnosis.isOfGuards ? waitingFirst(wayBack) : wayBack;
+  const lines = withSimplerStepFirst(facts.diagnosis, wayBack);
   if (lines.length === 0) return undefined;
   return withAddresses(joinMessages(lines, "\n"), [...nodes, ...unreadable]);
 }
 
-/** A guard fails for a while after any reboot, and going back takes more of them. */
-function waitingFirst(wayBack: readonly Message[]): readonly Message[] {
-  const wait =
-    "Wait until the check passes. It only guards the next change, and the next run then continues.";
-  if (wayBack.length === 0) return [wait];
-  return [wait, msg`If it keeps failing because of the upgrade: ${joinMessages(wayBack, "\n")}`];
+/** A guard fails for a while after any reboot, and a registry for reasons of its own. Going back takes more reboots and pulls. */
+function withSimplerStepFirst(
+  { isOfGuards, isOfPulls, failsWithoutChange }: FailureFacts["diagnosis"],
+  wayBack: readonly Message[],
+): readonly Message[] {
+  const hasWayBack = wayBack.length > 0 && !failsWithoutChange;
+  if (!isOfGuards && !(isOfPulls && hasWayBack)) return wayBack;
+  const first = isOfGuards
+    ? "Wait until the check passes. It only guards the next change, and the next run then continues."
+    : pullAdvice;
+  if (wayBack.length === 0) return [first];
+  return [first, msg`If it keeps failing because of the upgrade: ${joinMessages(wayBack, "\n")}`];
 }
 
 type Steps = readonly (Message | undefined)[];

@@ -5,6 +5,8 @@ import { buildRequest } from "../../../support/request-builder";
 import { withAllowScope } from "../../../../provider/plan/allow-scope";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 import { entryInForce } from "../../../../provider/model/allow";
+import { renderScreen } from "../../../../provider/errors/screen";
+import { commandLines } from "../../../support/paste";
 
 const requested = { talosVersion: "1.13.9", kubernetesVersion: "1.35.4" };
 
@@ -30,6 +32,18 @@ describe("an overrule entry", () => {
       const findings = [{ code: name, severity: "blocker", message: "", remedy: "" }] as const;
       assert.deepEqual(applyOverrules(findings, { request, plan: { hops: [] } }), findings);
     });
+
+  it("is never the first command of a finding", () => {
+    const request = withAllowScope(buildRequest(requested), buildSnapshot());
+    const finding = { code: "talosctl-unusable", message: "", remedy: "Install it." } as const;
+    const blockers = [{ ...finding, severity: "blocker" }] as const;
+    const [refused] = applyOverrules(blockers, { request, plan: { hops: [] } });
+    const commands = commandLines(renderScreen(refused?.remedy ?? "", undefined));
+    assert.deepEqual(
+      commands.map((command) => command.includes("overrule:")),
+      [false, true],
+    );
+  });
 
   it("needs a full version", () => {
     for (const suffix of ["@", "@1.13", "@*", "@1.13.9@1.14.0"])
