@@ -62,7 +62,7 @@ export function describeStatus(status: Status, now: number, stack?: CurrentStack
     gateText(status),
     backupText(status, now),
     describeFailures(status.unread),
-    ...status.warnings.map(findingText),
+    ...mergeFindings(status.warnings).map(findingText),
   ];
   return renderScreen(joinMessages(sections, ""), stack);
 }

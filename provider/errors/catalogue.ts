@@ -63,7 +63,7 @@ export function explain(
   ];
   return {
     title: typeof headline === "string" ? headline : title,
-    why: otherCauses === undefined ? why(values) : msg`${why(values)} ${otherCauses}`,
+    why: otherCauses ? msg`${why(values)} ${otherCauses}` : why(values),
     next: joinMessages(
       advice.filter((each) => each !== ""),
       "\n",

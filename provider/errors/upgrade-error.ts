@@ -95,6 +95,11 @@ export class UpgradeError extends Error {
     return copy(this, { values: moreAdvice ? { moreAdvice } : {} });
   }
 
+  /** A copy that says why the changes were not rolled back, if there is such a sentence. @internal */
+  withRollbackNote(rollbackNote: string | undefined): UpgradeError {
+    return copy(this, { values: rollbackNote ? { rollbackNote } : {} });
+  }
+
   /** A copy that says whether the cluster is serving. @internal */
   withCondition(clusterNow: string): UpgradeError {
     return copy(this, { values: { clusterNow } });
@@ -149,7 +154,8 @@ export function describeError(
   const { title, why } = explain(code, values);
   const lines = [title, msg`Why: ${mapText(why, collapseFullStops)}`];
   if (changed !== undefined) lines.push(`Changed so far: ${changed.join("; ") || "nothing"}.`);
-  const { clusterNow } = values;
+  const { rollbackNote, clusterNow } = values;
+  if (rollbackNote !== undefined) lines.push(msg`${rollbackNote}`);
   if (clusterNow !== undefined) lines.push(msg`Cluster now: ${clusterNow}.`);
   lines.push(msg`Do next: ${adviceOf(code, values)}`, `Code: ${code}`);
   return joinMessages(lines, "\n");

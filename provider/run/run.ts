@@ -25,6 +25,7 @@ import {
 import { diagnose, factsOfFailure, recordDiagnosis } from "./recovery/advice/diagnose";
 import { explainFailure } from "./recovery/advice/explain-failure";
 import { hasRolledBack } from "./recovery/advice/failure-facts";
+import { explainNoRollback } from "./recovery/advice/no-rollback";
 import { explainSilence } from "./recovery/advice/silent-change";
 import { describeEffects, rememberStart } from "./job/allow/allow-effects";
 import { announceOverruled, overruledIn } from "./job/allow/overruling";
@@ -338,6 +339,7 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   const wayBack = isOwnCause ? next : next && earlierFailureAdvice(diagnosis, next);
   const described = withWayBackFirst(cause, wayBack)
     .withHeadline(isOwnCause ? diagnosis.headline : undefined)
+    .withRollbackNote(explainNoRollback(run, cause))
     .withAllowed(allowEntries(run.request), run.request.allowScope)
     .withCondition(isObserved ? describeCluster(run) : "unknown, it cannot be read")
     .withAdvice(joinMessages(notes, "\n"))

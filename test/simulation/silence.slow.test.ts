@@ -178,7 +178,7 @@ function assertNamed(silent: string, { outcome }: SilentRun): void {
 /** A node that could not be verified after its reboot or its new kubelet stays cordoned, and the error says so. */
 function unexplainedCordons(fixture: Fixture, { outcome }: SilentRun): readonly string[] {
   return cordonsOf(fixture).filter((node) => {
-    const isReported = JSON.stringify(outcome).includes(`(cordoned): ${node}`);
+    const isReported = JSON.stringify(outcome).includes(` healthy: ${node}`);
     const { lastDownAt, kubelet } = fixture.sim.nodes.get(node) ?? assert.fail(node);
     const hasChanged =
       lastDownAt !== undefined || !kubelet.image.endsWith(`v${base.sim.kubernetesVersion}`);

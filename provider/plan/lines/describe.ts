@@ -108,7 +108,7 @@ function leaderLines(hops: readonly HopPosition[]): readonly string[] {
 
 /** `upgrade workers in waves of 1, 2, 4 and then up to 6`. The run narrows a wave wherever the workloads require it. */
 function waveLines(hops: readonly Hop[], pace: Pace): readonly string[] {
-  const sizes = wavesOf(hops, pace);
+  const sizes = waveSizes(mostWorkers(hops, pace), pace.workerConcurrency);
   const widest = Math.max(1, ...sizes);
   if (widest === 1) return [];
   const growing = sizes.slice(0, sizes.indexOf(widest));
@@ -116,10 +116,9 @@ function waveLines(hops: readonly Hop[], pace: Pace): readonly string[] {
   return [`${verb} workers in waves of ${growing.join(", ")} and then up to ${String(widest)}`];
 }
 
-/** The sizes of the waves in the hop that changes the most workers. */
-function wavesOf(hops: readonly Hop[], pace: Pace): readonly number[] {
-  const workers = Math.max(0, ...hops.map((hop) => workerTurns(hop, pace).length));
-  return waveSizes(workers, pace.workerConcurrency);
+/** The workers of the hop that changes the most. */
+function mostWorkers(hops: readonly Hop[], pace: Pace): number {
+  return Math.max(0, ...hops.map((hop) => workerTurns(hop, pace).length));
 }
 
 function hopPositions(
@@ -202,12 +201,13 @@ function profileLines(changes: readonly PendingChange[]): readonly string[] {
 
 /** `2 hops, 15 reboots, ~44 min, up to 3 workers at once: Kubernetes 1.35.1 → 1.36.8, Talos 1.13.4 → 1.13.14`. */
 export function describeSummary(hops: readonly Hop[], pace: Pace): string {
-  const widest = Math.max(1, ...wavesOf(hops, pace));
+  // A resumed hop may begin with its widest wave.
+  const widest = Math.min(mostWorkers(hops, pace), pace.workerConcurrency);
   const parts = [
     ...(hops.length === 1 ? [] : [counted(hops.length, "hop")]),
     ...rebootsOf(hops),
     approximately(hops.reduce((sum, hop) => sum + hopDuration(hop, pace), 0)),
-    ...(widest === 1 ? [] : [`up to ${String(widest)} workers at once`]),
+    ...(widest < 2 ? [] : [`up to ${String(widest)} workers at once`]),
   ];
   const moves = [
     ...moveOf(hops, "kubernetes"),

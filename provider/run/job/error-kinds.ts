@@ -68,6 +68,13 @@ export function causesOf(error: unknown): readonly UpgradeError[] {
     : [error];
 }
 
+/** The same, where one error stands for all workers that have failed in the same way. */
+export function distinctCausesOf(error: UpgradeError): readonly UpgradeError[] {
+  return error.code === "WORKERS_FAILED" && error.cause instanceof AggregateError
+    ? error.cause.errors.filter((each) => each instanceof UpgradeError)
+    : [error];
+}
+
 export function hasKind(error: unknown, ...wanted: readonly ErrorKind[]): boolean {
   return causesOf(error).some(({ code }) => wanted.some((kind) => kind === kindOfCode(code)));
 }

@@ -81,7 +81,7 @@ export function describeChanges(
   const moves = movesOf([...stayed, ...unread], before, now);
   return [
     ...describeMoves(moves, names.size),
-    ...stayed.flatMap(({ earlier, node }) => cordonChanges(earlier, node)),
+    ...describeCordons(stayed),
     ...pairs.flatMap(({ earlier, node }) => arrival(earlier, node, gone)),
     ...removed.map(({ name }) => `${name} has left the cluster`),
   ];
@@ -104,9 +104,14 @@ function isRenamed(earlier: Node, now: Node): boolean {
   return earlier.systemUuid !== "" && earlier.systemUuid === now.systemUuid;
 }
 
-function cordonChanges(earlier: Node, now: Node): readonly string[] {
-  if (earlier.unschedulable === now.unschedulable) return [];
-  return [`${now.name} is ${now.unschedulable ? "cordoned" : "schedulable again"}`];
+function describeCordons(pairs: readonly Pair[]): readonly string[] {
+  const changed = pairs.filter(({ earlier, node }) => earlier.unschedulable !== node.unschedulable);
+  const byState = groupBy(changed, ({ node }) =>
+    node.unschedulable ? "cordoned" : "schedulable again",
+  );
+  return [...byState].map(([state, same]) =>
+    same.length === 1 ? `${same[0].node.name} is ${state}` : `${same.length} nodes are ${state}`,
+  );
 }
 
 /** The change of one component on one node. */

@@ -27,7 +27,7 @@ describe("a node that fails after its reboot", () => {
     const stack = await withCrashingPlugin();
     for (const { code, text } of [await stack.up(request), await stack.up(request)]) {
       assert.equal(code, "NODE_HAS_LESS");
-      assert.match(text, /out of service.*demo-worker-1/);
+      assert.match(text, /^Out of service.*demo-worker-1/m);
     }
     assert.deepEqual(stack.logged("uncordon"), []);
     stack.sim.kubernetes.delete("DaemonSet", "kube-system", "network-plugin");

@@ -13,6 +13,12 @@ interface JobStart {
 
 type NameSets = ReadonlyMap<string, ReadonlySet<string>>;
 
+/** One file with the logs of a node. `advice` has the command that shows it. */
+interface SavedLogs {
+  readonly node: string;
+  readonly advice: Message;
+}
+
 /**
  * What the job has to say when it ends.
  *
@@ -24,7 +30,7 @@ export class JobSummary {
   readonly #reverts = new Map<string, Set<string>>();
   readonly #refusals: string[] = [];
   readonly #neededNodes = new Set<string>();
-  readonly #savedLogs: Message[] = [];
+  readonly #savedLogs: SavedLogs[] = [];
   readonly #rollouts = new Map<Version, readonly WorkloadRollout[]>();
   readonly #allowEffects = new Map<string, Set<string>>();
   readonly #deliveries: Promise<unknown>[] = [];
@@ -73,13 +79,12 @@ export class JobSummary {
     this.#neededNodes.add(node);
   }
 
-  /** The commands that show the saved logs. */
-  get savedLogs(): readonly Message[] {
+  get savedLogs(): readonly SavedLogs[] {
     return this.#savedLogs;
   }
 
-  noteSavedLogs(commands: Message): void {
-    this.#savedLogs.push(commands);
+  noteSavedLogs(logs: SavedLogs): void {
+    this.#savedLogs.push(logs);
   }
 
   /** Those of all Kubernetes hops. The record keeps only those that are still suspects. */

@@ -9,7 +9,7 @@ import { isFailing } from "../../../model/regression";
 import { boundedLine } from "../../../model/text";
 import type { BegunHop, ChangedNode } from "../../../model/unresolved";
 import { upgradesOf } from "../../../state/way-back";
-import { causesOf, hasKind, isOfGuards, isOfPulls } from "../../job/error-kinds";
+import { causesOf, distinctCausesOf, hasKind, isOfGuards, isOfPulls } from "../../job/error-kinds";
 import { areAllApiServersFailing } from "../../analysis/only-api-server";
 import { recordFailure, recordSuspectRollouts } from "../../job/hop/begun-hop";
 import { isRolledBack, type KnownFacts, type RunState } from "../../job/run-state";
@@ -23,7 +23,7 @@ import { failsOnUnchangedNodes } from "./unchanged-nodes";
 
 /** What the run record keeps of this failure. */
 export async function diagnose(run: RunState, error: UpgradeError): Promise<Diagnosis> {
-  const causes = causesOf(error).map((each) => describeCause(each, error));
+  const causes = distinctCausesOf(error).map((each) => describeCause(each, error));
   const own: Diagnosis = {
     code: error.code,
     headline: findHeadline(run, error) ?? catalogue[error.code].title,

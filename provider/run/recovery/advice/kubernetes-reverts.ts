@@ -19,6 +19,7 @@ import {
   findMachine,
   type KubernetesChange,
 } from "../../../model/unresolved";
+import { groupBy } from "../../../model/text";
 import type { Version } from "../../../model/version";
 import { machineConfigCommand } from "../../../model/lossy-talosctl";
 import { begunRollouts, clusterWideChange } from "../../../model/changes/kubernetes-change";
@@ -81,7 +82,20 @@ export function revertSuspectKubelets({ hop, snapshot }: FailureFacts): readonly
   const suspects = changedKubelets(hop).filter(({ hasFailed }) => hasFailed);
   const mayRevert = ({ from }: Pick<ChangedNode, "from">): boolean =>
     from !== hop?.kubernetes?.replaces;
-  return reversible({ hop, snapshot, mayRevert }, suspects).flatMap(revertCommand);
+  const pending = reversible({ hop, snapshot, mayRevert }, suspects)
+    .map((each) => ({ node: each.node, images: imagesToRevert(each) }))
+    .filter(({ images }) => imageEntries(images).length > 0);
+  // A new kubelet may restart the static pods, so each control-plane node has a command of its own.
+  const batches = groupBy(pending, ({ node, images }) =>
+    node.role === "worker" ? patchFlags(node, images) : node.name,
+  );
+  return [...batches.values()].map(([first, ...others]) =>
+    patchCommand(
+      first.node,
+      first.images,
+      others.map(({ node }) => node),
+    ),
+  );
 }
 
 /** Whether the operator has reverted a suspect kubelet. A run forgets the kubelets that it reverts itself. */
@@ -139,11 +153,17 @@ function withoutApiServer({ node, part }: PatchedNode): PatchedNode {
 }
 
 /** Omits the components that have gone back already. */
-function revertCommand({ node, part }: PatchedNode): readonly Message[] {
-  const images = imageEntries(previousImages(part, node)).filter(
-    ([name]) => configuredVersion(node, name) === part.to,
+function imagesToRevert({ node, part }: PatchedNode): KubernetesImages {
+  return Object.fromEntries(
+    imageEntries(previousImages(part, node)).filter(
+      ([name]) => configuredVersion(node, name) === part.to,
+    ),
   );
-  return images.length === 0 ? [] : [patchCommand(node, Object.fromEntries(images))];
+}
+
+function revertCommand(patched: PatchedNode): readonly Message[] {
+  const images = imagesToRevert(patched);
+  return imageEntries(images).length === 0 ? [] : [patchCommand(patched.node, images)];
 }
 
 /** No run can take the Lease, and the previous minor may not read what this one has stored. */
@@ -165,13 +185,18 @@ function undoCommand({ kind, namespace, name }: WorkloadRollout): Message {
   return clusterCommand`kubectl rollout undo --namespace ${shellQuote(namespace)} ${workload}`;
 }
 
-function patchCommand(node: Node, images: KubernetesImages): Message {
+function patchFlags(node: Node, images: KubernetesImages): string {
   const patches = imageEntries(images).map(([name, image]) => imagePatch(node, name, image));
-  const flags = patches.map((patch) => `--patch ${shellQuote(JSON.stringify(patch))}`);
+  return patches.map((patch) => `--patch ${shellQuote(JSON.stringify(patch))}`).join(" ");
+}
+
+/** The `others` take the same patch. */
+function patchCommand(node: Node, images: KubernetesImages, others: readonly Node[] = []): Message {
+  const nodes = [node, ...others];
   return machineConfigCommand(
     "patch",
-    [node.talosVersion],
-    `-n ${node.address} --mode no-reboot ${flags.join(" ")}`,
+    nodes.map(({ talosVersion }) => talosVersion),
+    `-n ${nodes.map(({ address }) => address).join()} --mode no-reboot ${patchFlags(node, images)}`,
   );
 }
 

@@ -1,4 +1,4 @@
-import { joinMessages, type Message, msg } from "../../../errors/message";
+import { joinMessages, type Message } from "../../../errors/message";
 import { quoteWithAdvice, UpgradeError } from "../../../errors/upgrade-error";
 import { listed } from "../../../model/text";
 import { unlessPortError } from "../../../ports";
@@ -83,7 +83,7 @@ export function containmentAdvice(
   const lines: Message[] = [];
   if (contained.length > 0)
     lines.push(
-      msg`Kept out of service (cordoned): ${listed(contained)}. The next pulumi up releases a node once it is healthy.`,
+      `Out of service until a run finds ${contained.length === 1 ? "it" : "them"} healthy: ${listed(contained.toSorted())}.`,
     );
   if (needed.length > 0 && run.snapshot.nodes.length > 1)
     lines.push(`Not kept out of service, because pods can run nowhere else: ${listed(needed)}.`);

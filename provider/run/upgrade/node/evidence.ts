@@ -11,6 +11,7 @@ import { joinMessages, type Message, msg } from "../../../errors/message";
 import { reasonOf, type UpgradeError } from "../../../errors/upgrade-error";
 import { getOrCreate } from "../../../model/memoize";
 import type { Node } from "../../../model/node";
+import { listed } from "../../../model/text";
 import { timeOfDay } from "../../../ports";
 import { withinDeadline } from "../../../ports/waiting";
 import { jobCache, type RunState } from "../../job/run-state";
@@ -39,13 +40,23 @@ export async function saveEvidence(run: RunState, node: string): Promise<void> {
   }
 }
 
-/** Appends the commands that show what this run has saved. */
+/** Appends the command that shows one of the logs that this run has saved: of the node that the error is about, if any. */
 export function withEvidence(run: Pick<RunState, "summary">, error: UpgradeError): UpgradeError {
-  const advice = run.summary.savedLogs;
-  if (advice.length === 0) return error;
-  const { moreAdvice } = error.values;
-  const commands = joinMessages(advice, "\n");
-  return error.withAdvice(moreAdvice === undefined ? commands : msg`${moreAdvice}\n${commands}`);
+  const { savedLogs } = run.summary;
+  const shown = savedLogs.find(({ node }) => node === error.values["node"]) ?? savedLogs[0];
+  if (shown === undefined) return error;
+  const others = [...new Set(savedLogs.filter((each) => each !== shown).map(({ node }) => node))];
+  const lines = [
+    msg`${error.values["moreAdvice"] ?? ""}`,
+    shown.advice,
+    others.length === 0 ? "" : `More logs are stored next to that file: ${listed(others)}.`,
+  ];
+  return error.withAdvice(
+    joinMessages(
+      lines.filter((line) => line !== ""),
+      "\n",
+    ),
+  );
 }
 
 async function save(
@@ -70,9 +81,9 @@ async function save(
   // A bucket outlasts a CI job's disk.
   const location = locations.find(isInBucket) ?? locations.find(isAbsolute) ?? locations[0];
   if (location === undefined) return;
-  const what = boot === "unreachable" ? "pods and events" : `logs (boot ${boot})`;
+  const what = boot === "unreachable" ? "pods and events" : "logs";
   const advice = msg`To see the saved ${what} of ${node.name}, which may contain secrets, ${readAdvice(run, location)}`;
-  run.summary.noteSavedLogs(advice);
+  run.summary.noteSavedLogs({ node: node.name, advice });
   // The run may be killed before it reports its error.
   ports.reporter.info(advice, "progress");
 }

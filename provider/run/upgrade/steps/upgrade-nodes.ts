@@ -1,8 +1,8 @@
 import { render } from "../../../errors/render";
 import type { UpgradeNode } from "../../../model/plan";
 import { remedyOf } from "../../../errors/catalogue";
-import { listed, withoutNode } from "../../../model/text";
-import { quoteError, reasonOf, UpgradeError } from "../../../errors/upgrade-error";
+import { groupBy, listed, withoutNode } from "../../../model/text";
+import { quoteError, reasonOf, textValue, UpgradeError } from "../../../errors/upgrade-error";
 import { chooseControlPlaneNode } from "../../cluster/etcd/leadership";
 import { leavesFailedVersion, pendingNodes, pendingHop } from "../../job/progress";
 import { requireBackup, type RunState, type Step } from "../../job/run-state";
@@ -116,44 +116,44 @@ export async function upgradeAllWorkers(run: RunState, deadlineMs: number): Prom
 }
 
 function byNode({ node: left = "" }: RollFailure, { node: right = "" }: RollFailure): number {
-  return left.localeCompare(right, "en");
+  return left.localeCompare(right, "en", { numeric: true });
 }
 
+/** Reports each cause once, with the nodes that have it. */
 function workersFailedError(failures: readonly RollFailure[]): UpgradeError {
-  const errors = failures.flatMap(({ error }) => (error instanceof UpgradeError ? error : []));
-  const [first] = errors;
-  const causes = new Set(failures.map(remedyKey));
-  if (first !== undefined && errors.length === failures.length && causes.size === 1)
-    return first.withOtherCauses(describeOthers(failures), errors);
+  const causes = [...groupBy(failures, causeKey).values()].map(mergeFailures);
+  const [first, other] = causes;
+  if (first?.error instanceof UpgradeError && other === undefined) return first.error;
   return new UpgradeError("WORKERS_FAILED", {
     values: {
       nodes: failures.flatMap(({ node }) => node ?? []).join(", "),
-      reasons: failures.map(describeFailure).join(" "),
+      reasons: causes.map(describeFailure).join(" "),
     },
-    cause: new AggregateError(failures.map(({ error }) => error)),
+    cause: new AggregateError(causes.map(({ error }) => error)),
   });
 }
 
-/** Failures have one cause if they have the same code, and the same advice apart from their node. */
-function remedyKey({ node, error }: RollFailure): string {
-  if (!(error instanceof UpgradeError)) return "";
-  return `${error.code} ${withoutNode(render(remedyOf(error.code, error.values)), node ?? "")}`;
+/** A regression on any node ends the turn of a worker, so the error knows better which node has failed. */
+function failedNode({ node, error }: RollFailure): string | undefined {
+  return (error instanceof UpgradeError ? textValue(error.values, "node") : undefined) ?? node;
 }
 
-/** The advice names the first worker. A cause that differs only in its node is not repeated. */
-function describeOthers([first, ...others]: readonly RollFailure[]): string {
-  const causeOf = ({ error }: RollFailure): string =>
-    error instanceof UpgradeError ? render(error.explanation) : reasonOf(error);
-  const isRepeated = (each: RollFailure): boolean =>
-    first !== undefined &&
-    withoutNode(causeOf(each), each.node) === withoutNode(causeOf(first), first.node);
-  const names = others.filter(isRepeated).flatMap(({ node }) => node ?? []);
-  return [
-    ...(names.length === 0 ? [] : [`The same applies to ${listed(names, 10)}.`]),
-    ...others
-      .filter((each) => !isRepeated(each))
-      .map((each) => `Also${each.node ? ` on ${each.node}` : ""}: ${causeOf(each)}`),
-  ].join(" ");
+/** Failures have one cause if they have the same code and workload, and the same advice apart from their node. */
+function causeKey(failure: RollFailure): string {
+  const { node = "", error } = failure;
+  if (!(error instanceof UpgradeError)) return node;
+  const remedy = withoutNode(render(remedyOf(error.code, error.values)), failedNode(failure) ?? "");
+  return [error.code, textValue(error.values, "workload"), remedy].join(" ");
+}
+
+/** The first failure stands for all. The others differ in details, such as the name of a pod. */
+function mergeFailures(same: readonly [RollFailure, ...RollFailure[]]): RollFailure {
+  const [first] = same;
+  const errors = same.flatMap(({ error }) => (error instanceof UpgradeError ? error : []));
+  if (!(first.error instanceof UpgradeError) || errors.length === 1) return first;
+  const [, ...others] = new Set(same.flatMap((each) => failedNode(each) ?? []));
+  const also = others.length === 0 ? "" : `The same kind of failure is on ${listed(others, 5)}.`;
+  return { ...first, error: first.error.withOtherCauses(also, errors) };
 }
 
 function describeFailure({ node, error }: RollFailure): string {

@@ -55,15 +55,18 @@ export async function applyRemedy(
   }
   for (const command of commands.filter((each) => !each.startsWith("pulumi"))) {
     if (command.startsWith("kubectl")) undoRollout(stack, command);
-    else await runTalosctl(stack, command);
+    else for (const address of addressesIn(command)) await runTalosctl(stack, command, address);
     await stack.wait(5 * minuteMs);
   }
   return withConfigCommands(request, commands.join("\n"));
 }
 
-async function runTalosctl(stack: Stack, command: string): Promise<void> {
+function addressesIn(command: string): readonly string[] {
+  return (/(?:-n|--nodes) ([\w.,-]*\w)/.exec(command)?.[1] ?? "").split(",");
+}
+
+async function runTalosctl(stack: Stack, command: string, address: string): Promise<void> {
   const { sim } = stack;
-  const address = /(?:-n|--nodes) ([\w.-]*\w)/.exec(command)?.[1] ?? "";
   const node = findNode(sim, address) ?? assert.fail(`No node in: ${command}`);
   // The operator repeats a command until a node that keeps rebooting accepts it.
   for (let tries = 0; tries < 60 && !node.isUp; tries += 1) await stack.wait(5_000);

@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { commandLines } from "../../support/paste";
+import { adoptedStack } from "./adopted-stack";
+import { assertRecorded } from "./recorded";
+
+const talosVersion = "1.13.14";
+
+/** The new Talos cuts the pod network of 3+12 nodes once ten of them run it, so that a whole wave fails. */
+async function failWave(request: Record<string, unknown>) {
+  const workloads = [{ namespace: "shop", name: "web", replicas: 3, minAvailable: 1 }];
+  const stack = await adoptedStack({ controlPlanes: 3, workers: 12, workloads });
+  const { sim } = stack;
+  const listener = (): void => {
+    const nodes = [...sim.nodes.values()];
+    if (nodes.filter(({ running }) => running.talosVersion === talosVersion).length < 10) return;
+    sim.listeners.delete(listener);
+    sim.clock.after(1, () => injectDefect(sim, { kind: "pod-network-down", talosVersion }));
+  };
+  sim.listeners.add(listener);
+  const screen = await stack.up(request);
+  return { error: screen.slice(screen.indexOf("error: ")), status: await stack.status(request) };
+}
+
+/** Below Pulumi's indentation on a terminal of 100 columns, with the commands. */
+function allRowsOf(text: string): number {
+  const lines = text.trimEnd().split("\n");
+  return lines.reduce((rows, { length }) => rows + Math.ceil((4 + length) / 100), 0);
+}
+
+describe("the error of a failed wave", () => {
+  it("fits one screen, and has its cause once, also in status", async () => {
+    const { error, status } = await failWave({ talosVersion });
+    assertRecorded("failed-wave", error.replace(/(?<=probe-)\w{5}/, "…"));
+    assert.ok(allRowsOf(error) <= 25, error);
+    for (const screen of [error, status]) {
+      assert.equal(screen.match(/cannot reach/g)?.length, 1, screen);
+      const cause = /^.*cannot reach.*/m.exec(screen)?.[0] ?? "";
+      assert.equal(new Set(cause.match(/demo-worker-\d+/g)).size, 3, screen);
+    }
+  });
+
+  it("has one command for the logs, and one for the kubelets of all workers", async () => {
+    const { error } = await failWave({ talosVersion, kubernetesVersion: "1.35.12" });
+    const commands = (word: string) => commandLines(error).filter((line) => line.includes(word));
+    assert.equal(commands("read-backup").length, 1, error);
+    const [patch = "", ...others] = commands("patch machineconfig");
+    assert.deepEqual([patch.match(/10\.5\.\d+\.\d+/g)?.length, others], [3, []], error);
+  });
+});
