@@ -1,3 +1,4 @@
+import { introduceEntries } from "./allow-entries";
 import { fromParts, type Message, toParts } from "./message";
 import type { ConfigEdit, Part } from "./message-parts";
 import { combineEdits } from "./screen";
@@ -23,10 +24,21 @@ export function countAllowCommands(messages: readonly Message[]): number {
 
 /** Replaces the message's commands for `allow` with a reference to the one that follows. */
 export function deferAllowCommands(message: Message): Message {
+  const reference = "the last command below";
   const parts = toParts(message).map((part, index, all) => {
+    // The sentence that introduces the command refers to it instead, and gets its full stop below.
+    if (isPermission(part) && editsAllow(all[index + 1] ?? "", index + 1, all)) {
+      const { entries, limit } = part;
+      return introduceEntries(entries, { limit, action: `run ${reference}` }).slice(0, -1);
+    }
     if (!editsAllow(part, index, all)) return part;
     const next = all[index + 1];
-    return `the last command below${typeof next === "string" && /^[.,;)]/.test(next) ? "" : "."}`;
+    const fullStop = typeof next === "string" && /^[.,;)]/.test(next) ? "" : ".";
+    return `${isPermission(all[index - 1]) ? "" : reference}${fullStop}`;
   });
   return fromParts(parts);
+}
+
+function isPermission(part: Part | undefined): part is Extract<Part, { kind: "permission" }> {
+  return typeof part === "object" && part.kind === "permission";
 }
