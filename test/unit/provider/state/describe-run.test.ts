@@ -10,7 +10,7 @@ describe("describePreviousRun", () => {
     const nodes = [buildAnnotatedNode({ cordon: "false" })];
     assertLike(
       describePreviousRun(buildRecord({ nodes })),
-      "… not finish: alice@laptop, stack dev, process 7, started 2026-11-23 10:00 UTC. … interrupted… upgrade-workers since 2026-11-23 10:20 UTC. … annotations on demo-worker-1. … /srv/backups/demo.snapshot on laptop. … current state …",
+      "… not finish: alice@laptop, stack dev, process 7, started 2026-11-23 10:00 UTC. … no failure… upgrade-workers since 2026-11-23 10:20 UTC. … annotations on demo-worker-1. … /srv/backups/demo.snapshot on laptop. … current state …",
     );
   });
 
