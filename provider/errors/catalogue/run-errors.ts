@@ -121,7 +121,7 @@ export const runErrors = {
   COMPONENT_NOT_READY: {
     title: "A control-plane component did not become ready on its new version.",
     why: ({ component = "", to = "", nodes = "", log = msg`` }) =>
-      `${component} ${to} is not ready on ${nodes}. ${log}`,
+      msg`${component} ${to} is not ready on ${nodes}. ${log}`,
     next: () => "If the cause is in the machine configuration, fix it on every control-plane node.",
   },
   MANIFEST_IMAGE_UNUSABLE: {
