@@ -62,7 +62,7 @@ export function describeStatus(status: Status, now: number, stack?: CurrentStack
     gateText(status),
     backupText(status, now),
     describeFailures(status.unread),
-    ...mergeFindings(status.warnings).map(findingText),
+    ...status.warnings.map(findingText),
   ];
   return renderScreen(joinMessages(sections, ""), stack);
 }
