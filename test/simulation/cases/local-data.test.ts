@@ -124,7 +124,9 @@ describe("data that a pod keeps on its node", () => {
 
   const arriving = Object.entries({ database, notes, onVolume });
 
-  for (const [title, application] of arriving)
+  // No drain evicts the pod of a DaemonSet, but the reboot ends it.
+  const agent: Application = { kind: "DaemonSet", ...grafana };
+  for (const [title, application] of [...arriving, ["agent", agent] as const])
     it(`stops the run if it arrives after the preview: ${title}`, async () => {
       const stack = await stackWithApplications("1+2");
       let before: readonly string[] = [];

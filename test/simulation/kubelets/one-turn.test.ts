@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
+import { losePath } from "../../../simulator/cluster/kubernetes/lost-paths";
 import { programComponents } from "../../../simulator/cluster/node/component-programs";
 import { patchImages } from "../../../simulator/in-process/talosctl/patch";
 import { watchInvariants } from "../../../simulator/invariants";
@@ -206,6 +207,26 @@ describe("a fault that shows after a node has both changes", () => {
       assert.deepEqual(held(stack), ["Talos"]);
       await assertFinishes(stack, { ...both(), talosVersion: oldTalos });
     });
+
+  it("cordons a node in service that has lost its network before it tests the kubelet", async () => {
+    const stack = await kubeletStack();
+    let broken: string | undefined;
+    onLaterWorker(stack, (node) => stack.clock.after(200_000, () => (broken = node)));
+    losePath(stack.sim, {
+      path: "services",
+      affects: (node) => node.name === broken && imageVersion(node.kubelet.image) === minor,
+    });
+    assert.equal((await stack.up(both())).code, "ROLLED_BACK");
+    const [revert] = stack.applied("kubelet", old);
+    const { log } = stack.sim;
+    const cordons = log
+      .slice(0, log.indexOf(revert ?? assert.fail()))
+      .filter(({ node, action }) => node === broken && action.endsWith("cordon"));
+    assert.deepEqual(
+      cordons.map(({ action }) => action),
+      ["cordon", "uncordon", "cordon"],
+    );
+  });
 
   it("leaves no taint on the node with only the new kubelet after a rollback of Talos", async () => {
     const stack = await kubeletStack({ replicas: 6, workers: 0 });
