@@ -6,6 +6,7 @@ import { ObservedClock, tickMs } from "./observed-clock";
 /** A time in which the control request fails. */
 export interface Outage {
   readonly silence: Silence;
+  /** Includes the outages that it has followed without a break of a minute. */
   readonly elapsedMs: number;
 }
 
@@ -20,6 +21,9 @@ interface MonitorOptions {
 const retryMs = 3_000;
 /** A run that only waits, or only runs the user's checks, would otherwise not notice an outage. */
 const maxIdleMs = 15_000;
+
+/** After an outage, every wait gets at least this long. With shorter breaks, none would ever reach its deadline. */
+const minBreakMs = 60_000;
 
 const never = new Promise<never>(() => undefined);
 
@@ -37,6 +41,8 @@ export class ConnectionMonitor implements Connection {
   private readonly controls = new Map<Api, Promise<void>>();
   private readonly silent = new Set<Api>();
   private outageCount = 0;
+  /** The outages that have followed each other closely: their total length, and the end of the last. */
+  private series = { totalMs: 0, endedAt: -Infinity };
   private respondedAt: number;
   private nextOutage = new AbortController();
   private readonly loss = new AbortController();
@@ -104,10 +110,11 @@ export class ConnectionMonitor implements Connection {
   private async awaitResponse(api: Api): Promise<void> {
     const { clock, control, onOutage, onRecovery } = this.options;
     const since = this.time.awakeTime();
+    const earlierMs = since - this.series.endedAt <= minBreakMs ? this.series.totalMs : 0;
     for (let silence = await control(api); silence !== undefined; silence = await control(api)) {
       if (this.isClosed || this.loss.signal.aborted) return never;
       this.beginOutage(api);
-      const error = onOutage({ silence, elapsedMs: this.time.awakeTime() - since });
+      const error = onOutage({ silence, elapsedMs: earlierMs + this.time.awakeTime() - since });
       if (error !== undefined) this.loss.abort(error);
       await clock.sleep(retryMs);
     }
@@ -118,7 +125,9 @@ export class ConnectionMonitor implements Connection {
     this.time.resume();
     this.outageCount += 1;
     this.nextOutage = new AbortController();
-    onRecovery(this.time.awakeTime() - since);
+    const endedAt = this.time.awakeTime();
+    this.series = { totalMs: earlierMs + endedAt - since, endedAt };
+    onRecovery(endedAt - since);
   }
 
   private beginOutage(api: Api): void {
