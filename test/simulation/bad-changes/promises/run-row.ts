@@ -127,9 +127,11 @@ async function takeWayOut(
   }
   const edited = { ...request, ...commit(open) };
   let job = await open.runJob(edited);
-  // After a success, one refusal guards against a stale branch.
-  if (first.hasSucceeded && job.code?.endsWith("_DOWNGRADE") === true)
-    return followRemedy(open, job.text.match(/pulumi config set .*?(?= &&|$)/gm) ?? [], edited);
+  // After a success, one refusal guards against a stale branch. Its other command would undo the revert.
+  if (first.hasSucceeded && job.code?.endsWith("_DOWNGRADE") === true) {
+    const consent = job.text.match(/pulumi config set allow .*?(?= &&|$)/gm) ?? [];
+    return followRemedy(open, consent, edited);
+  }
   // A node that has failed since a success is fixed by a declared repair.
   if (first.hasSucceeded && job.code === "HEALTH_CHECK_FAILED" && job.text.includes("repair-from:"))
     job = await open.runJob(withPrintedEntry(edited, job.text, "repair-from:"));
