@@ -217,6 +217,7 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   if (completed === 0 && hop.kind !== "kubernetes") await requireEarlierDataPath(run);
   run.plannedHop = hop;
   run.progress.patched.startHop();
+  run.comparisons.startHop(run.snapshot.nodes);
   forgetTriedWorkloads(run);
   reportHop(run, hop, completed);
   const { verifiesEarlierRunsFirst } = hopPolicy(run);

@@ -8,7 +8,7 @@ import type { ContainerStatus, PodFacts } from "./pod";
 export const crashLoopRestarts = 3;
 
 /** The kubelet resets the backoff of a container that has run this long. */
-const backoffResetMs = 600_000;
+export const backoffResetMs = 600_000;
 const minSteadyMs = 60_000;
 /** Three times the default after which a Deployment calls its rollout failed. */
 const neverReadyMs = 1_800_000;

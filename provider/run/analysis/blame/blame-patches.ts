@@ -74,16 +74,20 @@ export async function blameKubernetesParts(run: RunState, error: UpgradeError): 
   const kubelets = recent
     .filter((each) => each.patched?.kind === "kubelet")
     .map(({ node }) => node);
-  // A broken kubelet also fails the add-ons of its node.
-  if (kubelets.length === 0 && !run.regressions.concluded().some(isRollbackDue))
+  const isOfWorkloads = hasKind(error, "workloads");
+  const losses = (isOfWorkloads ? await unlessPortError(locateLosses(run)) : undefined) ?? [];
+  const hosts = losses.map(({ node }) => node);
+  // A broken kubelet also fails the add-ons of its node, but not those of another.
+  const isOfKubelets =
+    kubelets.length > 0 &&
+    losses.every(({ node, isOfSystem }) => !isOfSystem || kubelets.includes(node));
+  if (!isOfKubelets && !run.regressions.concluded().some(isRollbackDue))
     for (const failure of (await unlessPortError(observeRollouts(run, rollouts))) ?? [])
       if (failure.kind === "failing") concludeRollout(run, failure);
 
-  if (!hasKind(error, "workloads")) return;
-  const losses = (await unlessPortError(locateLosses(run))) ?? [];
-  const hosts = losses.map(({ node }) => node);
   const signal = losses.some(({ isOfSystem }) => isOfSystem) ? "system" : "workloads";
-  const nodes = kubelets.filter((node) => hosts.includes(node));
+  const hasFailedRollout = run.regressions.concluded().some((each) => each.signal === "rollout");
+  const nodes = hasFailedRollout ? [] : kubelets.filter((node) => hosts.includes(node));
   const isOfCluster = hosts.length > 0 && isClusterRecent && clusterWideChange(hop) !== undefined;
   if (nodes.length > 0 || isOfCluster)
     concludeRegression(run, kubernetesRegression(signal, hop.to, nodes));

@@ -2,7 +2,7 @@ import { UpgradeError } from "../../../errors/upgrade-error";
 import { isSameMachine } from "../../../model/node";
 import { type Evidence, type Regression, updateEvidence } from "../../../model/regression";
 import { describeDuration } from "../../../model/text";
-import { changedAt, type ChangedNode } from "../../../model/unresolved";
+import { changedAt } from "../../../model/unresolved";
 import type { KubernetesNodeFacts } from "../../../ports";
 import { type PollResult, waitFor } from "../../../verify/wait-for";
 import { isOverruled, overruleCommand, warnOverruled } from "../../job/allow/overruling";
@@ -13,6 +13,8 @@ import type { ObservedRegression } from "../../job/owners/judge";
 import {
   changingNodes,
   describeChange,
+  isClusterObserved,
+  isDowngraded,
   type ObservedNode,
   observedNodes,
   runsChange,
@@ -22,7 +24,7 @@ import { clusterNow } from "../../job/cluster-time";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
 import type { Signal, SignalReport } from "./signal";
-import { type Selection } from "../../job/analysis";
+import type { HopStage, Selection } from "../../job/analysis";
 
 /** A changed node must not reboot by itself. */
 export const bootSignal: Signal = { observe, retest };
@@ -36,7 +38,7 @@ type Nodes = ReadonlyMap<string, KubernetesNodeFacts>;
 
 /** One boot does not show why, since a power cut looks the same as a kernel panic. A second one does. */
 async function observe(run: RunState, { stage }: Selection): Promise<readonly SignalReport[]> {
-  const changed = observedNodes(run, stage);
+  const changed = [...observedNodes(run, stage), ...otherNodesOfCluster(run, stage)];
   if (changed.length === 0) return [];
   const needsWait = (observed: ObservedNode, nodes: Nodes): boolean =>
     hasRebooted(observed, nodes) ||
@@ -60,22 +62,53 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
     const isAlone = !hasAnotherRebooted(run, observed.node, { before, after });
     const withoutChange = controlResult(run, { before, after }, isAlone);
     const tested = { ...updateEvidence(regression, { withoutChange }), mayBeTransient: isAlone };
-    return [toReport(run, observed, tested)];
+    const isShared =
+      !isRecorded(run, observed.node) || (withoutChange === "untested" && isClusterObserved(run));
+    return [toReport(run, isShared ? ofCluster(tested) : tested)];
   }
   return [];
 }
 
-function toReport(
-  run: RunState,
-  changed: ChangedNode,
-  regression: ObservedRegression,
-): SignalReport {
+/** A node without a new kubelet reboots. The power supply may explain that too, so the control plane is not undone for it. */
+function ofCluster(regression: Regression): ObservedRegression {
+  const tested = updateEvidence(regression, { withoutChange: "needs-rollback" });
+  return { ...tested, nodes: [], impact: "cluster", mayBeTransient: true };
+}
+
+/**
+ * A new kube-proxy or add-on can crash the kernel of any node, including one whose kubelet has not changed. A repair does not
+ * wait for that until its end.
+ */
+function otherNodesOfCluster(run: KnownFacts, stage: HopStage): readonly ObservedNode[] {
+  const hop = run.hopRecord.current;
+  if (hop?.kind !== "kubernetes" || hop.kubernetes === undefined) return [];
+  if (!isClusterObserved(run) && (!hop.isRepair || stage !== "ending")) return [];
+  const { from, at } = hop.kubernetes;
+  const recorded = new Set(observedNodes(run, stage).map(({ node }) => node));
+  return run.snapshot.nodes.flatMap(({ name: node, role, systemUuid }) => {
+    const bootId = run.comparisons.boots.get(node);
+    if (bootId === undefined || recorded.has(node)) return [];
+    const verified = { at, bootId, systemUuid, unhealthy: [] };
+    return { node, isControlPlane: role === "controlplane", from, image: "", verified };
+  });
+}
+
+/** Whether the hop has upgraded the node itself. */
+function isRecorded(run: KnownFacts, node: string): boolean {
+  const changed = run.hopRecord.current?.nodes.find((each) => each.node === node);
+  return changed !== undefined && !isDowngraded(run, changed);
+}
+
+function toReport(run: RunState, regression: ObservedRegression): SignalReport {
+  const { nodes = [], to = "" } = run.hopRecord.current ?? {};
+  const changed = nodes.find(({ node }) => regression.nodes.includes(node));
   const values = {
-    node: changed.node,
-    change: describeChange(run, changed),
+    node: regression.subject,
+    change: changed === undefined ? `Kubernetes ${to}` : describeChange(run, changed),
     accept: overruleCommand(run, [signal]),
   };
   const toError = (): UpgradeError => new UpgradeError("CHANGED_NODE_REBOOTED", { values });
+  if (changed === undefined) return { ...regression, toError };
   // The nodes that were changed later have had less time to fail. A parallel worker may have finished during the wait.
   const exposed = [
     ...observedNodes(run, "ending").map(({ node }) => node),
@@ -114,8 +147,7 @@ async function retest(
   regression: ObservedRegression,
 ): Promise<SignalReport | undefined> {
   const { subject: node, steadyMs = maxStableMs } = regression;
-  const changed = run.hopRecord.current?.nodes.find((each) => each.node === node);
-  if (regression.signal !== signal || changed === undefined) return undefined;
+  if (regression.signal !== signal) return undefined;
   const { clock, kubernetes } = run.ports;
   const before = await readNodesWithRetry(run, { source: "live" });
   const until = clock.now() + steadyMs;
@@ -139,7 +171,7 @@ async function retest(
   };
   const hasStayedUp = result.kind === "passed" && result.value;
   const withoutChange = hasStayedUp ? recoveryAfterRevert(run, tested) : "keeps-failing";
-  return toReport(run, changed, updateEvidence(tested, { withoutChange }));
+  return toReport(run, updateEvidence(tested, { withoutChange }));
 }
 
 /** A new machine may have taken the name. */
@@ -155,6 +187,8 @@ function recordUnrequestedBoot(
   { node, verified }: ObservedNode,
   bootId: string,
 ): void {
+  run.comparisons.boots.set(node, bootId);
+  if (!isRecorded(run, node)) return;
   run.hopRecord.amendNode(node, { verified: { ...verified, bootId }, reversibleWith: undefined });
 }
 
@@ -181,9 +215,9 @@ async function awaitStableBoot(
   const seen = (withChange: Evidence["withChange"]): Regression => ({
     signal,
     subject: node,
-    nodes: [node],
-    symptom: "the node has rebooted without a request",
-    impact: "node",
+    ...(isRecorded(run, node)
+      ? { nodes: [node], symptom: "the node has rebooted without a request", impact: "node" }
+      : { nodes: [], symptom: `${node} has rebooted without a request`, impact: "cluster" }),
     evidence: { withChange, withoutChange: "untested" },
     steadyMs,
   });

@@ -23,6 +23,7 @@ import { findKnownFaults, podSignal } from "./pod-signal";
 import { pressureSignal } from "./pressure-signal";
 import { retestLoss } from "./retest-loss";
 import type { Signal, SignalReport } from "./signal";
+import { requireNetworkAfterDowngrade } from "./way-back-network";
 import { type Selection } from "../../job/analysis";
 
 /** A signal whose failure would also fail another is listed before it. */
@@ -97,6 +98,7 @@ export async function endEarlierObservation(run: RunState): Promise<void> {
 export async function endObservation(run: RunState): Promise<void> {
   run.comparisons.paths.expire();
   await requireChangedNodesHealthy(run, { stage: "ending" });
+  await requireNetworkAfterDowngrade(run);
   await reportUnchecked(run, observedNodes(run, "ending"));
 }
 

@@ -44,7 +44,7 @@ export const lossSignal: Signal = { observe };
 
 const intervalMs = 3_000;
 /** For the routes and tunnels of a node that has booted, counted from when its network agent is ready. */
-const convergenceMs = 200_000;
+export const convergenceMs = 200_000;
 /** For links, DHCP and DNS after a boot. */
 const hostNetworkMs = 90_000;
 /** Longer than Kubernetes takes to report the pods of a dead node as unready. */

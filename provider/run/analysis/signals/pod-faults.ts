@@ -3,9 +3,8 @@ import { willFinish } from "../../../add-ons/match";
 import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { hasClusterChanges } from "../../../model/plan";
 import { groupBy, nameOf } from "../../../model/text";
-import { minorDistance } from "../../../model/version";
 import { isRollback } from "../../../state/repair";
-import { describeUnreadyPod, isStalled } from "../../../workloads/failing-pods";
+import { backoffResetMs, describeUnreadyPod, isStalled } from "../../../workloads/failing-pods";
 import { isActive, lastRunMsOf, type PodFacts, restartCount } from "../../../workloads/pod";
 import { minSteadyMs, type Symptom, symptomOf } from "../../../workloads/pod-symptoms";
 import {
@@ -160,13 +159,21 @@ function requiredWorkingMs(run: KnownFacts, pod: PodFacts): number {
   const known = run.regressions.ofPod(pod);
   const steadyMs = Math.max(known?.steadyMs ?? 0, mayFailToSync(run, pod) ? cacheSyncMs : 0);
   const { expectedRestarts, restarts, since, newKubelet } = historyOf(run, pod);
-  const hasExited = restarts > expectedRestarts + explainedExits(run, pod);
+  const hasExited = restarts > expectedRestarts;
   // Of a container that ran for weeks, only the time under the new kubelet counts.
   const isSoon =
     newKubelet && restarts > newKubelet.restarts && since - newKubelet.at <= maxUnreadyMs;
   const lastRunMs = Math.min(lastRunMsOf(pod), isSoon ? since - newKubelet.at : Infinity);
-  if (!hasExited || lastRunMs > maxShortRunMs) return steadyMs;
+  if (!hasExited) return steadyMs;
+  // Unlike a controller, an API server has no lease to lose, so none of its exits is routine.
+  if (isApiServer(pod) && lastRunMs < backoffResetMs)
+    return Math.max(steadyMs, 2 * lastRunMs + minSteadyMs);
+  if (lastRunMs > maxShortRunMs) return steadyMs;
   return Math.max(steadyMs, 1.2 * lastRunMs + minSteadyMs);
+}
+
+function isApiServer({ isMirror, name, node }: PodFacts): boolean {
+  return isMirror && name === `kube-apiserver-${node}`;
 }
 
 /** controller-runtime exits if its caches have not synced after two minutes. */
@@ -181,19 +188,6 @@ function mayFailToSync(run: KnownFacts, pod: PodFacts): boolean {
   )
     return false;
   return isClusterObserved(run) && pendingKubelets(run).length === 0;
-}
-
-/** The control plane's components also exit during a reboot of etcd's leader, and under a kubelet of another minor. */
-function explainedExits(
-  { hopRecord: { current: hop }, snapshot }: Pick<RunState, "hopRecord" | "snapshot">,
-  pod: PodFacts,
-): number {
-  if (!pod.isMirror) return 0;
-  if (hop?.kind !== "kubernetes") return Infinity;
-  const isMinor = minorDistance(hop.from ?? hop.to, hop.to) !== 0;
-  const kubelet = snapshot.nodes.find(({ name }) => name === pod.node)?.kubeletVersion;
-  const hasNewKubelet = kubelet === hop.to || hop.nodes.some(({ node }) => node === pod.node);
-  return isMinor && hasNewKubelet ? 1 : 0;
 }
 
 /** For a pod whose kubelet reports an error. */
@@ -304,8 +298,18 @@ export async function acceptPods(
     const wasUnready = isNodeBound(workload) && !(workloadKey(workload) in expected);
     if (isActive(pod) && !pod.ready && wasUnready) run.workloads.noteUnhealthy(templateKey(pod));
   }
+  await expectControlPlaneExits(run, node);
   return run.workloads
     .unhealthyTemplates()
     .filter((template) => !recorded.includes(template))
     .slice(0, maxRecorded);
+}
+
+/** The components of every member may exit while one of them reboots, because etcd may have to elect a leader. Throws PortError. */
+async function expectControlPlaneExits(run: RunState, node: string): Promise<void> {
+  const changed = run.hopRecord.current?.nodes.find((each) => each.node === node);
+  if (changed?.isControlPlane !== true || changed.patched !== undefined) return;
+  const pods = await run.ports.kubernetes.listPods({}, "watch");
+  for (const pod of pods.filter(({ isMirror }) => isMirror))
+    run.pods.expectRestarts(pod, run.ports.clock.now());
 }

@@ -28,6 +28,7 @@ import {
   type RollbackRecord,
   type WorkloadRollout,
 } from "../../../model/unresolved";
+import { minorDistance } from "../../../model/version";
 import { timeOfDay } from "../../../ports";
 import { nextHop, withoutVerdict } from "../../../state/next-hop";
 import {
@@ -104,11 +105,14 @@ function kubernetesAfter(
   const last = run.hopRecord.current;
   const earlier = last?.kubernetes;
   if ("node" in change && !isPatch(change)) {
-    // After a second Talos hop, the nodes may no longer support the previous Kubernetes.
-    const isFirstHop =
-      last?.kind === "kubernetes" || last?.to === change.to || repair !== undefined;
-    if (!isFirstHop || earlier === undefined) return undefined;
-    const takesOver = last?.kind === "kubernetes" && earlier.isVerified === true;
+    if (last === undefined || earlier === undefined) return undefined;
+    // After a second Talos minor, the nodes may no longer support the previous Kubernetes.
+    const followsMinor =
+      last.kind !== "kubernetes" &&
+      last.to !== change.to &&
+      minorDistance(last.from ?? last.to, last.to) !== 0;
+    if (followsMinor && repair === undefined) return undefined;
+    const takesOver = last.kind === "kubernetes" && earlier.isVerified === true;
     const kubelets = takesOver ? last.nodes.map(withoutObservation) : earlier.kubelets;
     return { ...earlier, ...(kubelets && { kubelets: kubelets.map(withoutVerdict) }) };
   }

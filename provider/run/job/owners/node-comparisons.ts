@@ -1,4 +1,5 @@
 import { getOrCreate } from "../../../model/memoize";
+import type { Node } from "../../../model/node";
 import type { NodeBaseline } from "../../../model/unresolved";
 import type { Probe } from "../../../verify/pod-network";
 import { PathTests } from "./path-tests";
@@ -19,10 +20,17 @@ export class NodeComparisons {
   /** A clause: why the last temporary pod that was to be a target did not start. */
   probeObstacle: string | undefined;
   readonly paths = new PathTests();
+  /** The boot of each node when this job began its current hop, or the last one that it has waited for since. */
+  readonly boots = new Map<string, string>();
   readonly #comparedAt = new Map<string, number>();
   readonly #firstComparedAt = new Map<string, number>();
   readonly #intact = { network: new Set<string>(), inventory: new Set<string>() };
   readonly #pressureMs = new Map<string, number>();
+
+  startHop(nodes: readonly Pick<Node, "name" | "bootId" | "kubeletBootId">[]): void {
+    for (const { name, bootId, kubeletBootId = bootId } of nodes)
+      this.boots.set(name, kubeletBootId);
+  }
 
   noteComparison(node: string, { bootId }: Baseline, now: number): void {
     getOrCreate(this.#firstComparedAt, bootId, () => now);

@@ -12,7 +12,7 @@ export interface PodHistory {
   readonly wasReadyMs?: number | undefined;
   /** Its restart count when its node was verified. */
   readonly verifiedRestarts: number;
-  /** The restart count that the reboot of its node accounts for. */
+  /** The restart count that the run's reboots account for. */
   readonly expectedRestarts: number;
   /** When its kubelet was changed, and its restart count then. */
   readonly newKubelet?: { readonly at: number; readonly restarts: number };
@@ -86,6 +86,11 @@ export class PodHistories {
       verifiedRestarts: restarts,
       expectedRestarts: restarts,
     });
+  }
+
+  /** Like `acceptRestarts`, but the restarts so far still count towards a crash loop. */
+  expectRestarts(pod: PodFacts, now: number): void {
+    this.#byUid.set(pod.uid, { ...this.of(pod, now), expectedRestarts: restartCount(pod) });
   }
 
   /** How long ago this was first called for the pod. */

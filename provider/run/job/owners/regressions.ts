@@ -130,7 +130,9 @@ export class Regressions {
 
   /** The nodes on which something has failed because of the hop's own change. Any changed node may be the cause of a failure of the cluster. */
   failedNodes(): readonly string[] {
-    if (this.kubelets === "reverted") return [];
+    // An add-on that fails itself does so on nodes with and without a new kubelet.
+    const isOfAddOn = this.concluded().some(({ signal }) => signal === "rollout");
+    if (isOfAddOn || this.kubelets === "reverted") return [];
     const located = this.concluded().filter(({ impact }) => impact !== "cluster");
     return [...new Set(located.flatMap((each) => judge(each).suspected))];
   }

@@ -147,7 +147,8 @@ export function suspectsEarlierHop(facts: FailureFacts): boolean {
   const kind = kindOfCode(diagnosis.code);
   const isOfWorkload =
     kind === "workloads" || kind === "health-check" || diagnosis.code === "CHANGED_NODE_UNHEALTHY";
-  return isOfWorkload && isTalosIrreversible(facts);
+  const hasSuspectAddOn = hop.kubernetes?.rollouts.some(({ isSuspect }) => isSuspect) === true;
+  return (isOfWorkload || hasSuspectAddOn) && isTalosIrreversible(facts);
 }
 
 /** An edit of the stack where that works, and otherwise commands that change the cluster directly. */

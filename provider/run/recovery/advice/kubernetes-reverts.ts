@@ -57,7 +57,8 @@ export function revertKubernetes(
     return [replaceOnlyApiServer(only, change.to)];
 
   // `rollbackOnFailure` leaves a user's add-on alone, but its owner may undo it.
-  const ofUser = blame.rollouts.filter(({ isOfTalos, before }) => !isOfTalos && before);
+  const allOfUser = begunRollouts(change).filter(({ isOfTalos, before }) => !isOfTalos && before);
+  const ofUser = allOfUser.filter((each) => blame.rollouts.includes(each));
   const undo = (rollouts: readonly WorkloadRollout[]): Message[] =>
     rollouts.filter((each) => !restored.includes(each)).map(undoCommand);
   const rounds = listRounds(facts, blame).map(({ controlPlane, addOns, kubelets }) => {
@@ -66,7 +67,8 @@ export function revertKubernetes(
     // Everything else needs a control plane that works.
     return blame.components.length > 0 ? [...components, ...others] : [...others, ...components];
   });
-  const [first, ...later] = [undo(ofUser), ...rounds].filter(({ length }) => length > 0);
+  const last = undo(allOfUser.filter((each) => !ofUser.includes(each)));
+  const [first, ...later] = [undo(ofUser), ...rounds, last].filter(({ length }) => length > 0);
   const lines: Message[] = [];
   if (first !== undefined)
     lines.push("To go back, run these commands once, one at a time:", ...first);

@@ -46,7 +46,10 @@ export function assignBlame(
   change: KubernetesChange | undefined,
   regressions: readonly ObservedRegression[],
 ): Blame {
-  const ofCluster = regressions.filter(({ nodes }) => nodes.length === 0);
+  // A node that reboots takes its components down, whatever they run.
+  const ofCluster = regressions.filter(
+    ({ nodes, signal }) => nodes.length === 0 && signal !== "boots",
+  );
   const isNamed = (name: string): boolean =>
     ofCluster.some(({ subject, workload = subject }) => workload === name);
   const hasFailingComponent = ({ node, hasFailed, patched }: ChangedNode): boolean =>

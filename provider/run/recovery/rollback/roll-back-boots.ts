@@ -38,8 +38,13 @@ import {
 import { requireNoLoss } from "../../analysis/signals/detect-regressions";
 import { moveFailingPods, setTaints } from "../../cluster/drain/move-pods";
 import { listTemplate } from "../../analysis/signals/pod-signal";
-import { isConfirmedOfPods, judge, type ObservedRegression } from "../../job/owners/judge";
-import type { RunState } from "../../job/run-state";
+import {
+  isConfirmed,
+  isConfirmedOfPods,
+  judge,
+  type ObservedRegression,
+} from "../../job/owners/judge";
+import { isRolledBack, type RunState } from "../../job/run-state";
 import { baselinePatch, releaseBaseline } from "../../cluster/workloads/stored-baselines";
 import { removeTerminatedPods } from "../../cluster/workloads/terminated-pods";
 import { requireRecovery } from "../../cluster/workloads/workload-baseline";
@@ -55,6 +60,7 @@ import {
 } from "./roll-back-node";
 import {
   concludeTests,
+  requireEnded,
   requireRelief,
   retestHealthChecks,
   retestSignals,
@@ -264,7 +270,15 @@ export async function revertAndVerify(
     const persists = problem !== undefined && (await findFault(turn)) !== undefined;
     concludeTests(run, ofTurn, persists ? "keeps-failing" : "works");
   }
-  return problem ?? retestHealthChecks(run);
+  const ofOthers = problem ?? (await problemOf(requireEnded(run, onKeptNodes(run))));
+  return ofOthers ?? retestHealthChecks(run);
+}
+
+/** The confirmed regressions of nodes that could not go back. The rollback of other nodes does not show that they have ended. */
+function onKeptNodes(run: RunState): readonly ObservedRegression[] {
+  return run.regressions
+    .concluded()
+    .filter((each) => isConfirmed(each) && each.nodes.some((node) => !isRolledBack(run, node)));
 }
 
 function testedOn(

@@ -96,16 +96,21 @@ async function checkPods(
   };
 }
 
+/** A kubelet of another minor restarts the static pods of its node. */
+export function restartsStaticPods({ components }: Node, { from, to }: PatchPart): boolean {
+  return components.length > 0 && minorDistance(from, to) !== 0;
+}
+
 /**
- * A kubelet of another minor restarts the static pods of its node. The next control-plane node must wait for them, or
- * several API servers would be down at once. Returns what is missing if it times out.
+ * The next control-plane node must wait for the static pods that a new kubelet restarts, or several API servers would be
+ * down at once. Returns what is missing if it times out.
  */
 export async function awaitStaticPods(
   run: RunState,
   node: Node,
-  { from, to }: PatchPart,
+  part: PatchPart,
 ): Promise<string | undefined> {
-  if (node.components.length === 0 || minorDistance(from, to) === 0) return undefined;
+  if (!restartsStaticPods(node, part)) return undefined;
   const images = Object.fromEntries(
     node.components.map(({ name, version }) => [name, imageAt(node, name, version)]),
   );

@@ -4,7 +4,14 @@ import { schematicIn } from "../../../model/images";
 import type { UpgradeNode } from "../../../model/plan";
 import type { RebootMode, Request } from "../../../model/request";
 import type { ClusterSnapshot } from "../../../model/snapshot";
-import { type CommandResult, pacedMs, unlessPortError, type UpgradeCommand } from "../../../ports";
+import {
+  type CommandResult,
+  pacedMs,
+  timeOfDay,
+  unlessPortError,
+  type UpgradeCommand,
+} from "../../../ports";
+import { maxPassAgeMs } from "../../../verify/await-conditions";
 import { awaitNodeConditions } from "../../cluster/conditions/node-conditions";
 import { bootsAsPlanned } from "../../cluster/conditions/staged-configuration";
 import { bootIdWithRetry, followNode } from "../../job/connection/follow-node";
@@ -33,7 +40,7 @@ const downloads = jobCache(() => ({ areSlow: false }));
  * connection, waits until the other nodes are healthy and retries.
  *
  * @returns `not-installed` if the node's first, unconfirmed installation has left it on its old system.
- * @throws UpgradeError from `waitForReboot`, `awaitNodeConditions` and `requireNoCoveredPod`; NODE_BUSY,
+ * @throws UpgradeError from `waitForReboot` and `awaitSafe`; NODE_BUSY,
  * QUORUM_AT_RISK.
  */
 export async function bootImage(turn: NodeTurn): Promise<"booted" | "not-installed"> {
@@ -92,10 +99,16 @@ async function isStillSafe({ run, node, change }: NodeTurn): Promise<boolean> {
   return node.role !== "controlplane" || isSafeNow(run, node);
 }
 
-/** Waits until a drained node may go down again. */
+/** Waits until a drained node may go down. */
 export async function awaitSafe(turn: NodeTurn): Promise<void> {
   const { run, node, replaced } = turn;
+  const startedAt = timeOfDay(run.ports.clock);
   await awaitNodeConditions(turn, "drained");
+  if (timeOfDay(run.ports.clock) - startedAt > maxPassAgeMs) {
+    // The conditions may have waited for a changed node that has rebooted by itself.
+    await run.analysis.requireChangedNodesHealthy(run);
+    await awaitNodeConditions(turn, "drained");
+  }
   // The node may have been uncordoned or locked in the meantime.
   await requireNoCoveredPod(run.ports, { node: node.name, replaced });
 }

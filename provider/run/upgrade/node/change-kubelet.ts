@@ -7,7 +7,7 @@ import { watchKubelet } from "./watch-kubelet";
 import { requireRecovery } from "../../cluster/workloads/workload-baseline";
 import type { NodeTurn } from "./node-turn";
 import { requireImage } from "../../cluster/images/pull-image";
-import { awaitStaticPods } from "../kubernetes/await-components";
+import { awaitStaticPods, restartsStaticPods } from "../kubernetes/await-components";
 import { requirePodNetwork } from "../manifests/data-path";
 import { requirePatchKept } from "../../job/hop/other-writers";
 
@@ -37,7 +37,10 @@ export async function applyKubelet(turn: NodeTurn, change: NodePatch): Promise<n
   const problem = await awaitKubelet(run, { ...change, address: node.address });
   const startedAt = run.ports.clock.now();
   const missing = problem?.reason ?? (await awaitStaticPods(run, node, change.part));
-  if (missing === undefined) return startedAt;
+  if (missing === undefined) {
+    if (restartsStaticPods(node, change.part)) await run.analysis.acceptStaticPods(run, node.name);
+    return startedAt;
+  }
   await requirePatchKept(run, node, change);
   const outcome = `the machine configuration of ${node.name} was patched`;
   const values = { from: change.from, to: change.to, outcome, missing, address: node.address };

@@ -3,14 +3,12 @@ import { hasPart, isInPlace, isPatch, type NodePatch } from "../../../model/chan
 import type { UpgradeNode } from "../../../model/plan";
 import { listed, nameOf } from "../../../model/text";
 import { timeOfDay } from "../../../ports";
-import { maxPassAgeMs } from "../../../verify/await-conditions";
 import { asWaiting } from "../../../verify/wait-for";
 import { describeWorkload, workloadName, type WorkloadRef } from "../../../workloads/workload";
 import { recordActivation } from "../../job/hop/begun-hop";
 import { awaitNodeConditions, observeHookEffects } from "../../cluster/conditions/node-conditions";
 import { warnOfRemainingWork } from "../../cluster/drain/await-work";
 import { cordon } from "../../cluster/cordon/cordon";
-import { requireNoCoveredPod } from "../../cluster/drain/drain-guards";
 import { awaitOtherReplicas, unavailableWorkloads } from "../../cluster/drain/last-replicas";
 import { pullingAhead, pullReplicaImages } from "../../cluster/drain/pull-replica-images";
 import { leavePodsWithoutKubelet, leavingStrandedPods } from "../../cluster/drain/stranded-pods";
@@ -27,7 +25,7 @@ import { beforeDown, isStop, throwIfStopped } from "../../job/stopping";
 import { locatePrimaries } from "../../cluster/workloads/primaries";
 import { removeTerminatedPods } from "../../cluster/workloads/terminated-pods";
 import { recordBaseline } from "../../cluster/workloads/workload-baseline";
-import { bootImage } from "./boot-image";
+import { awaitSafe, bootImage } from "./boot-image";
 import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
 import { keepPreviousConfiguration } from "./changed-turns";
 import { settleService } from "./containment";
@@ -266,14 +264,7 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   await run.analysis.requireChangedNodesHealthy(run);
 
   await renewBackup(run);
-  const observedAt = timeOfDay(run.ports.clock);
-  await awaitNodeConditions(turn, "drained");
-  if (timeOfDay(run.ports.clock) - observedAt > maxPassAgeMs) {
-    // The conditions may have waited for a changed node that has rebooted by itself.
-    await run.analysis.requireChangedNodesHealthy(run);
-    await awaitNodeConditions(turn, "drained");
-  }
-  await requireNoCoveredPod(run.ports, { node: node.name, replaced: turn.replaced });
+  await awaitSafe(turn);
   await warnOfRemainingWork(run, node.name);
   throwIfStopped(run, beforeDown(node.name));
 }
@@ -319,8 +310,7 @@ async function reboot(turn: NodeTurn): Promise<void> {
   turn.installation = undefined;
   turn.isSecondInstallation = true;
   await awaitNodeReady(turn.run, turn.change, turn.bootId);
-  await awaitNodeConditions(turn, "drained");
-  await requireNoCoveredPod(turn.run.ports, { node: turn.node.name, replaced: turn.replaced });
+  await awaitSafe(turn);
   await install(turn);
   await bootImage(turn);
 }

@@ -14,6 +14,9 @@ const fails: Expectation = ({ hasSucceeded }) => assert.ok(!hasSucceeded);
 const revertsNothing: Expectation = ({ installed, changed }) =>
   assert.equal(changed.length, installed.length);
 
+const givesUpAfterThreeCommands: Expectation = ({ failedCommands }) =>
+  assert.deepEqual(failedCommands, Array<string>(3).fill("upgradeKubernetes"));
+
 function installs(component: string, nodes: number): Expectation {
   return ({ installed }) =>
     assert.equal(installed.filter(({ name }) => name === component).length, nodes);
@@ -279,6 +282,7 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
       obstacleMinutes: 1,
     },
     fails,
+    givesUpAfterThreeCommands,
     beforeKubelets,
   ],
   "the first API server of a minor is rolled back if it crashes after 30 s": [
@@ -398,8 +402,8 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
 
 /** The promises that these seeds still break. */
 const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
-  // A CNI reboots nodes. Only the boots of nodes with a new kubelet or Talos are observed, and only Talos is suspected.
-  8: ["rolled back"],
+  // A Talos minor loses Services on a member, whose etcd cannot go back.
+  9_600_160: ["rolled back"],
   // A CoreDNS reboots nodes after the run, and still does after an upgrade to the Talos that ships its fix.
   9_700_001: ["way out"],
   // A CoreDNS that fails only on workers gets the kubelet held, which then blocks the Talos that ships its fix.
@@ -408,6 +412,23 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_700_007: ["way out"],
   // A Talos fails on a third of the nodes while talosctl fails too, and the printed remedies do not end the fault.
   9_700_013: ["way out"],
+};
+
+/** Seeds with late or partial faults, and what each has once got wrong. */
+const writtenSeeds: Readonly<Record<number, string>> = {
+  8: "a CNI that reboots nodes is rolled back",
+  9_600_020: "Kubernetes stays a suspect after the Talos patch that precedes a minor",
+  9_600_023: "a commit is reverted after a success, with the printed consent",
+  9_600_040: "a kube-proxy that also crashes under old kubelets is not blamed on the new one",
+  9_600_098: "the way back from a CoreDNS that reboots nodes restores it",
+  9_600_110: "a way back that does not restore the pod network is no success",
+  9_600_144: "a member that reboots during another one's installation keeps that from booting",
+  9_600_159: "a scheduler that begins to crash in the Talos hop is no success",
+  9_600_160: "a rollback is not verified while a node that could not go back still fails",
+  9_600_169: "an API server must outlive its first exit, also under a new kubelet minor",
+  9_600_207: "a pause does not hide that a node without a new kubelet keeps rebooting",
+  9_600_240: "a suspect CNI gets a remedy although Talos cannot go back",
+  9_600_246: "a user's manifest is the last thing that the printed remedies undo",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
@@ -441,8 +462,9 @@ describe("the table of promises", () => {
       assert.deepEqual(broken, knownFailures[seed] ?? []);
     });
 
-  for (const seed of [...sample(6, seedsFrom(9_600_001, 15)), 8])
-    it(`npm run simulate -- --promise-seed ${seed}`, async () => {
+  const written = Object.keys(writtenSeeds).map(Number);
+  for (const seed of [...sample(6, seedsFrom(9_600_001, 15)), ...written])
+    it(`npm run simulate -- --promise-seed ${seed} # ${writtenSeeds[seed] ?? "drawn"}`, async () => {
       const { verdicts } = await runRow(drawRow(seed));
       const broken = verdicts.filter(isBroken).map(({ promise }) => promise);
       assert.deepEqual(broken, knownFailures[seed] ?? []);

@@ -1,0 +1,51 @@
+// No comparison holds up a downgrade, which is the way back. That it has brought the pod network back is verified at its end.
+import type { ChangedNode } from "../../../model/unresolved";
+import { type PollResult, waitFor } from "../../../verify/wait-for";
+import { checksFailedError } from "../../cluster/checks/checks";
+import { overruleCommand } from "../../job/allow/overruling";
+import { isDowngraded } from "../../job/hop/changed-nodes";
+import { pendingHop } from "../../job/progress";
+import { concludeRegression } from "../../job/regressions";
+import type { RunState } from "../../job/run-state";
+import { abortError } from "../../job/stopping";
+import { convergenceMs } from "./loss-signal";
+import { compareNode } from "./node-losses";
+
+const what = "the pod network to work on the previous Talos";
+
+/** Does nothing while a hop is left, which may be the rest of the way back. Throws UpgradeError CHECKS_FAILED, RUN_STOPPED. */
+export async function requireNetworkAfterDowngrade(run: RunState): Promise<void> {
+  const downgraded = run.hopRecord.current?.nodes.filter((each) => isDowngraded(run, each)) ?? [];
+  if (pendingHop(run.planned.plan) !== undefined) return;
+  for (const changed of downgraded) await requireNetwork(run, changed);
+}
+
+async function requireNetwork(run: RunState, { node, before }: ChangedNode): Promise<void> {
+  const live = run.snapshot.nodes.find(({ name }) => name === node);
+  if (before === undefined || live === undefined) return;
+  const target = { name: node, address: run.addresses.of(live) };
+  // The previous Talos may well lack a link or a service of the new one.
+  const baseline = { ...before, inventory: undefined };
+  const poll = async (): Promise<PollResult<undefined>> => {
+    const { loss } = await compareNode(run, target, baseline, { isPathTestDue: true });
+    return loss ? { kind: "waiting", reason: loss.symptom } : { kind: "passed", value: undefined };
+  };
+  const result = await waitFor(run.ports, {
+    node,
+    what,
+    deadlineMs: convergenceMs,
+    intervalMs: 5_000,
+    interruption: () => abortError(run, `while ${node} was degraded`),
+    poll,
+  });
+  if (result.kind === "passed") return;
+  concludeRegression(run, {
+    signal: "pod-network",
+    subject: node,
+    nodes: [node],
+    symptom: result.lastReason,
+    impact: "pod-network",
+    evidence: { withChange: "keeps-failing", withoutChange: "keeps-failing" },
+  });
+  throw checksFailedError({ what }, result.lastReason, "", overruleCommand(run, ["pod-network"]));
+}
