@@ -30,7 +30,7 @@ import { describeLastFailure, mergeFindings } from "../provider/lifecycle/engine
 import { describeGate, type Gate, gateClosed, type Pause } from "../provider/model/gate";
 import type { Finding, Planned, Refusal } from "../provider/model/plan";
 import { describeHold, findHolds, type Hold } from "../provider/plan/held-nodes";
-import type { Request } from "../provider/model/request";
+import type { Request, ScopedRequest } from "../provider/model/request";
 import type { LeaseFacts } from "../provider/ports/leases";
 import type { Listing, LocatedBackup } from "../provider/backup/archive/read-backups";
 import { describeLease } from "./describe-lease";
@@ -47,6 +47,7 @@ import { isContained } from "../provider/model/containment";
 import { describeImage, heldChanges, holdsInForce } from "../provider/plan/fallbacks";
 import { summarizePlan } from "../provider/plan/lines/describe";
 import { describeVersionCounts } from "../provider/plan/lines/version-counts";
+import type { BegunHop } from "../provider/model/unresolved";
 import { withAllowScope } from "../provider/plan/allow-scope";
 
 /** For people: the last failure, what runs, who is at work, what is pending, and the last backup. */
@@ -253,6 +254,8 @@ export interface Status {
   /** Runs that are at work or did not end well. */
   readonly unfinished: readonly LeaseRecord[];
   readonly unknownRecord?: UnknownRecord | undefined;
+  /** The last hop of an unfinished run, on which the scope of `allow` depends. */
+  readonly lastHop?: BegunHop | undefined;
   /** Undefined where the wanted versions are not given. */
   readonly planned: Planned | undefined;
   /** How much of the cluster runs the requested versions. Absent without them. */
@@ -296,8 +299,9 @@ export async function readStatus(
     const { snapshot, state } = read;
     const { unresolved } = state;
     const lease = await read.lease;
+    const scoped = withAllowScope(request, snapshot, unresolved.hopAtStart);
     const planned = hasVersions
-      ? await planOffline({ snapshot, request, state }, dependencies)
+      ? await planOffline({ snapshot, request: scoped, state }, dependencies)
       : undefined;
     const isActive = lease !== undefined && mayBeActive(lease, { clock, request });
     const isRunning = isHeld(lease) && holderState(lease, clock.now()) === "running";
@@ -313,6 +317,7 @@ export async function readStatus(
     return {
       snapshot,
       lastFailure: isRunning ? undefined : await readLastFailure(job, kubernetes),
+      lastHop: unresolved.hopAtStart,
       lease: isHeld(lease) ? lease : undefined,
       unfinished: state.unfinished,
       unknownRecord: state.unknownRecord,
@@ -326,10 +331,7 @@ export async function readStatus(
         ...(await oldBackupFindings({ request, clusterUid, found, isRunUnfinished }, files)),
       ],
       held: hasVersions ? findHolds(snapshot, request) : [],
-      heldReleases: findHeldReleases(
-        state,
-        withAllowScope(request, snapshot, unresolved.hopAtStart),
-      ),
+      heldReleases: findHeldReleases(state, scoped),
       installations: state.installations,
       pause: state.pause,
       gate:
@@ -345,7 +347,7 @@ export async function readStatus(
 
 function findHeldReleases(
   { fallbacks, rejected }: UpgradeState,
-  request: Request,
+  request: ScopedRequest,
 ): Status["heldReleases"] {
   const holds = holdsInForce(heldChanges(fallbacks, rejected), request);
   return [...groupBy(holds, describeImage)].map(([release, same]) => ({
@@ -368,7 +370,7 @@ export async function withPreflight(
 
 /** With the Talos patches that the run or the last preview chose, and without asking the image factory. */
 async function planOffline(
-  live: { snapshot: ClusterSnapshot; request: Request; state: UpgradeState },
+  live: { snapshot: ClusterSnapshot; request: ScopedRequest; state: UpgradeState },
   dependencies: PatchDependencies,
 ): Promise<Planned> {
   const { matrix } = await choosePatches(live, { ...dependencies, images: undefined });

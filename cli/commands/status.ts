@@ -125,7 +125,7 @@ async function runStatus(
   const { withAllowScope } = await import("../../provider/plan/allow-scope.js");
   const live = await readStatus(request, hasVersions, dependencies);
   const storedUid = storedUidOf(stack, given);
-  const scoped = withAllowScope(request, live.snapshot);
+  const scoped = withAllowScope(request, live.snapshot, live.lastHop);
   const identity = { storedUid, liveUid: live.snapshot.clusterUid, request: scoped };
   // This machine need not be the one that takes the backup.
   const status = await withPreflight(

@@ -41,12 +41,9 @@ export async function readView(
     ? await checkJobBackup(request, preview.planned.plan, dependencies)
     : [];
   const liveUid = preview.snapshot.clusterUid;
-  const planned = refuseOtherCluster(preview.planned, {
-    storedUid,
-    liveUid,
-    request: scopedRequest(request, preview),
-  });
-  const unused = allowFindings({ ...preview, planned, request, storedUid });
+  const scoped = scopedRequest(request, preview);
+  const planned = refuseOtherCluster(preview.planned, { storedUid, liveUid, request: scoped });
+  const unused = allowFindings({ ...preview, planned, request: scoped, storedUid });
   const ownHistory = storedUid === liveUid ? history : undefined;
   const failed = failedVersionFindings(planned, preview.state.unresolved, ownHistory);
   const ofPreview = withoutFailedRecommendations(

@@ -49,7 +49,7 @@ export function inMemoryRun(
     stopping: createStopping({ clock, deadlineMs: request.timeouts.runMs }),
     observe: (focus) => observe(ports, request, { focus }),
     plan: async (snapshot) => {
-      scoped = withAllowScope(scoped, snapshot);
+      scoped = withAllowScope(scoped, snapshot, undefined);
       const lastHop = record.events.findLast((event) => event.kind === "hop-changed")?.hop;
       return makePlan(snapshot, scoped, {
         matrix,

@@ -8,7 +8,7 @@ import {
   isSameVersion,
 } from "../../provider/model/gate";
 import type { Planned, Refusal, Severity, VersionPair } from "../../provider/model/plan";
-import type { Hazard, Request } from "../../provider/model/request";
+import type { Hazard, ScopedRequest } from "../../provider/model/request";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../provider/model/snapshot";
 import type { StepDurations } from "../../provider/model/state";
 import { groupBy, listed } from "../../provider/model/text";
@@ -51,8 +51,11 @@ export interface Subject extends Cluster {
   /** The last hop of an unfinished run. */
   readonly lastHop?: BegunHop | undefined;
   readonly notes: readonly string[];
-  readonly plan: (request: Request) => Promise<Planned>;
-  readonly advisories: (planned: Planned, request: Request) => Promise<readonly AdvisoryMatch[]>;
+  readonly plan: (request: ScopedRequest) => Promise<Planned>;
+  readonly advisories: (
+    planned: Planned,
+    request: ScopedRequest,
+  ) => Promise<readonly AdvisoryMatch[]>;
 }
 
 /** A pair of versions, and the plan that leads to it. */
@@ -136,11 +139,11 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
   const target = findTarget(level, subject);
   if (target.kind === "none") return { ...target, level };
   const request = requestFor(subject.request, target.pair);
-  const planned = await subject.plan(request);
+  const scoped = withAllowScope(request, subject.snapshot, subject.lastHop);
+  const planned = await subject.plan(scoped);
   const { hops } = planned.plan;
   const changes = hops.flatMap((hop) => hop.changes);
   const refusals = planned.kind === "refused" ? planned.refusals : [];
-  const scoped = withAllowScope(request, subject.snapshot, subject.lastHop);
   const advisories = await subject.advisories(planned, scoped);
   // A live cluster whose configuration cannot be checked is refused, too.
   const blockers = advisories
@@ -167,7 +170,7 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
     advisories,
     unreviewed: findUnreviewed(hops, subject.matrix),
     needsAllow: sortHazards(obstacles.flatMap(({ hazard }) => hazard ?? [])),
-    installs: scoped.allowScope ?? [],
+    installs: scoped.allowScope,
     isBlocked: obstacles.some(({ hazard }) => hazard === undefined),
   };
 }

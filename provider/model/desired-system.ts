@@ -105,7 +105,10 @@ export function selects(
  * The request of a run, in which these nodes keep matching as they do now. A reboot can change a node's address, and
  * the labels that a device plugin or feature discovery sets.
  */
-export function withNodesAtStart(request: Request, nodes: readonly NodeIdentity[]): Request {
+export function withNodesAtStart<Given extends Request>(
+  request: Given,
+  nodes: readonly NodeIdentity[],
+): Given {
   const entries = nodes.map(
     ({ name, address, labels }) => [name, { name, address, labels }] as const,
   );

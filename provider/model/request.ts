@@ -202,6 +202,11 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly urn: string | undefined;
 }
 
+/** A request whose entries of `allow` are in force for one upgrade of one cluster. Only `withAllowScope` returns one. */
+export interface ScopedRequest extends Request {
+  readonly allowScope: readonly Version[];
+}
+
 /** A parsed entry of `allow`: `name:subject@version`. */
 export interface AllowEntry {
   /** The whole entry, as advice prints it. */

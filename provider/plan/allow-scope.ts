@@ -1,5 +1,5 @@
 import { entryKinds, missingPart } from "../errors/allow-entries";
-import type { AllowEntry, Request } from "../model/request";
+import type { AllowEntry, Request, ScopedRequest } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
@@ -18,9 +18,9 @@ interface Move {
 export function withAllowScope(
   request: Request,
   snapshot: ClusterSnapshot,
-  last?: BegunHop,
-): Request {
-  if (request.allowScope !== undefined) return request;
+  last: BegunHop | undefined,
+): ScopedRequest {
+  if (isScoped(request)) return request;
   const moves = pendingMoves(request, snapshot);
   const versions = installedVersions(request, moves, last);
   const undone = undoneVersions(moves, last);
@@ -32,6 +32,10 @@ export function withAllowScope(
   };
   const allow = request.allow.map((entry) => ({ ...entry, isInForce: applies(entry) }));
   return { ...request, allow, allowScope: versions };
+}
+
+function isScoped(request: Request): request is ScopedRequest {
+  return request.allowScope !== undefined;
 }
 
 function pendingMoves(request: Request, snapshot: ClusterSnapshot): readonly Move[] {

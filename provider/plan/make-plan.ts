@@ -103,7 +103,7 @@ export function makePlan(
   given: Request,
   context: PlanContext = {},
 ): Planned {
-  const request = withAllowScope(given, observed);
+  const request = withAllowScope(given, observed, context.lastHop);
   const keptKubernetes = findKeptKubernetes(request, {
     snapshot: observed,
     wayBack: context.wayBack,

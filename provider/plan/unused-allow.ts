@@ -2,14 +2,13 @@ import { configMergeCommand } from "../errors/commands";
 import { msg } from "../errors/message";
 import { allowEntries, coversDowngrade, forThisUpgrade } from "../model/allow";
 import type { Finding, Planned } from "../model/plan";
-import type { AllowEntry, Request } from "../model/request";
+import type { AllowEntry, Request, ScopedRequest } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop, Unresolved } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import { talosDowngrades } from "./path/downgrades";
 import { pathRequest } from "./requested";
 import { isUpgradeInProgress } from "../model/concurrent-run";
-import { withAllowScope } from "./allow-scope";
 import {
   describeEntries,
   describeRisks,
@@ -19,7 +18,7 @@ import {
 } from "../errors/allow-entries";
 
 interface PlannedRequest {
-  readonly request: Request;
+  readonly request: ScopedRequest;
   readonly snapshot: ClusterSnapshot;
   readonly planned: Planned;
   readonly findings: readonly Finding[];
@@ -30,18 +29,17 @@ interface PlannedRequest {
 
 /** The entries of `allow` whose occasion has passed, and what those in force permit in the pending upgrade. */
 export function allowFindings(input: PlannedRequest): readonly Finding[] {
-  const { request, snapshot, planned, state } = input;
+  const { request, snapshot, planned } = input;
   // Such a plan may lack the change that needs the entry.
   if (planned.kind === "refused" || snapshot.unreadable.length > 0) return [];
   if (isUpgradeInProgress(input.findings)) return [];
-  const scoped = withAllowScope(request, snapshot, state?.unresolved.hopAtStart);
-  const unused = scoped.allow.filter((entry) => isUnused(entry, input)).map(({ text }) => text);
+  const unused = request.allow.filter((entry) => isUnused(entry, input)).map(({ text }) => text);
   const inForce = allowEntries(request).filter(
     (entry) => !unused.includes(entry) && !missingPart(entry),
   );
   return [
     ...(unused.length === 0 ? [] : [unusedFinding(unused, request)]),
-    ...(planned.plan.hops.length === 0 ? [] : inForceFindings(inForce, scoped)),
+    ...(planned.plan.hops.length === 0 ? [] : inForceFindings(inForce, request)),
   ];
 }
 

@@ -4,7 +4,7 @@ import type { ReleaseQuery } from "../../adapters/image-factory/planned-images";
 import type { InputContext } from "../../inputs/backup-directory";
 import type { Finding, Plan } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
-import type { Request } from "../../model/request";
+import type { Request, ScopedRequest } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { OnCandidates } from "../../observe/observe";
 import type { Focus } from "../../observe/settled-workers";
@@ -97,7 +97,7 @@ export interface PreflightRequest {
   readonly cluster: OpenCluster;
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
-  readonly request: Request;
+  readonly request: ScopedRequest;
   /** The release data that the plan was made with. */
   readonly matrix: SupportMatrix;
   /** The responses of factories and registries that planning already has. */

@@ -14,7 +14,7 @@ import { builtBy } from "../../adapters/image-factory/planned-images";
 import type { Node } from "../../model/node";
 import type { Finding } from "../../model/plan";
 import type { SupportMatrix, TalosMinor } from "../../model/releases";
-import type { Request } from "../../model/request";
+import type { Request, ScopedRequest } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, minorOf, type Version, minorDistance } from "../../model/version";
 import { installerImage } from "../../plan/images/installer-image";
@@ -30,13 +30,12 @@ import { readStacks, readStackState } from "../../gate/stack-state";
 import { components } from "../../model/gate";
 import { runningVersions } from "../../model/target-versions";
 import { readReleaseData, type ReleaseData } from "../connect/matrix-file";
-import { withAllowScope } from "../../plan/allow-scope";
 
 /** An upgrade whose intermediate hops need a Talos patch each. */
 interface Upgrade {
   readonly snapshot: ClusterSnapshot;
-  readonly request: Request;
-  readonly state: Pick<UpgradeState, "patches"> & Partial<Pick<UpgradeState, "unresolved">>;
+  readonly request: ScopedRequest;
+  readonly state: Pick<UpgradeState, "patches">;
 }
 
 export interface PatchDependencies extends Pick<
@@ -66,8 +65,7 @@ export async function choosePatches(
   dependencies: PatchDependencies,
 ): Promise<PatchChoice> {
   const { images, patchCache } = dependencies;
-  const { snapshot, state } = upgrade;
-  const request = withAllowScope(upgrade.request, snapshot, state.unresolved?.hopAtStart);
+  const { snapshot, request } = upgrade;
   const { matrix, pinnedMinors } = await readPreferredReleases(upgrade, dependencies);
   const minors = intermediateMinors(pathRequest(snapshot, request), matrix).filter(
     ({ minor }) => !pinnedMinors.includes(minor),

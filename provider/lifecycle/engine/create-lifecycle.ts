@@ -334,20 +334,17 @@ async function checkRequest(
       if (dropped !== undefined) progress.warn(dropped);
     }
     const isRetrying = !isPreview && !isClosed(preview.gate);
+    const scoped = scopedRequest(request, preview);
     const shown = [
       ...withoutRepeatedAdvice(findings, problems, isRetrying),
       ...pausedRefusals(preview),
-      ...allowFindings({ ...preview, request, storedUid }),
+      ...allowFindings({ ...preview, request: scoped, storedUid }),
       ...(problems.length > 0 ? [] : configurationFindings(preview.planned, checked)),
       ...backup,
     ];
     const maxRows = previewRows(preview.planned.plan) - progress.rows() - excessRows(problems);
     logFindings(progress, shown, occasion, maxRows);
-    assertKnownCluster({
-      storedUid,
-      liveUid: preview.snapshot.clusterUid,
-      request: scopedRequest(request, preview),
-    });
+    assertKnownCluster({ storedUid, liveUid: preview.snapshot.clusterUid, request: scoped });
     if (checked?.isUpdate === true) await notifyExpiry(request, findings, dependencies);
     if (problems.length === 0) return computeInputs(preview, request);
     const release = unpinned.length > 0 ? undefined : releaseDespiteBlockers(preview, request);

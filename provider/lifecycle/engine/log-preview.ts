@@ -15,7 +15,7 @@ import { windowsClosed } from "../../preflight/rules/nodes";
 import type { Dependencies, Progress } from "../connect/dependencies";
 import { isLeaseHeldByOther } from "../../model/concurrent-run";
 import { describeProblem, failureOfError } from "./failures";
-import type { Preview } from "./preview";
+import { type Preview, scopedRequest } from "./preview";
 import type { Properties } from "./properties";
 import type { StoredState } from "./stored-state";
 import { describeRevert } from "./stored-configurations";
@@ -119,7 +119,7 @@ export async function logFromState(
   const replanned =
     stored.fallbacks.length === 0 && state.rejected.length === preview.state.rejected.length
       ? preview.planned
-      : await planUpgrade({ ...preview, request, state }, files);
+      : await planUpgrade({ ...preview, request: scopedRequest(request, preview), state }, files);
   const known = fallbackRefusals(preview.planned).map((message) => render(message));
   const hidden = fallbackRefusals(replanned).filter((message) => !known.includes(render(message)));
   const idle = unusedRetryWarnings(

@@ -1,9 +1,8 @@
 import { isLostInUpgrade } from "../../model/fallback";
 import type { Planned } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
-import type { Request } from "../../model/request";
+import type { ScopedRequest } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import { withAllowScope } from "../../plan/allow-scope";
 import { makePlan } from "../../plan/make-plan";
 import { isOnlyOutage } from "../../plan/outage";
 import { withRecoveryFirst } from "../../plan/recovery";
@@ -20,7 +19,7 @@ import { clusterDirectoryOf } from "../../report/cluster-files";
 /** Nothing is optional, so that the preview, the run and the CLI cannot plan from different facts. */
 interface LiveCluster {
   readonly snapshot: ClusterSnapshot;
-  readonly request: Request;
+  readonly request: ScopedRequest;
   readonly state: Pick<
     UpgradeState,
     | "fallbacks"
@@ -38,10 +37,9 @@ interface LiveCluster {
 
 /** The only caller of `makePlan` for a live cluster. Throws PROFILE_UNUSABLE. */
 export async function planUpgrade(
-  { snapshot, request: given, state, matrix }: LiveCluster,
+  { snapshot, request, state, matrix }: LiveCluster,
   files: Pick<Files, "list" | "readText">,
 ): Promise<Planned> {
-  const request = withAllowScope(given, snapshot, state.unresolved.hopAtStart);
   const { profile } = request;
   const hop = state.unresolved.hopAtStart;
   const planned = makePlan(snapshot, withCurrentDowngrades(request, snapshot, state.lastHop), {

@@ -18,7 +18,7 @@ import { type PatchChoice, runPatches } from "./choose-patches";
 import { isRefusedForConcurrentRun, mayBeActive } from "./explain-concurrent-run";
 import type { StoredState } from "./stored-state";
 import { planUpgrade } from "./plan-upgrade";
-import type { Request } from "../../model/request";
+import type { Request, ScopedRequest } from "../../model/request";
 import type { Stopping } from "../../ports/external";
 import type { LeasePorts, LeaseWait } from "../../lease/await-turn";
 import { stopError } from "../../run/job/stopping";
@@ -42,7 +42,7 @@ interface Planning extends WaitingRun {
 /** What a run knows when it begins. */
 export interface InitialPlan extends Pick<PatchChoice, "matrix" | "patches"> {
   /** The request with the entries of `allow` that apply to this upgrade. */
-  readonly scoped: Request;
+  readonly scoped: ScopedRequest;
   readonly snapshot: ClusterSnapshot;
   readonly state: UpgradeState;
   /** Also undefined if the state belongs to another cluster. */
@@ -98,8 +98,9 @@ async function observeAndPlan(
   const scoped = withAllowScope(request, snapshot, state.unresolved.hopAtStart);
   assertKnownCluster({ storedUid: planning.stored?.clusterUid, liveUid, request: scoped });
   const stored = ifSameCluster(planning.stored, snapshot);
-  const { matrix, patches } = await runPatches({ snapshot, request, state }, dependencies);
-  const planned = await planUpgrade({ snapshot, request, state, matrix }, files);
+  const live = { snapshot, request: scoped, state };
+  const { matrix, patches } = await runPatches(live, dependencies);
+  const planned = await planUpgrade({ ...live, matrix }, files);
   const history = planning.stored?.versionHistory;
   return { scoped, snapshot, state, stored, history, planned, matrix, patches };
 }

@@ -37,7 +37,6 @@ import { findDamage } from "../../state/damage";
 import { networkCoverage } from "../../preflight/network-coverage";
 import { applyOverrules, overruledFindings } from "../../plan/overruled";
 import { repairFindings } from "../../plan/declared-repair";
-import { withAllowScope } from "../../plan/allow-scope";
 import { withOffer } from "../../model/allow";
 import { watchReads, recordFailedReads } from "../../preflight/attempts";
 import { failedReads, verdictOn } from "../../preflight/rules/failed-reads";
@@ -57,12 +56,10 @@ export interface PreflightDependencies {
  * factories of its images. Changes nothing.
  */
 export async function preflightUpgrade(
-  given: PreflightRequest,
+  input: PreflightRequest,
   dependencies: PreflightDependencies,
 ): Promise<readonly Finding[]> {
-  const request = withAllowScope(given.request, given.snapshot, given.unresolved?.hopAtStart);
-  const input = { ...given, request };
-  const { cluster } = input;
+  const { cluster, request } = input;
   const { external } = dependencies;
   const isGood = (version: Version): boolean => isGoodPatch(input.matrix, version);
   const { inspection } = cluster;

@@ -4,7 +4,7 @@ import { isContained } from "../../model/containment";
 import type { Gate } from "../../model/gate";
 import { type Finding, type Planned, rebootedNames } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
-import type { Request } from "../../model/request";
+import type { Request, ScopedRequest } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { type Candidate, talosVersionIn } from "../../observe/find-candidates";
 import { withoutFailedRecommendations } from "../../plan/failed-versions";
@@ -115,9 +115,9 @@ async function previewOn(
     undefined,
   );
   const unresolved = await withCorrectedManifests(state.unresolved, cluster.inspection.talos);
-  const choice = await previewPatches({ snapshot, request, state }, dependencies);
-  const { matrix, questions } = choice;
   const scoped = scopedRequest(request, { snapshot, state });
+  const choice = await previewPatches({ snapshot, request: scoped, state }, dependencies);
+  const { matrix, questions } = choice;
   const planned = await planUpgrade({ snapshot, request: scoped, state, matrix }, files);
   const { plan } = planned;
   const { hopAtStart: hop } = unresolved;
@@ -154,7 +154,15 @@ async function previewOn(
   if (plan.hops.length === 0) return { ...seen, findings: [...ofGate, ...ofRequest] };
   const inspection = { ...cluster.inspection, talos: volumes.talos };
   const prefetching = { ...cluster, inspection };
-  const input = { ...pending, cluster: prefetching, matrix, ahead, questions, repair };
+  const input = {
+    ...pending,
+    request: scoped,
+    cluster: prefetching,
+    matrix,
+    ahead,
+    questions,
+    repair,
+  };
   const failed = findFailedVersions({ snapshot, state, history: undefined });
   const preflight = withoutFailedRecommendations(await dependencies.preflight(input), failed);
   const findings = [...ofGate, ...preflight, ...choice.findings, ...ofRequest];
@@ -175,7 +183,7 @@ async function previewOn(
 export function scopedRequest(
   request: Request,
   { snapshot, state }: Pick<Preview, "snapshot" | "state">,
-): Request {
+): ScopedRequest {
   return withAllowScope(request, snapshot, state.unresolved.hopAtStart);
 }
 

@@ -1,5 +1,5 @@
 import { type Plan } from "../../model/plan";
-import type { Request } from "../../model/request";
+import type { ScopedRequest } from "../../model/request";
 import type { StepDurations, UpgradeReport } from "../../model/state";
 import type { ProgressEvent } from "../../model/progress-event";
 import { hopDuration, paceDuring } from "../../plan/lines/estimate";
@@ -30,7 +30,7 @@ import type { RunLog } from "../../adapters/system/run-log";
 
 /** An upgrade that has passed every check which needs no Lease. */
 interface ApprovedUpgrade extends InitialPlan {
-  readonly request: Request;
+  readonly request: ScopedRequest;
   readonly cluster: OpenCluster;
   readonly progress: Progress;
   readonly activity: ActivityTracker;

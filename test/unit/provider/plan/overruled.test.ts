@@ -28,13 +28,13 @@ describe("an overrule entry", () => {
         ...requested,
         allow: [entryInForce(`overrule:${name}@1.13.9`)],
       });
-      const request = withAllowScope(given, buildSnapshot(requested));
+      const request = withAllowScope(given, buildSnapshot(requested), undefined);
       const findings = [{ code: name, severity: "blocker", message: "", remedy: "" }] as const;
       assert.deepEqual(applyOverrules(findings, { request, plan: { hops: [] } }), findings);
     });
 
   it("is never the first command of a finding", () => {
-    const request = withAllowScope(buildRequest(requested), buildSnapshot());
+    const request = withAllowScope(buildRequest(requested), buildSnapshot(), undefined);
     const finding = { code: "talosctl-unusable", message: "", remedy: "Install it." } as const;
     const blockers = [{ ...finding, severity: "blocker" }] as const;
     const [refused] = applyOverrules(blockers, { request, plan: { hops: [] } });

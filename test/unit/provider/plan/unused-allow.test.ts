@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { render } from "../../../../provider/errors/render";
 import type { Request } from "../../../../provider/model/request";
+import { withAllowScope } from "../../../../provider/plan/allow-scope";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { allowFindings } from "../../../../provider/plan/unused-allow";
 import { buildRequest, allowing } from "../../../support/request-builder";
@@ -29,7 +30,8 @@ describe("allowFindings", () => {
   ];
   for (const [settings, left, storedUid = snapshot.clusterUid] of rows)
     it(`${left ? "warns of" : "accepts"} ${JSON.stringify({ ...settings, allow: settings.allow?.map(({ text }) => text) })}`, () => {
-      const request = buildRequest({ ...versions, ...settings });
+      const given = buildRequest({ ...versions, ...settings });
+      const request = withAllowScope(given, snapshot, undefined);
       const planned = makePlan(snapshot, request);
       const found = allowFindings({ request, snapshot, planned, storedUid, findings: [] });
       const warnings = found.filter(({ severity }) => severity === "warning");

@@ -50,6 +50,7 @@ describe("blockIfAvoidable", () => {
     const request = withAllowScope(
       buildRequest({ ...running, ...talos, allow: allowing("overrule:advisories@1.13.4") }),
       snapshot,
+      undefined,
     );
     const [finding] = applyOverrules([findingFor({}, talos)], { request, plan: { hops: [] } });
     assert.equal(finding?.severity, "warning");

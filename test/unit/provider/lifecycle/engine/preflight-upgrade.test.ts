@@ -11,6 +11,7 @@ import {
   type PreflightCluster,
 } from "../../../../support/preflight-cluster";
 import type { OpenCluster } from "../../../../../provider/lifecycle/connect/dependencies";
+import { withAllowScope } from "../../../../../provider/plan/allow-scope";
 import { makePlan } from "../../../../../provider/plan/make-plan";
 import { type CommandResult, PortError, type Talosctl } from "../../../../../provider/ports";
 import type { KubernetesInspection } from "../../../../../provider/ports/inspection";
@@ -103,7 +104,7 @@ async function preflight({
       cluster: open,
       snapshot,
       plan,
-      request,
+      request: withAllowScope(request, snapshot, undefined),
       repair,
       unresolved,
       matrix: {

@@ -34,6 +34,7 @@ describe("the entries that accept a failure", () => {
       const request = withAllowScope(
         buildRequest({ ...settings, ...requested }),
         buildSnapshot(requested),
+        undefined,
       );
       const run = { request, ...jobStateAfter() } as RunState;
       const values = { node: "w-1", change: "Talos 1.13.9", accept: allowCommand([], ...offered) };
@@ -71,7 +72,7 @@ describe("the entry that an error offers", () => {
   for (const [entry, state, ending, isOffered] of rows)
     it(`${isOffered ? "is" : "is not"} ${entry} for a regression that is ${state}, in ${ending}`, () => {
       const requested = { talosVersion: "1.13.9" };
-      const request = withAllowScope(buildRequest(requested), buildSnapshot(requested));
+      const request = withAllowScope(buildRequest(requested), buildSnapshot(requested), undefined);
       const run = { request, ...jobStateAfter() } as RunState;
       const withoutChange = counterTests[state];
       run.regressions.conclude(
