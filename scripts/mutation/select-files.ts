@@ -17,6 +17,7 @@ export const safetyModules: readonly string[] = [
   "provider/run/analysis/signals/pod-verdict.ts",
   "provider/run/cluster/drain/local-data.ts",
   "provider/run/cluster/network/probe-pods.ts",
+  "provider/run/job/hop/change-state.ts",
   "provider/run/job/hop/changed-nodes.ts",
   "provider/run/job/owners/regressions.ts",
   "provider/run/job/regressions.ts",

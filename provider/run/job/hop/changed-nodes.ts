@@ -18,6 +18,7 @@ import { isRollback } from "../../../state/repair";
 import { pendingHop, pendingNodeNames } from "../progress";
 import { isReverting, isRolledBack, type KnownFacts, type RunState } from "../run-state";
 import { continuedHop } from "./begun-hop";
+import { type ChangeState, classifyNode, hasOwnChange, isControl } from "./change-state";
 import { hopPolicy, isBrokenVersion } from "./hop-policy";
 import { type HopStage } from "../analysis";
 
@@ -26,23 +27,75 @@ export interface ObservedNode extends ChangedNode {
   readonly verified: Verified;
 }
 
+interface ClassifiedNode {
+  readonly name: string;
+  readonly state: ChangeState;
+  /** Undefined unless the hop's record lists it. */
+  readonly entry: ChangedNode | undefined;
+}
+
+/** The nodes of the hop's record in the order of their change, and then all others. */
+function classifyNodes(run: KnownFacts): readonly ClassifiedNode[] {
+  const hop = run.hopRecord.current;
+  const upgrading = upgradingHop(run, hop);
+  const entries = new Map(hop?.nodes.map((entry) => [entry.node, entry]));
+  const live = new Map(run.snapshot.nodes.map((node) => [node.name, node]));
+  const withOnlyKubelet = nodesWithOnlyKubelet(run);
+  // Without a record, the plan still says which nodes lack the change.
+  const pending = hop === undefined ? pendingNodeNames(run) : pendingNames(run);
+  const runsPrevious = ({ name, talosVersion, kubeletVersion }: Node): boolean => {
+    // The version that a repair replaces has failed too.
+    if (isBrokenVersion(run, hop?.kind === "kubernetes" ? kubeletVersion : talosVersion))
+      return false;
+    return pending.has(name) || (hop?.kind === "talos" && talosVersion !== hop.to);
+  };
+  return [...new Set([...entries.keys(), ...live.keys()])].map((name) => {
+    const [entry, node] = [entries.get(name), live.get(name)];
+    const state = classifyNode({
+      isRecorded: entry !== undefined && !isBackForRetry(run, entry),
+      runsRecordedChange: entry ? runsChange(run, entry) : withOnlyKubelet.includes(name),
+      hasChange: upgrading !== undefined && node !== undefined && hasChangeOf(upgrading, node),
+      isInTurn: entry !== undefined && isInTurn(run, entry),
+      isRolledBack: isRolledBack(run, name),
+      runsPrevious: node !== undefined && runsPrevious(node),
+    });
+    return { name, state, entry };
+  });
+}
+
+function namesOf(run: KnownFacts, selects: (node: ClassifiedNode) => boolean): readonly string[] {
+  return classifyNodes(run)
+    .filter(selects)
+    .map(({ name }) => name);
+}
+
+/** A node is back in service a while before its observation starts. */
+function isInTurn({ hopRecord, progress }: KnownFacts, { node, verified }: ChangedNode): boolean {
+  if (progress.nodes.inFlight.has(node)) return true;
+  return verified === undefined && progress.upgraded.get(node)?.to === hopRecord.current?.to;
+}
+
 /** The nodes that stay under observation until their hop ends, also in a repair: the next release may be bad too. */
 export function observedNodes(run: KnownFacts, stage: HopStage): readonly ObservedNode[] {
-  const { hopRecord, progress, snapshot } = run;
-  const hop = stage === "ending" ? hopRecord.current : hopUnderWay(run);
+  const hop = stage === "ending" ? run.hopRecord.current : hopUnderWay(run);
   if (hop === undefined || isReverting(run)) return [];
-  const versions = new Map(snapshot.nodes.map((node) => [node.name, node.talosVersion]));
-  return hop.nodes.filter((changed): changed is ObservedNode => {
-    const { node, verified, rollback } = changed;
-    if (verified === undefined || rollback !== undefined) return false;
-    if (progress.upgraded.get(node)?.isRolledBack || isDowngraded(run, changed)) return false;
-    const isPlainReboot = partsOf(run, changed).length === 0;
-    if (isPlainReboot || progress.nodes.inFlight.has(node)) return false;
-    if (changed.patched !== undefined) return runsChange(run, changed);
-    // The snapshot may predate this run's own upgrade. A node of an earlier run may have been rolled back by hand.
-    if (progress.upgraded.has(node)) return true;
-    return versions.get(node) === hop.to && !pendingNames(run).has(node);
+  const pending = pendingNames(run);
+  const stillHasChange = ({ state, name }: ClassifiedNode, { patched }: ChangedNode): boolean => {
+    if (patched !== undefined || run.progress.upgraded.has(name)) return state.kind === "changed";
+    // Another machine may have taken the name of a node that an earlier run has booted, and gets its pods.
+    return (state.kind === "changed" || state.kind === "foreign") && !pending.has(name);
+  };
+  return classifyNodes(run).flatMap((each) => {
+    const { entry } = each;
+    if (entry === undefined || !isComparable(run, entry)) return [];
+    return stillHasChange(each, entry) ? entry : [];
   });
+}
+
+/** A plain reboot and a downgrade leave nothing to compare. */
+function isComparable(run: KnownFacts, changed: ChangedNode): changed is ObservedNode {
+  if (changed.verified === undefined || changed.rollback !== undefined) return false;
+  return !isDowngraded(run, changed) && partsOf(run, changed).length > 0;
 }
 
 function hopUnderWay(run: KnownFacts): BegunHop | undefined {
@@ -124,15 +177,8 @@ export function isClusterObserved(run: KnownFacts): boolean {
 }
 
 /** The parallel workers whose change has begun, and that are not under observation yet. */
-export function changingNodes(run: Pick<RunState, "hopRecord" | "progress">): readonly string[] {
-  const hop = run.hopRecord.current;
-  const { nodes, upgraded } = run.progress;
-  // A node is back in service a while before its observation starts.
-  const isBack = ({ node, verified }: ChangedNode): boolean =>
-    verified === undefined && upgraded.get(node)?.to === hop?.to && !isRolledBack(run, node);
-  return (hop?.nodes ?? [])
-    .filter((changed) => nodes.inFlight.has(changed.node) || isBack(changed))
-    .map(({ node }) => node);
+export function changingNodes(run: KnownFacts): readonly string[] {
+  return namesOf(run, ({ state }) => state.kind === "changing");
 }
 
 /** A downgrade is the way back, which no comparison may hold up. */
@@ -174,54 +220,33 @@ export function runsChange(
   return isRunningOn(partsOf(run, changed), live);
 }
 
-export function nodesWithChange(
-  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
-): ReadonlySet<string> {
-  const changed = run.hopRecord.current?.nodes.filter((each) => runsChange(run, each));
-  return new Set([...(changed ?? []).map(({ node }) => node), ...nodesWithOnlyKubelet(run)]);
+export function nodesWithChange(run: KnownFacts): ReadonlySet<string> {
+  return new Set(namesOf(run, ({ state }) => hasOwnChange(state)));
 }
 
 /** Those of the `failing` nodes that still have the change, and all that got it later, and so have had less time to fail. */
-export function changesSince(
-  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
-  failing: readonly string[],
-): readonly string[] {
-  const all = run.hopRecord.current?.nodes ?? [];
-  const first = all.findIndex(({ node }) => failing.includes(node));
-  return (first < 0 ? [] : all.slice(first))
-    .filter((each) => runsChange(run, each))
-    .map(({ node }) => node);
+export function changesSince(run: KnownFacts, failing: readonly string[]): readonly string[] {
+  const recorded = classifyNodes(run).filter(({ entry }) => entry !== undefined);
+  const first = recorded.findIndex(({ name }) => failing.includes(name));
+  return (first < 0 ? [] : recorded.slice(first))
+    .filter(({ state }) => hasOwnChange(state))
+    .map(({ name }) => name);
 }
 
 /** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
-export function unobservedNodes(
-  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
-): readonly string[] {
-  const hop = run.hopRecord.current;
+export function unobservedNodes(run: KnownFacts): readonly string[] {
   const { nodes, upgraded } = run.progress;
-  return (hop?.nodes ?? [])
-    .filter((changed) => changed.verified === undefined && runsChange(run, changed))
-    .map(({ node }) => node)
-    .filter((node) => !upgraded.has(node) && nodes.statusOf(node) === "in-service");
+  return namesOf(
+    run,
+    ({ state, entry }) =>
+      state.kind === "changed" && entry !== undefined && entry.verified === undefined,
+  ).filter((name) => !upgraded.has(name) && nodes.statusOf(name) === "in-service");
 }
 
 /** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */
 export function unchangedNodes(run: KnownFacts): readonly string[] {
-  const hop = run.hopRecord.current;
-  const begun = new Set([
-    ...(hop?.nodes ?? []).filter((each) => !isBackForRetry(run, each)).map(({ node }) => node),
-    ...nodesWithOnlyKubelet(run),
-  ]);
-  // Without a record, the plan still says which nodes lack the change.
-  const pending = hop === undefined ? pendingNodeNames(run) : pendingNames(run);
-  const isUnchanged = ({ name, talosVersion, kubeletVersion }: Node): boolean => {
-    if (isRolledBack(run, name)) return true;
-    const version = hop?.kind === "kubernetes" ? kubeletVersion : talosVersion;
-    // The version that a repair replaces has failed too.
-    if (begun.has(name) || isBrokenVersion(run, version)) return false;
-    return pending.has(name) || (hop?.kind === "talos" && talosVersion !== hop.to);
-  };
-  return run.snapshot.nodes.filter(isUnchanged).map(({ name }) => name);
+  const controls = new Set(namesOf(run, ({ state }) => isControl(state)));
+  return run.snapshot.nodes.map(({ name }) => name).filter((name) => controls.has(name));
 }
 
 /** An earlier job has rolled the node's Talos back, and this one has not installed it again. */
@@ -252,11 +277,7 @@ function partsOf({ hopRecord }: Pick<RunState, "hopRecord">, changed: ChangedNod
 
 /** The nodes that run what the current hop installs, whether or not a run has recorded that. None is a control. */
 export function nodesRunningChange(run: KnownFacts): ReadonlySet<string> {
-  const hop = upgradingHop(run, run.hopRecord.current);
-  const derived = run.snapshot.nodes.filter(
-    (node) => hop !== undefined && !isRolledBack(run, node.name) && hasChangeOf(hop, node),
-  );
-  return new Set([...nodesWithChange(run), ...derived.map(({ name }) => name)]);
+  return new Set(namesOf(run, ({ state }) => hasOwnChange(state) || state.kind === "foreign"));
 }
 
 /** The recorded hop, or else the pending one. Undefined for a downgrade: the version that it returns to has worked. */
@@ -279,9 +300,10 @@ function describePending({ kind, to, changes }: Hop): HopChange {
 
 /**
  * The nodes that had the hop's change when this job began, and have no entry: that is lost, or someone else has changed
- * them. They are observed, but no run can roll them back.
+ * them. They are observed, but no run can roll them back. Before a hop's first change this is about that hop, while
+ * `classifyNodes` is still about the recorded one.
  */
-export function unrecordedNodes(run: KnownFacts & Pick<RunState, "before">): readonly string[] {
+export function unrecordedNodes(run: KnownFacts): readonly string[] {
   const current = hopUnderWay(run);
   const hop = upgradingHop(run, current);
   if (hop === undefined || isReverting(run)) return [];
@@ -298,7 +320,7 @@ export function unrecordedNodes(run: KnownFacts & Pick<RunState, "before">): rea
 }
 
 /** The names of all nodes whose pods are observed while the hop is under way. */
-export function hostsOfChange(run: KnownFacts & Pick<RunState, "before">): readonly string[] {
+export function hostsOfChange(run: KnownFacts): readonly string[] {
   return [
     ...observedNodes(run, "under-way").map(({ node }) => node),
     ...unrecordedNodes(run),
