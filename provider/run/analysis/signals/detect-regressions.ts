@@ -44,8 +44,13 @@ export async function startObservation(run: RunState, node: string): Promise<voi
   const recorded = run.hopRecord.current?.nodes.flatMap(
     ({ verified }) => verified?.unhealthy ?? [],
   );
+  const isBooted = run.hopRecord.current?.kind !== "kubernetes";
+  const requested = isBooted ? run.progress.upgraded.get(node)?.bootId : undefined;
   const request = async (): Promise<void> => {
-    const { bootId = "", systemUuid = "" } = (await findNode(run.ports.kubernetes, node)) ?? {};
+    const live = await findNode(run.ports.kubernetes, node);
+    const { systemUuid = "" } = live ?? {};
+    // A node that has rebooted by itself during its turn may pass its verification on a later boot.
+    const bootId = requested ?? live?.bootId ?? "";
     const unhealthy = await acceptPods(run, node, recorded ?? []);
     run.hopRecord.amendNode(node, {
       verified: { at: Math.round(clusterNow(run)), bootId, systemUuid, unhealthy },

@@ -8,16 +8,20 @@ import { pendingHop } from "../../job/progress";
 import { concludeRegression } from "../../job/regressions";
 import type { RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
+import { requirePaths } from "../../upgrade/manifests/data-path";
 import { convergenceMs } from "./loss-signal";
 import { compareNode } from "./node-losses";
 
 const what = "the pod network to work on the previous Talos";
 
-/** Does nothing while a hop is left, which may be the rest of the way back. Throws UpgradeError CHECKS_FAILED, RUN_STOPPED. */
+/** Does nothing while a hop is left, which may be the rest of the way back. Throws as `requirePaths`, and RUN_STOPPED. */
 export async function requireNetworkAfterDowngrade(run: RunState): Promise<void> {
   const downgraded = run.hopRecord.current?.nodes.filter((each) => isDowngraded(run, each)) ?? [];
-  if (pendingHop(run.planned.plan) !== undefined) return;
+  if (downgraded.length === 0 || pendingHop(run.planned.plan) !== undefined) return;
   for (const changed of downgraded) await requireNetwork(run, changed);
+  // A node's own baseline lacks what a Kubernetes hop that stays had already cost it.
+  run.comparisons.paths.expire();
+  await requirePaths(run);
 }
 
 async function requireNetwork(run: RunState, { node, before }: ChangedNode): Promise<void> {

@@ -4,6 +4,8 @@ import { NodeMap } from "./node-map";
 interface Boot {
   readonly to: Version;
   readonly previousBootId: string;
+  /** The boot that the job has requested, if it has seen it. */
+  readonly bootId?: string;
 }
 
 interface UpgradedNode extends Boot {

@@ -45,8 +45,9 @@ const downloads = jobCache(() => ({ areSlow: false }));
  */
 export async function bootImage(turn: NodeTurn): Promise<"booted" | "not-installed"> {
   const { run, node } = turn;
+  let bootId: string;
   try {
-    await rebootWithRetries(turn);
+    bootId = await rebootWithRetries(turn);
   } catch (error) {
     const isInconclusive = turn.installation === "unconfirmed" && !turn.isSecondInstallation;
     if (!isInconclusive || !hasCode(error, "NODE_FELL_BACK")) throw error;
@@ -61,7 +62,7 @@ export async function bootImage(turn: NodeTurn): Promise<"booted" | "not-install
   turn.isAttemptOpen = false;
   turn.hasBooted = true;
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
-  const boot = { to: change.to, previousBootId: turn.bootId };
+  const boot = { to: change.to, previousBootId: turn.bootId, bootId };
   run.progress.upgraded.noteBoot(node.name, boot, installedImage(turn));
   if (!changesBootEntry(turn.parts) && !isReverting(run))
     run.progress.notes.add(`${node.name} was rebooted`);
@@ -69,7 +70,8 @@ export async function bootImage(turn: NodeTurn): Promise<"booted" | "not-install
   return "booted";
 }
 
-async function rebootWithRetries(turn: NodeTurn): Promise<void> {
+/** Returns the ID of the new boot. */
+async function rebootWithRetries(turn: NodeTurn): Promise<string> {
   const { run, node } = turn;
   for (let tries = 1; ; tries += 1) {
     // DHCP may change the address at any time. Finding the node can be slow, so the quorum check comes afterwards.
@@ -80,7 +82,7 @@ async function rebootWithRetries(turn: NodeTurn): Promise<void> {
     if (reboot.kind === "booted") {
       turn.change = { ...turn.change, address: reboot.address };
       run.addresses.noteFound(node, reboot.address);
-      return;
+      return reboot.bootId;
     }
     if (tries === maxAttempts) throw notBootedError(turn, reboot);
     if (reboot.kind === "disconnected") downloads(run).areSlow = true;

@@ -62,7 +62,7 @@ export interface AwaitedReboot {
 
 export type Reboot =
   /** It runs the requested image and responds at this address. */
-  | { readonly kind: "booted"; readonly address: string }
+  | { readonly kind: "booted"; readonly address: string; readonly bootId: string }
   /** It refused because another upgrade is in progress, and has not rebooted. */
   | { readonly kind: "busy"; readonly outcome: string }
   /** It closed the connection of a waiting talosctl before it accepted the upgrade. */
@@ -148,7 +148,7 @@ function createPoll(ports: Ports, awaited: AwaitedReboot): () => Promise<PollRes
       return { kind: "failed", error: renamed(change, name) };
     if (result.kind !== "passed")
       return name === undefined ? unlessOtherNode(ports, change, result) : result;
-    const value: Reboot = { kind: "booted", address: change.address };
+    const value: Reboot = { kind: "booted", address: change.address, bootId: current.bootId };
     return unlessOtherNode(ports, change, { kind: "passed", value });
   };
 }

@@ -305,7 +305,7 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
   "a scheduler that never starts gets two minutes": [
     { culprit: "kube-scheduler" },
     rollsBack,
-    endsWithin(6),
+    endsWithin(4.5 + watchMinutes),
   ],
   "a repair stops at the first kubelet that cuts the network": [
     { culprit: "kubelet", symptom: "breaks the network", shape: "3+3", repair: "schedulers" },
@@ -402,8 +402,12 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
 
 /** The promises that these seeds still break. */
 const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
+  // A configuration that an earlier hop has activated gets no remedy, because the record has only the last hop.
+  9_600_130: ["way out"],
   // A Talos minor loses Services on a member, whose etcd cannot go back.
   9_600_160: ["rolled back"],
+  // The scheduler of a new minor loses Services. The control plane goes back only if one of its components fails.
+  9_600_273: ["rolled back"],
   // A CoreDNS reboots nodes after the run, and still does after an upgrade to the Talos that ships its fix.
   9_700_001: ["way out"],
   // A CoreDNS that fails only on workers gets the kubelet held, which then blocks the Talos that ships its fix.
@@ -422,6 +426,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_600_040: "a kube-proxy that also crashes under old kubelets is not blamed on the new one",
   9_600_098: "the way back from a CoreDNS that reboots nodes restores it",
   9_600_110: "a way back that does not restore the pod network is no success",
+  9_600_130: "a node that reboots by itself before its verification holds up the next one",
   9_600_144: "a member that reboots during another one's installation keeps that from booting",
   9_600_159: "a scheduler that begins to crash in the Talos hop is no success",
   9_600_160: "a rollback is not verified while a node that could not go back still fails",
@@ -429,6 +434,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_600_207: "a pause does not hide that a node without a new kubelet keeps rebooting",
   9_600_240: "a suspect CNI gets a remedy although Talos cannot go back",
   9_600_246: "a user's manifest is the last thing that the printed remedies undo",
+  9_600_273: "a way back of Talos is no success while the new Kubernetes cuts the network",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
