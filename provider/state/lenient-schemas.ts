@@ -1,6 +1,9 @@
 import { z } from "zod";
 import { parseVersion } from "../model/version";
 
+/** A schema drops the fields that it does not list, so one that is missing must not compile. */
+export type ShapeOf<Stored> = { readonly [Key in keyof NonNullable<Stored>]-?: z.ZodType };
+
 /** A malformed value counts as absent: any client may have written the record. */
 export function orAbsent<Value>(
   schema: z.ZodType<Value>,

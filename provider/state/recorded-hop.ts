@@ -1,10 +1,30 @@
 import { z } from "zod";
 import { components } from "../model/gate";
-import { origins } from "../model/regression";
-import { type BegunHop, ipFamilies, pathNames } from "../model/unresolved";
+import { origins, type UnsteadyTemplate } from "../model/regression";
+import {
+  type BegunHop,
+  type BegunUpgrade,
+  type ClusterPaths,
+  type DataPathBaseline,
+  type DeclaredRepair,
+  type EarlierFailures,
+  ipFamilies,
+  type KubernetesChange,
+  pathNames,
+  type SecondTry,
+} from "../model/unresolved";
 import { maxSecondTryMs } from "../model/watches";
 import { unpackHop } from "./fit-hop";
-import { flag, names, orAbsent, template, validItems, version, word } from "./lenient-schemas";
+import {
+  flag,
+  names,
+  orAbsent,
+  type ShapeOf,
+  template,
+  validItems,
+  version,
+  word,
+} from "./lenient-schemas";
 import { entrySchema, patchedNodeSchema } from "./recorded-nodes";
 import { regressionsSchema } from "./recorded-regressions";
 import { workloadRolloutsSchema } from "./recorded-rollouts";
@@ -16,7 +36,11 @@ export const targetSchema = z.object({ talos: orAbsent(version), kubernetes: orA
 
 const checks = validItems(z.string().max(64));
 
-const upgrade = z.object({ kind: z.enum(components), from: version, to: version });
+const upgrade = z.object({
+  kind: z.enum(components),
+  from: version,
+  to: version,
+} satisfies ShapeOf<BegunUpgrade>);
 
 const dataPath = z.object({
   unsynced: validItems(z.enum(ipFamilies)),
@@ -31,16 +55,16 @@ const dataPath = z.object({
         z.object({ paths: validItems(z.enum(pathNames)), nodes: validItems(word) }),
       ),
       targets: names,
-    }),
+    } satisfies ShapeOf<ClusterPaths>),
   ),
-});
+} satisfies ShapeOf<DataPathBaseline>);
 
 const earlierFailures = z.object({
   nodes: validItems(word),
   regressions: validItems(template),
   workloads: validItems(template).exactOptional(),
   dataPath: dataPath.exactOptional(),
-});
+} satisfies ShapeOf<EarlierFailures>);
 
 const kubernetesChange = z.object({
   from: version,
@@ -53,13 +77,13 @@ const kubernetesChange = z.object({
   isVerified: orAbsent(z.literal(true)),
   kubelets: orAbsent(validItems(patchedNodeSchema)),
   wasRetried: orAbsent(z.literal(true)),
-});
+} satisfies ShapeOf<KubernetesChange>);
 
 const declaredRepair = z.object({
   kind: z.enum(components),
   nodes: validItems(word),
   workloads: validItems(template),
-});
+} satisfies ShapeOf<DeclaredRepair>);
 
 const hopKind = z.enum([...components, "reboot"]);
 
@@ -68,7 +92,7 @@ const secondTry = z.object({
   watchMs: z.number().min(0).max(maxSecondTryMs),
   hop: orAbsent(z.object({ kind: hopKind, to: version })),
   since: orAbsent(z.int()),
-});
+} satisfies ShapeOf<SecondTry>);
 
 const unpackedHop = z.object({
   kind: hopKind,
@@ -103,7 +127,7 @@ const unpackedHop = z.object({
       wasBroken: orAbsent(z.literal(true)),
       failsWithoutChange: orAbsent(z.literal(true)),
       hasFailedLate: orAbsent(z.literal(true)),
-    }),
+    } satisfies ShapeOf<UnsteadyTemplate>),
   ).optional(),
   futileTests: validItems(z.enum(origins)).optional(),
   rescuedTemplates: orAbsent(z.array(template)),
@@ -115,6 +139,6 @@ const unpackedHop = z.object({
   kubernetes: orAbsent(kubernetesChange),
   afterKubernetes: orAbsent(version),
   soak: orAbsent(z.object({ node: word, since: orAbsent(z.int()) })),
-});
+} satisfies ShapeOf<BegunHop>);
 
 export const hopSchema: z.ZodType<BegunHop> = z.preprocess(unpackHop, unpackedHop);

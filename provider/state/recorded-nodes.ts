@@ -6,9 +6,28 @@ import { parseJson } from "../model/fields";
 import { getOrCreate } from "../model/memoize";
 import { controlPlaneNames, type Node } from "../model/node";
 import { pressureConditions } from "../model/pressure";
-import { type BegunHop, type ChangedNode, endpointNames, pathNames } from "../model/unresolved";
+import {
+  type BegunHop,
+  type ChangedNode,
+  endpointNames,
+  type NetworkBaseline,
+  type NodeBaseline,
+  pathNames,
+  type RecordedPatch,
+  type RollbackRecord,
+  type Verified,
+} from "../model/unresolved";
 import { inventorySchema } from "./inventory-schema";
-import { flag, names, orAbsent, template, validItems, version, word } from "./lenient-schemas";
+import {
+  flag,
+  names,
+  orAbsent,
+  type ShapeOf,
+  template,
+  validItems,
+  version,
+  word,
+} from "./lenient-schemas";
 
 const baseline = z.object({
   at: z.int(),
@@ -19,13 +38,13 @@ const baseline = z.object({
       peers: names,
       templates: names,
       usesEndpoint: orAbsent(z.literal(true)),
-    }),
+    } satisfies ShapeOf<NetworkBaseline>),
   ),
   fromPods: orAbsent(z.object({ paths: validItems(z.enum(pathNames)), targets: names })),
   inventory: orAbsent(inventorySchema),
   pressure: orAbsent(validItems(z.enum(pressureConditions))),
   endpoints: orAbsent(validItems(z.enum(endpointNames))),
-});
+} satisfies ShapeOf<NodeBaseline>);
 
 const changedNodeSchema = z.object({
   node: word,
@@ -49,7 +68,7 @@ const changedNodeSchema = z.object({
       bootId: word,
       systemUuid: z.string().max(256),
       unhealthy: validItems(template),
-    }),
+    } satisfies ShapeOf<Verified>),
   ),
   before: orAbsent(baseline),
   copy: orAbsent(z.string().max(64)),
@@ -62,9 +81,9 @@ const changedNodeSchema = z.object({
       configuration: orAbsent(word),
       hasPassed: z.boolean(),
       isRequested: z.boolean(),
-    }),
+    } satisfies ShapeOf<RollbackRecord>),
   ),
-});
+} satisfies ShapeOf<Omit<ChangedNode, "patched" | "kubelet">>);
 
 const tag = z.string().regex(/^\w[\w.-]{0,127}(?:@sha\d{3}:[0-9a-f]{64,128})?$/);
 
@@ -75,7 +94,7 @@ export const patchedNodeSchema = changedNodeSchema.extend({
     pressure: orAbsent(z.array(z.enum(pressureConditions))),
     isWatched: orAbsent(z.literal(true)),
     isApplied: orAbsent(z.literal(true)),
-  }),
+  } satisfies ShapeOf<RecordedPatch>),
 });
 
 const kubelet = patchedNodeSchema.pick({

@@ -7,7 +7,7 @@ import {
   resultsWithoutChange,
   signalNames,
 } from "../model/regression";
-import { orAbsent, validItems } from "./lenient-schemas";
+import { orAbsent, type ShapeOf, validItems } from "./lenient-schemas";
 
 const maxLength = 6_144;
 const maxNodes = 1_000;
@@ -30,7 +30,7 @@ export const regressionsSchema = validItems(
       withoutChange: z.enum(resultsWithoutChange),
     }),
     steadyMs: orAbsent(z.number().min(0).max(maxSteadyMs)),
-  }),
+  } satisfies ShapeOf<Regression>),
 );
 
 /** Without what only the current run knows, and without secrets. */

@@ -11,7 +11,7 @@ import type { BackupPoint, BegunHop, Restaging, WorkWait } from "../model/unreso
 import type { Version } from "../model/version";
 import type { AnnotatedNode } from "./fallbacks";
 import { fitHop } from "./fit-hop";
-import { flag, orAbsent, validItems, version } from "./lenient-schemas";
+import { flag, orAbsent, type ShapeOf, validItems, version } from "./lenient-schemas";
 import { migrateFromVersion1 } from "./migrate-record";
 import { hopSchema, targetSchema } from "./recorded-hop";
 import { fitRejections, rejectionsSchema } from "./rejections";
@@ -122,7 +122,7 @@ const diagnosis = z.object({
   isOfKubelets: orAbsent(z.literal(true)),
   isOfGuards: orAbsent(z.literal(true)),
   isOfPulls: orAbsent(z.literal(true)),
-});
+} satisfies ShapeOf<Diagnosis>);
 
 function upTo<Item>(max: number, item: z.ZodType<Item>): z.ZodType<Item[]> {
   return validItems(item).transform((items) => items.slice(0, max));
