@@ -3,6 +3,7 @@ import { isSameMachine } from "../../../model/node";
 import { type Evidence, type Regression, updateEvidence } from "../../../model/regression";
 import { describeDuration } from "../../../model/text";
 import { changedAt } from "../../../model/unresolved";
+import { talosVersionIn } from "../../../observe/find-candidates";
 import type { KubernetesNodeFacts } from "../../../ports";
 import { type PollResult, waitFor } from "../../../verify/wait-for";
 import { isOverruled, overruleCommand, warnOverruled } from "../../job/allow/overruling";
@@ -41,7 +42,7 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   const changed = [...observedNodes(run, stage), ...otherNodesOfCluster(run, stage)];
   if (changed.length === 0) return [];
   const needsWait = (observed: ObservedNode, nodes: Nodes): boolean =>
-    hasRebooted(observed, nodes) ||
+    (hasRebooted(observed, nodes) && !hasOtherTalos(run, observed.node, nodes)) ||
     run.regressions.find({ signal, subject: observed.node }) !== undefined;
   const watched = await readNodesWithRetry(run, { source: "watch" });
   if (!changed.some((observed) => needsWait(observed, watched))) return [];
@@ -91,6 +92,13 @@ function otherNodesOfCluster(run: KnownFacts, stage: HopStage): readonly Observe
     const verified = { at, bootId, systemUuid, unhealthy: [] };
     return { node, isControlPlane: role === "controlplane", from, image: "", verified };
   });
+}
+
+/** Someone else has upgraded a node that the hop has not changed, which explains its reboot. */
+function hasOtherTalos(run: KnownFacts, node: string, nodes: Nodes): boolean {
+  const version = talosVersionIn(nodes.get(node)?.osImage ?? "");
+  if (version === undefined || isRecorded(run, node)) return false;
+  return version !== run.comparisons.talosAtStart.get(node);
 }
 
 /** Whether the hop has upgraded the node itself. */

@@ -22,14 +22,18 @@ export class NodeComparisons {
   readonly paths = new PathTests();
   /** The boot of each node when this job began its current hop, or the last one that it has waited for since. */
   readonly boots = new Map<string, string>();
+  /** The Talos version of each node when this job began its current hop. */
+  readonly talosAtStart = new Map<string, string>();
   readonly #comparedAt = new Map<string, number>();
   readonly #firstComparedAt = new Map<string, number>();
   readonly #intact = { network: new Set<string>(), inventory: new Set<string>() };
   readonly #pressureMs = new Map<string, number>();
 
-  startHop(nodes: readonly Pick<Node, "name" | "bootId" | "kubeletBootId">[]): void {
-    for (const { name, bootId, kubeletBootId = bootId } of nodes)
+  startHop(nodes: readonly Node[]): void {
+    for (const { name, talosVersion, bootId, kubeletBootId = bootId } of nodes) {
       this.boots.set(name, kubeletBootId);
+      this.talosAtStart.set(name, talosVersion);
+    }
   }
 
   noteComparison(node: string, { bootId }: Baseline, now: number): void {
