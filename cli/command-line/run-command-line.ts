@@ -199,9 +199,18 @@ function failureResult(
 }
 
 function errorResult(error: unknown, { stderr, target }: Terminal): CommandResult {
-  const text = renderScreen(withIndentedValues(toUpgradeError(error)).text, target.stack);
+  const text = renderScreen(
+    describeForCommand(withIndentedValues(toUpgradeError(error))),
+    target.stack,
+  );
   const [title = "", ...rest] = text.split("\n");
   return { exitCode: 1, stdout: "", stderr: `${[stderr.bad(title), ...rest].join("\n")}\n` };
+}
+
+/** "Changed so far: nothing" would be read as a fact about an upgrade that the command cannot see. */
+function describeForCommand(error: UpgradeError): Message {
+  if (error.code !== "CLUSTER_UNREACHABLE" || error.changed.length > 0) return error.text;
+  return withoutChanges(error.withCondition("unknown, it cannot be read"));
 }
 
 /** A line of a quoted text must not look like one of ours. */

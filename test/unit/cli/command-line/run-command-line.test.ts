@@ -147,6 +147,14 @@ describe("executeCommandLine", () => {
     assert.doesNotMatch(none.stderr, /--stack/);
   });
 
+  it("says that the state of an unreachable cluster is unknown, and not that nothing has changed", async () => {
+    const values = { api: "Talos API", reason: "connection timed out" };
+    const prepare = () => Promise.reject(new UpgradeError("CLUSTER_UNREACHABLE", { values }));
+    const { stderr } = await run({ ...returning({}), prepare }, "look");
+    assert.match(stderr, /^Cluster now: unknown/m);
+    assert.doesNotMatch(stderr, /Changed so far/);
+  });
+
   const all = `Invalid command line.
 Why: 
   --to is required
