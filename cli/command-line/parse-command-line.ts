@@ -51,7 +51,7 @@ function withCommandFirst(given: readonly string[]): readonly string[] {
   return at <= 0 ? words : [words[at] ?? "", ...words.toSpliced(at, 1)];
 }
 
-/** The mistakes that the parser would accept, or report as something else. A value is never quoted: it may be a secret. */
+/** Invalid flags that the parser would accept, or report as something else. A value is never quoted: it may be a secret. */
 function findMisreadFlag(words: readonly string[], { flags }: Command): string | undefined {
   const remaining = [...words];
   for (
