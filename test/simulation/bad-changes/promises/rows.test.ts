@@ -402,12 +402,31 @@ const rows: Readonly<Record<string, readonly [Partial<Row>, ...Expectation[]]>> 
 
 /** The promises that these seeds still break. */
 const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
+  // A CoreDNS fails after the run. The Talos that ships its fix is installed, but only a Kubernetes hop applies manifests.
+  9_600_047: ["way out"],
+  9_600_253: ["way out", "true culprit"],
+  // A fault shows once the control plane runs a Talos minor whose etcd cannot go back.
+  9_600_058: ["rolled back"],
+  9_600_160: ["rolled back"],
+  9_600_217: ["rolled back"],
+  // A user's manifest first fails in the Talos hop. Talos is blamed, and the corrected manifest counts as no repair.
+  9_600_074: ["way out", "true culprit"],
+  // A user's manifest reboots every member every 90 s, so no job passes its health check.
+  9_600_086: ["way out"],
+  // A kubelet exits late on a node with both changes. The first remedy reverts the kubelet, and only the second Talos.
+  9_600_089: ["way out"],
+  // A component of a new minor loses Services. The control plane goes back only if one of its components fails.
+  9_600_095: ["rolled back"],
+  9_600_223: ["rolled back"],
+  9_600_273: ["rolled back"],
+  // The first kubelet is reverted in the Talos hop, and the pod that would test that cannot be moved back.
+  9_600_122: ["rolled back"],
   // A configuration that an earlier hop has activated gets no remedy, because the record has only the last hop.
   9_600_130: ["way out"],
-  // A Talos minor loses Services on a member, whose etcd cannot go back.
-  9_600_160: ["rolled back"],
-  // The scheduler of a new minor loses Services. The control plane goes back only if one of its components fails.
-  9_600_273: ["rolled back"],
+  // Two members fail late. The first rollback cannot be verified while the other is down.
+  9_600_165: ["rolled back"],
+  // Talos first fails in the Kubernetes hop that follows it, whose record no longer has its way back.
+  9_600_195: ["rolled back"],
   // A CoreDNS reboots nodes after the run, and still does after an upgrade to the Talos that ships its fix.
   9_700_001: ["way out"],
   // A CoreDNS that fails only on workers gets the kubelet held, which then blocks the Talos that ships its fix.
@@ -469,7 +488,8 @@ describe("the table of promises", () => {
     });
 
   const written = Object.keys(writtenSeeds).map(Number);
-  for (const seed of [...sample(6, seedsFrom(9_600_001, 15)), ...written])
+  const failing = seedsFrom(9_600_001, 300).filter((seed) => seed in knownFailures);
+  for (const seed of new Set([...sample(6, [...seedsFrom(9_600_001, 15), ...failing]), ...written]))
     it(`npm run simulate -- --promise-seed ${seed} # ${writtenSeeds[seed] ?? "drawn"}`, async () => {
       const { verdicts } = await runRow(drawRow(seed));
       const broken = verdicts.filter(isBroken).map(({ promise }) => promise);
