@@ -64,7 +64,7 @@ describe("a kubelet under which running pods fail", () => {
         const [changed, ...others] = stack.applied("kubelet", patch);
         assert.deepEqual(others, []);
         assert.ok((stack.applied("kubelet", old)[0]?.at ?? NaN) - (changed?.at ?? NaN) < 170_000);
-        assert.match(text, /kube-apiserver.*kube-proxy/);
+        assert.match(text, /control plane.*kube-proxy/);
         assert.doesNotMatch(stack.lines.join(), /rolling back.*Possible regression/s);
         await assertHeldAfterSecondTry(stack, guarded);
       });
