@@ -96,9 +96,9 @@ describe("after a commit that has raised both versions", () => {
     });
 
   for (const [title, maxLines] of [
-    // One more for the test of the kubelet.
-    ["an application crashes on Talos", 16],
-    ["the kubelet breaks an application", 15],
+    // Two lines create the files that the commands name. The first row has one more for the test of the kubelet.
+    ["an application crashes on Talos", 20],
+    ["the kubelet breaks an application", 19],
   ] as const)
     it(`the error has at most ${maxLines} lines, and accepts the damage last, if ${title}`, async () => {
       const stack = await repairStack();
