@@ -108,11 +108,13 @@ export async function rollBackKubernetes(
     for (const each of rollback.regressions) reopen(run, { ...each, nodes: [] });
   const withdrawHold = (verdict: Verdict): Promise<void> => {
     withdrawRejections(run, change);
+    // A rollback that has not helped is no first recovery, so the next one cannot be the second.
+    if (verdict !== "retried") return Promise.resolve();
     const rejection = done.map((round) => rejectionFor(run, rollback, round)).at(-1);
-    if (verdict === "retried" && rejection?.templates !== undefined)
+    if (rejection?.templates !== undefined)
       run.record.note({ kind: "rejected", rejection: { ...rejection, isRetried: true } });
     // The failure has ended without them, so another writer's revert of one must not hold the version.
-    if (verdict === "retried") recordSuspectRollouts(run, []);
+    recordSuspectRollouts(run, []);
     run.hopRecord.amendKubernetes({ wasRetried: true });
     return Promise.resolve();
   };

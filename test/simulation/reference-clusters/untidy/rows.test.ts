@@ -172,6 +172,14 @@ describe("healthy releases in an untidy cluster", () => {
     assert.deepEqual([codes[0], errors], ["ROLLBACK_DID_NOT_HELP", []]);
   });
 
+  it("holds nothing for one recovery of a bad power supply, after a rollback that has not helped", async () => {
+    const { codes, errors } = await runUntidy(drawUntidyScenario(9_500_169, ["faulty-node"]));
+    assert.deepEqual(
+      [codes.slice(-3), errors],
+      [["ROLLBACK_DID_NOT_HELP", "ROLLED_BACK", "done"], []],
+    );
+  });
+
   it("drains a node on which a reboot has terminated a pod with a Longhorn volume", async () => {
     assert.deepEqual((await runUntidy(drawUntidyScenario(887))).errors, []);
   });
