@@ -25,7 +25,8 @@ export type Fault =
   /** The upgrader's clock is ahead of the cluster's by `ms`, or behind if it is negative. */
   | { readonly kind: "clock-jumps"; readonly ms: number }
   /** The upgrader's disk is full. */
-  | { readonly kind: "disk-full" }
+  /** With `isForRestore`, it has room for backups, but not for restoring one. */
+  | { readonly kind: "disk-full"; readonly isForRestore?: true }
   /** An operator adds a worker with this name that runs the same versions as the existing ones. */
   | { readonly kind: "operator-adds-worker"; readonly name: string };
 

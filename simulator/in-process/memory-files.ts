@@ -177,7 +177,8 @@ export function restorationsPort(
     assertReady: () => Promise.resolve(),
     restore: async ({ path, prefixes }) => {
       await lifetime.wait(restoreMs);
-      if (isDiskFull(sim)) return { kind: "untried", reason: "no space left on device" };
+      if (isDiskFull(sim, { isRestore: true }))
+        return { kind: "untried", reason: "no space left on device" };
       const size = (await files.size(path)) ?? 0;
       const digest = createHash("sha256")
         .update(await files.readBytes(path, 0, size))

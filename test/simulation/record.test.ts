@@ -362,17 +362,13 @@ describe("the record of a run", () => {
       backup: { proof: "restore" },
       lease: { waitSeconds: 3_600 },
     });
-    const unproven = () => filesOf(fixture, ".untried");
-    const disk: { clear?: () => void } = {};
+    const unproven = () => filesOf(fixture, ".untried.age");
+    const clear = armFault(fixture.sim, { kind: "disk-full", isForRestore: true });
     await runUp(fixture, {
       name: "killed",
-      isKilled: (lines) => {
-        if (lines.some((line) => line.startsWith("reading the etcd snapshot back")))
-          disk.clear ??= armFault(fixture.sim, { kind: "disk-full" });
-        return lines.some((line) => line.startsWith("Upgrade the workers."));
-      },
+      isKilled: (lines) => lines.some((line) => line.startsWith("Upgrade the workers.")),
     });
-    disk.clear?.();
+    clear();
     const accepted = unproven();
     assert.deepEqual(accepted, [parseRecord(recordIn(fixture))?.backup]);
     fixture.clock.advance(day);

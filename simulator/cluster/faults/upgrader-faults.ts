@@ -69,8 +69,9 @@ export function clockOffset(sim: SimulatedCluster): number {
 }
 
 /** Whether a write fails now. */
-export function isDiskFull(sim: SimulatedCluster): boolean {
-  return triggerFault(sim, "disk-full") !== undefined;
+export function isDiskFull(sim: SimulatedCluster, { isRestore = false } = {}): boolean {
+  const fault = triggerFault(sim, "disk-full");
+  return fault !== undefined && (isRestore || fault.isForRestore !== true);
 }
 
 /** The armed fault of a kind that affects a command. */

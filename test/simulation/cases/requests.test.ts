@@ -114,7 +114,7 @@ describe("a preview while etcd cannot tolerate the loss of a node", () => {
   for (const [kind, expected] of [
     // For these there is nothing to add, remove or allow.
     ["etcd-learner", /learner.*Wait .*promotes/],
-    ["etcd-alarm", /out of space \(alarm on demo-control-plane-3\).*talosctl etcd defrag/],
+    ["etcd-alarm", /out of space \(alarm on demo-control-plane-3\)[^]*talosctl etcd defrag/],
   ] as const)
     it(`reports ${kind} once, with a remedy`, async () => {
       const { failures } = await previewOn(
