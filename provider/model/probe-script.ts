@@ -16,7 +16,7 @@ export const resolveService: ProbeCheck = `resolve=${serviceName}`;
 export const connectToService: ProbeCheck =
   "connect=[$(KUBERNETES_SERVICE_HOST)]:$(KUBERNETES_SERVICE_PORT)";
 
-/** The brackets let openssl tell an IPv6 address from the port. */
+/** The brackets let openssl distinguish an IPv6 address from the port. */
 export function connectTo(address: string, port: number): ProbeCheck {
   return `connect=[${address}]:${port}`;
 }

@@ -26,7 +26,7 @@ export async function readClusterFiles(
   const kubernetesContext = await readKubeconfig(request, ports.files)
     .then((text) => text && currentContextOf(text))
     .catch(unlessUnusable);
-  // The fingerprint of its CA tells the cluster from others of the same name.
+  // The fingerprint of its CA distinguishes the cluster from others of the same name.
   const fingerprint = authorityOf(read.access).slice(0, fingerprintLength);
   return {
     ...(talosconfig.kind === "path" && {

@@ -98,7 +98,7 @@ function nodesNeedingProbePods(
   if (role === "worker") return hasOwn ? [] : [name];
   const peers = new Set(reached.map(({ pod }) => pod.node).filter((each) => each !== name));
   const hasPeers = peers.size >= Math.min(maxPeers, run.snapshot.nodes.length - 1);
-  // No other API server can stand in for the only one, so it takes two peers to tell its failure from theirs.
+  // No other API server can stand in for the only one, so it takes two peers to distinguish its failure from theirs.
   if (controlPlaneOf(run.snapshot).length === 1) return hasPeers ? [] : otherNodes(run, [name]);
   if (reached.some(({ server }) => server === name)) return [];
   return [...(hasOwn ? [] : [name]), ...(hasPeers ? [] : otherNodes(run, [name]))];

@@ -54,7 +54,7 @@ describe("the script of a temporary pod", () => {
     return (server.address() as AddressInfo).port;
   }
 
-  it("tells a server that does not speak TLS from a closed port, and resolves a name", async () => {
+  it("distinguishes a server that does not speak TLS from a closed port, and resolves a name", async () => {
     const [open, closed] = [await listen("HTTP/1.1 400 Bad Request\r\n\r\n"), await listen("")];
     await once(servers.pop()?.close() ?? assert.fail(), "close");
     const checks = [connectTo("127.0.0.1", closed), connectTo("127.0.0.1", open)];
