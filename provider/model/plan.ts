@@ -58,7 +58,7 @@ export interface UpgradeNode {
   readonly repairsConfiguration?: true;
   /** Its etcd member is down on a version that has failed, so its reboot costs no vote. */
   readonly hasFailedMember?: true;
-  /** Present if its kubelet changes after the boot, before the node returns to service. */
+  /** Present if its kubelet changes in the same turn, between the drain and the installation. */
   readonly kubelet?: { readonly from: Version; readonly to: Version };
   /** Why `rollbackOnFailure` will not undo it; absent if it will, and without that setting. */
   readonly noRollback?: string;

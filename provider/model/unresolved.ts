@@ -169,7 +169,7 @@ export interface KubernetesChange {
   readonly dataPath?: DataPathBaseline | undefined;
   /** The hop has passed its checks, and has left kubelets to a later hop. A rollback of any part ends that. */
   readonly isVerified?: true | undefined;
-  /** In the Talos hop that takes those over: the kubelets that the Kubernetes hop has changed itself. */
+  /** In the Talos hop that takes those over: the changed kubelets, until the installation on their node begins. */
   readonly kubelets?: readonly ChangedNode[] | undefined;
   /** A rollback was inconclusive, so the version has had another try. */
   readonly wasRetried?: true | undefined;
@@ -292,13 +292,13 @@ export interface ChangedNode extends RecordedMachine, RecordedBoot, RecordedOutc
   readonly from: Version;
   /** Present in a Kubernetes hop. */
   readonly patched?: RecordedPatch | undefined;
-  /** In a Talos hop, present from the patch of its kubelet until that is reverted. */
+  /** In a Talos hop, present while the node has the new kubelet from a run. */
   readonly kubelet?: RecordedKubelet | undefined;
   /** The digest of the copy of this entry on its Node, which may be older. */
   readonly copy?: string | undefined;
 }
 
-/** The second part of a node's turn in a Talos hop. Its version is that of `BegunHop.kubernetes`. */
+/** The kubelet of a node in a Talos hop. Its version is that of `BegunHop.kubernetes`. */
 export interface RecordedKubelet extends Pick<ChangedNode, "from" | "hasFailed" | "rollback"> {
   readonly patched: RecordedPatch;
 }

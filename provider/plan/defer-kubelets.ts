@@ -16,6 +16,7 @@ import {
   talosMinorOf,
 } from "../releases/matrix";
 import { blockingFallbacks } from "./fallbacks";
+import { hasUserVolumes } from "./requested";
 
 export interface DeferralFacts {
   readonly snapshot: ClusterSnapshot;
@@ -34,9 +35,9 @@ export function deferKubelets(hops: readonly Hop[], facts: DeferralFacts): reado
   if (!isOrdinaryUpgrade(hops, facts)) return hops;
   const [first, second, ...later] = hops;
   if (first?.kind === "talos" && second !== undefined && isVerified(second, facts))
-    return [...continueTalos(second, first, facts), ...deferInPath(later, second.to, facts)];
+    return [...continueTalos([first, second], facts), ...deferInPath(later, second.to, facts)];
   if (first !== undefined && second?.kind === "talos" && isVerified(first, facts))
-    return [...continueTalos(first, second, facts), ...deferInPath(later, first.to, facts)];
+    return [...continueTalos([first, second], facts), ...deferInPath(later, first.to, facts)];
   return deferInPath(hops, undefined, facts);
 }
 
@@ -74,7 +75,8 @@ function isVerified({ kind, to }: Hop, { snapshot, lastHop }: DeferralFacts): bo
 }
 
 /** A Talos hop that has begun is finished first, because the run record has the way back of one hop. */
-function continueTalos(kubernetes: Hop, talos: Hop, facts: DeferralFacts): readonly Hop[] {
+function continueTalos([first, second]: readonly [Hop, Hop], facts: DeferralFacts): readonly Hop[] {
+  const [kubernetes, talos] = first.kind === "talos" ? [second, first] : [first, second];
   const hasBegun = ifSameHop(facts.lastHop, talos) !== undefined;
   // After another Talos hop, the record no longer has the first kubelet.
   if (!hasBegun && facts.lastHop?.kind !== "kubernetes") return [kubernetes, talos];
@@ -82,7 +84,8 @@ function continueTalos(kubernetes: Hop, talos: Hop, facts: DeferralFacts): reado
   const combined = withKubelets(talos, kubernetes.to, behind, facts);
   const deferred = deferredNames(combined);
   if (deferred.length === behind.size) return [combined];
-  if (hasBegun) return [combined, kubernetes];
+  // The path puts Talos first if the old one cannot restart a kubelet safely.
+  if (hasBegun || talos === first) return [combined, kubernetes];
   return [withDeferral(kubernetes, deferred, { triesFirst: false }), combined];
 }
 
@@ -157,12 +160,13 @@ function withKubelets(
   behind: ReadonlyMap<string, Version>,
   { snapshot, matrix }: DeferralFacts,
 ): Hop {
-  const settled = new Set(snapshot.nodes.filter(isSettled).map(({ name }) => name));
+  const settled = new Map(snapshot.nodes.filter(isSettled).map((node) => [node.name, node]));
   const changes = talos.changes.map((change) => {
-    if (!("node" in change) || !settled.has(change.node)) return change;
-    const from = behind.get(change.node);
-    if (from === undefined || !mayFollowBoot(change, { from, to }, matrix)) return change;
-    return { ...change, kubelet: { from, to } };
+    if (!("node" in change)) return change;
+    const [node, from] = [settled.get(change.node), behind.get(change.node)];
+    if (node === undefined || from === undefined) return change;
+    const combined = { ...change, kubelet: { from, to } };
+    return mayShareTurn(combined, node, matrix) ? combined : change;
   });
   return { ...talos, changes };
 }
@@ -175,23 +179,27 @@ function isSettled({ staged, configuration }: Node): boolean {
   return staged === undefined && (configuration === undefined || "kubelet" in configuration.images);
 }
 
-/** Whether the new Talos works with the old kubelet, and nothing is known against changing the kubelet on it. */
-function mayFollowBoot(
-  change: UpgradeNode,
-  kubelet: NonNullable<UpgradeNode["kubelet"]>,
+/** The kubelet changes on the old Talos. After a failure it goes back on the new one, which must therefore support it too. */
+function mayShareTurn(
+  change: UpgradeNode & Required<Pick<UpgradeNode, "kubelet">>,
+  node: Node,
   matrix: SupportMatrix,
 ): boolean {
-  const talos = talosMinorOf(matrix, change.to);
-  if (talos === undefined || isRebootOnly(change) || !isOlder(kubelet.from, kubelet.to))
-    return false;
-  const hasKnownIssue = matrix.badReleases.some((release) =>
-    release.effect === "avoid-kubernetes-upgrade"
-      ? isBetween(release, change.to, change.to) && affectsKubernetes(release, [kubelet.from])
-      : isBetween(release, change.from, change.to) &&
-        affectsKubernetes(release, [kubelet.from]) &&
-        !affectsKubernetes(release, [kubelet.to]),
-  );
-  return acceptsKubernetes(talos, kubelet.from) && !hasKnownIssue;
+  const { from, to, kubelet } = change;
+  if (isRebootOnly(change) || !isOlder(kubelet.from, kubelet.to)) return false;
+  const supports = (talos: Version, kubernetes: Version): boolean => {
+    const minor = talosMinorOf(matrix, talos);
+    return minor !== undefined && acceptsKubernetes(minor, kubernetes);
+  };
+  const hasKnownIssue = matrix.badReleases
+    .filter((release) => release.cluster !== "user-volumes" || hasUserVolumes(node))
+    .filter((release) => affectsKubernetes(release, [kubelet.from]))
+    .some((release) =>
+      release.effect === "avoid-kubernetes-upgrade"
+        ? [from, to].some((talos) => isBetween(release, talos, talos))
+        : isBetween(release, from, to) && !affectsKubernetes(release, [kubelet.to]),
+    );
+  return supports(from, kubelet.to) && supports(to, kubelet.from) && !hasKnownIssue;
 }
 
 function deferredNames({ changes }: Hop): readonly string[] {

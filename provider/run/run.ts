@@ -78,7 +78,7 @@ import { removeProbePods } from "./cluster/network/probe-pods";
 import { recoverStaged } from "./upgrade/kubernetes/recover-staged";
 import { inClusterTime } from "./job/node-clocks";
 import { analysis } from "./analysis/analysis";
-import { withKubeletsInFlight } from "./job/hop/deferred-kubelets";
+import { withStaleReadings } from "./job/hop/deferred-kubelets";
 import { outdatedProfileFindings } from "../plan/outdated-profile";
 import { render } from "../errors/render";
 
@@ -178,7 +178,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     observe,
     plan: (snapshot) =>
       upgrade.plan(
-        withKubeletsInFlight(
+        withStaleReadings(
           withoutOwnProtection(withoutOwnTaints(snapshot, state), progress),
           progress,
         ),

@@ -1,3 +1,4 @@
+import { isSameMachine } from "../model/node";
 import { type Regression, withoutEvidence } from "../model/regression";
 import type { Request } from "../model/request";
 import {
@@ -7,6 +8,7 @@ import {
   type ChangeFacts,
   type HopFacts,
   ifSameHop,
+  kubeletsOfTalosHop,
   type UpgradeFacts,
 } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";
@@ -50,11 +52,32 @@ export function nextHop(last: BegunHop | undefined, next: NextChange): BegunHop 
   const others = (same?.nodes ?? [])
     .filter(({ node }) => node !== next.entry?.node)
     .map(withoutVerdict);
+  const change = withKubeletInEntry(same, next);
   return {
-    ...hopFacts(last, next, others),
-    ...upgradeFacts(last, next, others),
-    ...changeFacts(last, next),
+    ...hopFacts(last, change, others),
+    ...upgradeFacts(last, change, others),
+    ...changeFacts(last, change),
   };
+}
+
+/** The entry of a boot takes over its node's kubelet, because in a large cluster only entries can be stored on the Nodes. */
+function withKubeletInEntry(same: BegunHop | undefined, next: NextChange): NextChange {
+  const { entry, kubernetes } = next;
+  if (entry === undefined || kubernetes === undefined || next.hop.kind !== "talos") return next;
+  const known = [...(kubernetes.kubelets ?? []), ...kubeletsOfTalosHop(same)];
+  const { from, patched } = known.find((each) => isSameEntry(each, entry)) ?? {};
+  if (from === undefined || patched === undefined) return next;
+  const kubelets = kubernetes.kubelets?.filter(({ node }) => node !== entry.node);
+  return {
+    ...next,
+    entry: { ...entry, kubelet: { from, patched } },
+    kubernetes: { ...kubernetes, kubelets },
+  };
+}
+
+function isSameEntry(left: ChangedNode, right: ChangedNode): boolean {
+  const machineOf = ({ systemUuid = "", nodeId }: ChangedNode) => ({ systemUuid, nodeId });
+  return left.node === right.node && isSameMachine(machineOf(left), machineOf(right));
 }
 
 function upgradeFacts(

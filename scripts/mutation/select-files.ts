@@ -21,7 +21,7 @@ export const safetyModules: readonly string[] = [
   "provider/run/job/hop/changed-nodes.ts",
   "provider/run/job/owners/regressions.ts",
   "provider/run/job/regressions.ts",
-  "provider/run/upgrade/node/deferred-kubelet.ts",
+  "provider/run/upgrade/node/change-kubelet.ts",
   "provider/run/cluster/conditions",
   "provider/run/cluster/etcd/backup.ts",
   "provider/run/cluster/etcd/quorum.ts",

@@ -41,12 +41,11 @@ export function ownKubelets(change: UpgradeKubernetes, cluster: Cluster): readon
   return all.filter((each) => each === first || !deferred.has(each.node));
 }
 
-/** The patch that follows the boot of this change, if it has one. The node is drained for the boot. */
-export function deferredPatch({ kubelet }: UpgradeNode, node: Node): NodePatch | undefined {
-  if (kubelet === undefined) return undefined;
+/** The kubelet that a node gets in its turn of a Talos hop, if any. */
+export function deferredParts({ kubelet }: UpgradeNode, node: Node): readonly PatchPart[] {
+  if (kubelet === undefined) return [];
   const previousTags = { kubelet: runningTag(node, "kubelet", kubelet.from) };
-  const patch = patchOf(node, { kind: "kubelet", ...kubelet, previousTags });
-  return { ...patch, isDrained: true, followsBoot: true };
+  return [{ kind: "kubelet", ...kubelet, previousTags }];
 }
 
 /** A kubelet that does not start leaves the version of its predecessor in the Node. */

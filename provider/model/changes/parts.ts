@@ -42,8 +42,6 @@ export type PatchPart = KubeletPart | ControlPlanePart;
 export interface NodePatch extends UpgradeNode {
   readonly part: PatchPart;
   readonly isDrained: boolean;
-  /** It is the second part of the node's turn in a Talos hop. */
-  readonly followsBoot?: true;
 }
 
 export function isPatch(change: object): change is NodePatch {

@@ -115,17 +115,17 @@ export function changeKey(change: PendingChange): string {
 
 /**
  * A contained node is empty already, and the other nodes' drains need its capacity. Nodes with a failed change follow,
- * and then the one with the first kubelet, so that the nodes which are still waiting have neither change.
+ * and then those that have only the new kubelet, so that the nodes which are still waiting have neither change.
  */
 export function containedFirst(
   run: Pick<RunState, "hopRecord" | "progress" | "unresolved">,
   changes: readonly UpgradeNode[],
 ): readonly UpgradeNode[] {
-  const [first] = run.hopRecord.current?.kubernetes?.kubelets ?? [];
+  const { kubelets = [] } = run.hopRecord.current?.kubernetes ?? {};
   const rank = (change: UpgradeNode): number => {
     if (run.progress.nodes.outOfService.has(change.node)) return 0;
     if (leavesFailedVersion(run, change)) return 1;
-    return change.node === first?.node ? 2 : 3;
+    return kubelets.some(({ node }) => node === change.node) ? 2 : 3;
   };
   return changes.toSorted((left, right) => rank(left) - rank(right));
 }

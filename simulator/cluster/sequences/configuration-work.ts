@@ -146,7 +146,16 @@ export function* restartKubelet(sim: SimulatedCluster, node: SimulatedNode): Pro
   if (node.kubeletSpecVersion !== kubeletSpecVersion || node.bootId !== bootId) return;
   if (node.services.get("kubelet")?.state !== "Running") return;
   recordKubeletRestart(sim, node);
+  const previous = node.kubelet.image;
   startKubelet(sim, node);
+  if (minorOfImage(node.kubelet.image) === minorOfImage(previous)) return;
+  // A kubelet of another minor restarts the static pods (seen on real nodes: contributing/performance.md).
+  for (const [component, { isReady }] of node.staticPods)
+    if (isReady) runOnNode(sim, node, restartStaticPod(sim, node, component));
+}
+
+function minorOfImage(image: string): string | undefined {
+  return /:v(\d+\.\d+)/.exec(image)?.[1];
 }
 
 /** Starts every static pod with its configured image. */

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
+import type { Properties } from "../../../provider/lifecycle/engine/properties";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { armFault } from "../../../simulator/cluster/faults";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
+import { programContainers } from "../../../simulator/cluster/kubernetes/container-programs";
+import type { SimulatedNode } from "../../../simulator/cluster/types";
 import { losePath } from "../../../simulator/cluster/kubernetes/lost-paths";
 import { programComponents } from "../../../simulator/cluster/node/component-programs";
 import { patchImages } from "../../../simulator/in-process/talosctl/patch";
@@ -35,13 +39,28 @@ async function rollBack(stack: KubeletStack, request = both()) {
   return headlines;
 }
 
-async function assertFinishes(stack: KubeletStack, request: ReturnType<typeof both>) {
+async function assertFinishes(stack: KubeletStack, request: ReturnType<typeof both> & Properties) {
   const { code, text } = await stack.up(request);
   assert.ok(code === "done" || code === "same", text);
   assert.deepEqual(stack.kubelets(), [request.kubernetesVersion]);
   assert.deepEqual(talosOf(stack), [request.talosVersion]);
   await stack.wait(60_000);
   stack.assertInService();
+}
+
+/** Such as `cordon kubelet installed down uncordon`. */
+function stepsOf({ sim }: KubeletStack, name: string): string {
+  return sim.log
+    .filter(({ node }) => node === name)
+    .map(({ action, detail }) =>
+      action === "apply-configuration" && detail.includes("/kubelet:") ? "kubelet" : action,
+    )
+    .filter((step) => /^((un)?cordon|kubelet|installed|down|rollback)$/.test(step))
+    .join(" ");
+}
+
+function lastPatched(stack: KubeletStack): string {
+  return stack.applied("kubelet", minor).at(-1)?.node ?? assert.fail();
 }
 
 /** Calls `act` when the second worker reboots. The first is the one that has had its kubelet before Talos. */
@@ -64,18 +83,63 @@ describe("an upgrade of Kubernetes and Talos", () => {
       assert.deepEqual(invariants.violations(), []);
     });
 
-  it("changes one kubelet on the old Talos, and every other after its node's boot", async () => {
+  it("changes one kubelet alone, and every other between its node's drain and installation", async () => {
     const stack = await kubeletStack();
+    const running: unknown[] = [];
+    for (const times of [1, 2, 3, 4, 5, 6])
+      stack.at("lifecycle-upgrade", times, () => {
+        const { kubelet } = stack.node(stack.logged("lifecycle-upgrade").at(-1)?.node ?? "");
+        running.push(kubelet.isReporting && imageVersion(kubelet.image));
+      });
     await assertFinishes(stack, both());
-    const { log } = stack.sim;
-    const isAfterBoot = stack
-      .applied("kubelet", minor)
-      .map((entry) =>
-        log
-          .slice(0, log.indexOf(entry))
-          .some(({ action, node }) => action === "down" && node === entry.node),
-      );
-    assert.deepEqual(isAfterBoot, [false, true, true, true, true, true]);
+    const turns = stack.applied("kubelet", minor).map(({ node = "" }) => stepsOf(stack, node));
+    assert.deepEqual(turns, [
+      "cordon kubelet uncordon cordon installed down uncordon",
+      ...Array<string>(5).fill("cordon kubelet installed down uncordon"),
+    ]);
+    assert.deepEqual(running, Array(6).fill(minor));
+  });
+
+  for (const [controlPlanes, waits] of [
+    [1, true],
+    [3, false],
+  ] as const)
+    it(`${waits ? "waits" : "does not wait"} for the restarted API server of ${controlPlanes} before the installation`, async () => {
+      const stack = await kubeletStack({ controlPlanes });
+      let restartedMs = 0;
+      stack.at("lifecycle-upgrade", 1, () => {
+        restartedMs = stack.clock.now() - (stack.applied("kubelet", minor)[1]?.at ?? NaN);
+      });
+      await assertFinishes(stack, { ...both(), allow: ["control-plane-downtime"] });
+      const { kubeletRestart, staticPodRestart } = stack.sim.options.durations;
+      assert.equal(restartedMs > kubeletRestart + staticPodRestart, waits);
+    });
+
+  it("does not take the last reading of a rebooting worker for a revert of its kubelet", async () => {
+    const stack = await kubeletStack({ workers: 8, replicas: 16 });
+    await assertFinishes(stack, { ...both(), workers: { parallel: 3 } });
+  });
+
+  it("tests the first kubelet of a patch before 1.35 with a new pod", async () => {
+    const stack = await kubeletStack();
+    stack.breakPods({ pods: "new" });
+    assert.equal((await stack.up(both(patch))).code, "ROLLED_BACK");
+    assert.deepEqual([stack.applied("kubelet", patch).length, stack.logged("down")], [1, []]);
+  });
+
+  it("repeats the trial of the first kubelet after a kill", async () => {
+    const stack = await kubeletStack();
+    const killDuringTrial = (): void => {
+      if (!stack.lines.some((line) => line.includes("testing the kubelet"))) return;
+      stack.sim.listeners.delete(killDuringTrial);
+      stack.kill();
+    };
+    stack.sim.listeners.add(killDuringTrial);
+    assert.equal((await stack.up(both(patch))).code, "killed");
+    await stack.wait(hourMs);
+    stack.lines.length = 0;
+    await assertFinishes(stack, both(patch));
+    assert.ok(stack.lines.some((line) => line.includes("testing the kubelet")));
   });
 
   for (const [kind, replicas] of [
@@ -109,18 +173,24 @@ describe("an upgrade of Kubernetes and Talos", () => {
         assert.deepEqual(stack.boots(), [1, 1, 1, 1, 1, 1]);
       });
 
-  for (const [stop, kubelets] of [
-    ["endJob", 3],
-    ["interrupt", 2],
-  ] as const)
-    it(`verifies a node that boots at ${stop}, and leaves ${kubelets} new kubelets`, async () => {
+  for (const stop of ["endJob", "interrupt"] as const) {
+    it(`verifies a node that boots at ${stop}`, async () => {
       const stack = await kubeletStack();
       stack.at("down", 2, stack[stop]);
       await stack.up(both());
-      assert.equal(stack.applied("kubelet", minor).length, kubelets);
+      assert.equal(stack.applied("kubelet", minor).length, 3);
       assert.equal(stack.logged("uncordon").length, stack.logged("cordon").length);
       await assertFinishes(stack, both());
     });
+
+    it(`installs nothing after ${stop} during a kubelet's restart`, async () => {
+      const stack = await kubeletStack();
+      stack.onApplied("kubelet", minor, 3, stack[stop]);
+      assert.equal((await stack.up(both())).code, "RUN_STOPPED");
+      assert.equal(stepsOf(stack, lastPatched(stack)), "cordon kubelet uncordon");
+      await assertFinishes(stack, both());
+    });
+  }
 
   it("says at a stop and in the next preview that the profile is behind", async () => {
     const stack = await kubeletStack();
@@ -146,13 +216,13 @@ describe("an upgrade of Kubernetes and Talos", () => {
     assert.ok((await stack.files.readText(profile))?.includes(minor));
   });
 
-  it("gives a node its kubelet in a last hop after a kill during its boot", async () => {
+  it("needs no further drain after a kill during a boot", async () => {
     const stack = await kubeletStack();
     stack.at("down", 2, stack.kill);
     assert.equal((await stack.up(both())).code, "killed");
     await stack.wait(hourMs);
     await assertFinishes(stack, both());
-    assert.equal(stack.applied("kubelet", minor).at(-1)?.node, stack.logged("down")[1]?.node);
+    assert.equal(stack.logged("cordon").length, 7);
   });
 
   it("finishes the kubelets if Talos is withdrawn half-way", async () => {
@@ -173,6 +243,91 @@ const faults = {
   "a kubelet that fails probes": (stack: KubeletStack, version: string) =>
     stack.breakPods({ kubernetesVersion: version }),
 };
+
+describe("a fault that shows between a node's kubelet and its reboot", () => {
+  const noKubelet = faults["a kubelet that does not start"];
+
+  // The run record is still that of the Kubernetes hop at the second kubelet.
+  for (const times of [2, 3, 5])
+    for (const isKilled of [false, true])
+      it(`reverts kubelet ${times}, which does not start${isKilled ? ", after a kill" : ""}`, async () => {
+        const stack = await kubeletStack();
+        let broken = "";
+        stack.onApplied("kubelet", minor, times, (node) => {
+          noKubelet(stack, minor, (broken = node));
+          if (isKilled) stack.kill();
+        });
+        if (isKilled) {
+          assert.equal((await stack.up(both())).code, "killed");
+          await stack.wait(hourMs);
+        }
+        const [headline = ""] = await rollBack(stack);
+        assert.deepEqual(namedIn(headline), ["Kubernetes"], headline);
+        assert.equal(stepsOf(stack, broken), "cordon kubelet kubelet uncordon");
+        assert.deepEqual([stack.kubelets(), held(stack)], [[old], ["kubelet"]]);
+        await stack.wait(60_000);
+        stack.assertInService();
+      });
+
+  it("keeps such a node cordoned without rollbackOnFailure, and does not blame Talos", async () => {
+    const stack = await kubeletStack();
+    stack.onApplied("kubelet", minor, 5, (node) => noKubelet(stack, minor, node));
+    const request = { ...both(), rollbackOnFailure: false };
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "KUBERNETES_NOT_UPGRADED");
+    assert.doesNotMatch(text, /talosctl rollback|Talos is the cause/);
+    assert.equal(stepsOf(stack, lastPatched(stack)), "cordon kubelet");
+    await assertFinishes(stack, { ...request, kubernetesVersion: "1.35.5" });
+  });
+
+  it("returns a node to service after a failed installation, and the next job finishes", async () => {
+    const stack = await kubeletStack();
+    let clear: (() => void) | undefined;
+    stack.onApplied("kubelet", minor, 3, (node) => {
+      clear = armFault(stack.sim, { kind: "installer-fails", node });
+    });
+    assert.equal((await stack.up(both())).code, "NODE_NOT_UPGRADED");
+    assert.equal(stepsOf(stack, lastPatched(stack)), "cordon kubelet uncordon");
+    assert.deepEqual(held(stack), []);
+    clear?.();
+    await assertFinishes(stack, both());
+    assert.equal(stack.applied("kubelet", minor).length, 6);
+  });
+
+  const breaks = {
+    "its own pods": (stack: KubeletStack) => stack.breakPods({ kubernetesVersion: minor }),
+    "its pod network": (stack: KubeletStack, name: string) =>
+      losePath(stack.sim, {
+        path: "services",
+        affects: (node) => node.name === name && imageVersion(node.kubelet.image) === minor,
+      }),
+  };
+  for (const [title, inject] of Object.entries(breaks))
+    it(`reverts a kubelet that breaks ${title} before the uncordon, if the installation fails`, async () => {
+      const stack = await kubeletStack({ kind: "DaemonSet" });
+      let broken = "";
+      stack.onApplied("kubelet", minor, 5, (node) => {
+        armFault(stack.sim, { kind: "installer-fails", node });
+        inject(stack, (broken = node));
+      });
+      const { code, text } = await stack.up(both());
+      assert.equal(code, "ROLLED_BACK", text);
+      assert.deepEqual(namedIn(text.split("\n")[0] ?? ""), ["Kubernetes"], text);
+      assert.equal(stepsOf(stack, broken), "cordon kubelet kubelet uncordon");
+      assert.deepEqual([stack.kubelets(), stack.logged("rollback")], [[old], []]);
+    });
+
+  it("leaves a node that falls back with its new kubelet, and holds only Talos", async () => {
+    const stack = await kubeletStack();
+    stack.onApplied("kubelet", minor, 3, (node) =>
+      armFault(stack.sim, { kind: "boot-fallback", node }),
+    );
+    assert.equal((await stack.up(both())).code, "NODE_FELL_BACK");
+    assert.deepEqual([stack.applied("kubelet", old), held(stack)], [[], []]);
+    assert.equal((await stack.up(both())).code, "NODE_FELL_BACK_BEFORE");
+    await assertFinishes(stack, { ...both(), talosVersion: oldTalos });
+  });
+});
 
 describe("a fault that shows after a node has both changes", () => {
   for (const [title, inject] of Object.entries(faults))
@@ -207,6 +362,22 @@ describe("a fault that shows after a node has both changes", () => {
       assert.deepEqual(held(stack), ["Talos"]);
       await assertFinishes(stack, { ...both(), talosVersion: oldTalos });
     });
+
+  it("tests the first kubelet if its pods fail only while another node gets Talos", async () => {
+    const stack = await kubeletStack();
+    let isBroken = false;
+    stack.at("down", 1, () => (isBroken = true));
+    const fails = ({ node }: { readonly node: SimulatedNode }): boolean =>
+      isBroken && imageVersion(node.kubelet.image) === patch;
+    programContainers(stack.sim, {
+      selects: ({ metadata }) => metadata.labels?.["app"] === "shop",
+      behave: (start) => (fails(start) ? { exitsAfter: 2, readyAfter: Infinity } : {}),
+      exitsIn: (run) => fails(run) && 2,
+    });
+    const { code, text } = await stack.up(both(patch));
+    assert.equal(code, "ROLLED_BACK", text);
+    assert.deepEqual([stack.kubelets(), stack.logged("rollback")], [[old], []]);
+  });
 
   it("cordons a node in service that has lost its network before it tests the kubelet", async () => {
     const stack = await kubeletStack();
@@ -276,7 +447,7 @@ describe("a fault that shows after a node has both changes", () => {
     const stack = await kubeletStack();
     onLaterWorker(stack, (node) => faults["a kubelet that does not start"](stack, minor, node));
     const manual = { ...both(), rollbackOnFailure: false };
-    assert.equal((await stack.up(manual)).code, "KUBERNETES_NOT_UPGRADED");
+    assert.equal((await stack.up(manual)).code, "CHECKS_FAILED");
     await assertFinishes(stack, both("1.35.5"));
   });
 

@@ -2,7 +2,13 @@ import type { UpgradeError } from "../../../errors/upgrade-error";
 import { begunRollouts, clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { patchStateOn } from "../../../model/changes/kubernetes-images";
 import { recordedPatch } from "../../../model/changes/parts";
-import { type ChangedNode, changedNodes, findMachine } from "../../../model/unresolved";
+import {
+  type BegunHop,
+  type ChangedNode,
+  changedNodes,
+  findMachine,
+  kubeletsOfTalosHop,
+} from "../../../model/unresolved";
 import type { Version } from "../../../model/version";
 import { configurationReader } from "../../../observe/configuration-reader";
 import { unlessPortError } from "../../../ports";
@@ -49,14 +55,18 @@ export function regressionOfCode(code: string, nodes: readonly string[]): Observ
   return kubernetesRegression(isOfPods ? "workloads" : "system", "", nodes);
 }
 
-/** After a wait of a Kubernetes hop has found the cluster unhealthy, reports the parts of the change that are involved. */
+/**
+ * After a wait has found the cluster unhealthy, reports the parts of Kubernetes that are involved. In a Talos hop, those are
+ * the kubelets of the nodes that have yet to boot it.
+ */
 export async function blameKubernetesParts(run: RunState, error: UpgradeError): Promise<void> {
   const hop = run.hopRecord.current;
   const { patched } = run.progress;
-  if (hop?.kind !== "kubernetes" || !isOfHealth(error)) return;
+  if (hop === undefined || !isOfHealth(error)) return;
+  const { to } = hop.kubernetes ?? hop;
   // What an earlier run has verified may have worked for days.
   const wasInterrupted = run.unresolved.failure === undefined;
-  const running = changedNodes(hop).filter((each) => runsChange(run, each));
+  const running = runningPatches(run, hop);
   const recent = running.filter(
     (each) =>
       patched.has(each.node) ||
@@ -64,13 +74,14 @@ export async function blameKubernetesParts(run: RunState, error: UpgradeError): 
       (wasInterrupted && !each.patched?.isWatched),
   );
   for (const changed of (continuesRecentJob(run) ? running : recent).toReversed())
-    await blameComponents(run, changed, hop.to);
+    await blameComponents(run, changed, to);
 
+  const ofCluster = hop.kind === "kubernetes" ? hop.kubernetes : undefined;
+  if (hop.kind !== "kubernetes" && recent.length === 0) return;
   const isClusterRecent =
-    hasChangedKubernetes(run) || (wasInterrupted && !hop.isControlPlaneVerified);
-  const rollouts = begunRollouts(hop.kubernetes).filter(
-    ({ isSuspect }) => isClusterRecent || isSuspect,
-  );
+    ofCluster !== undefined &&
+    (hasChangedKubernetes(run) || (wasInterrupted && !hop.isControlPlaneVerified));
+  const rollouts = begunRollouts(ofCluster).filter(({ isSuspect }) => isClusterRecent || isSuspect);
   const kubelets = recent
     .filter((each) => each.patched?.kind === "kubelet")
     .map(({ node }) => node);
@@ -90,7 +101,13 @@ export async function blameKubernetesParts(run: RunState, error: UpgradeError): 
   const nodes = hasFailedRollout ? [] : kubelets.filter((node) => hosts.includes(node));
   const isOfCluster = hosts.length > 0 && isClusterRecent && clusterWideChange(hop) !== undefined;
   if (nodes.length > 0 || isOfCluster)
-    concludeRegression(run, kubernetesRegression(signal, hop.to, nodes));
+    concludeRegression(run, kubernetesRegression(signal, to, nodes));
+}
+
+function runningPatches(run: RunState, hop: BegunHop): readonly ChangedNode[] {
+  if (hop.kind === "kubernetes") return changedNodes(hop).filter((each) => runsChange(run, each));
+  const booted = hop.nodes.filter((each) => runsChange(run, each)).map(({ node }) => node);
+  return kubeletsOfTalosHop(hop).filter(({ node }) => !booted.includes(node));
 }
 
 async function blameComponents(run: RunState, changed: ChangedNode, to: Version): Promise<void> {

@@ -52,7 +52,10 @@ type Run = Pick<RunState, "planned" | "hopRecord">;
 /** Records that talosctl is about to make this change. The record is written before talosctl starts. */
 export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeNode): void {
   const { hopRecord, progress, planned } = run;
-  if (isPatch(change) && change.followsBoot) return recordDeferredKubelet(run, change);
+  progress.begun.push(change);
+  progress.health.invalidate();
+  if (isPatch(change) && run.plannedHop?.kind === "talos" && hopRecord.current?.kind === "talos")
+    return recordDeferredKubelet(run, change);
   const kind = "node" in change && !isPatch(change) ? "talos" : "kubernetes";
   const hop: Pick<Hop, "kind" | "to"> = isRebootOnly(change)
     ? { kind: "reboot", to: run.plannedHop?.to ?? change.to }
@@ -63,8 +66,6 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   const repair = pending?.continues === undefined ? pending : undefined;
   const leadsToRepair = repair !== undefined || planned.plan.hops.some(isRollback);
 
-  progress.begun.push(change);
-  progress.health.invalidate();
   hopRecord.replace(
     nextHop(hopRecord.current, {
       hop,
@@ -86,11 +87,12 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   );
 }
 
-function recordDeferredKubelet({ hopRecord, progress }: RunState, change: NodePatch): void {
-  const { kind, from, previousTags } = change.part;
-  progress.begun.push(change);
-  progress.health.invalidate();
-  hopRecord.amendNode(change.node, { kubelet: { from, patched: { kind, previousTags } } });
+/** The node gets an entry in the hop only with its installation, so that no failure of the kubelet counts against Talos. */
+function recordDeferredKubelet(run: RunState, change: NodePatch): void {
+  const { hopRecord } = run;
+  hopRecord.amendKubelet(change.node, undefined);
+  const { kubelets = [] } = hopRecord.current?.kubernetes ?? {};
+  hopRecord.amendKubernetes({ kubelets: [...kubelets, patchedNode(run, change)] });
 }
 
 function isOfOneNode(change: UpgradeKubernetes | UpgradeNode): change is UpgradeNode {

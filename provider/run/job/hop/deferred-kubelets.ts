@@ -1,5 +1,4 @@
 // What a job expects of the kubelets that a Kubernetes hop has left to a later one.
-import { isPatch } from "../../../model/changes/parts";
 import type { ClusterSnapshot } from "../../../model/snapshot";
 import type { Version } from "../../../model/version";
 import type { KnownFacts, RunState } from "../run-state";
@@ -26,16 +25,10 @@ export function dueKubelets(run: KnownFacts): ReadonlyMap<string, Version> {
   return new Map([...due, ...run.progress.patched.kubelets]);
 }
 
-/** The snapshot to plan from. A worker between its boot and its kubelet needs no hop for that kubelet. */
-export function withKubeletsInFlight(
+/** The snapshot to plan from. The reading of a node in flight may predate its patch, which would look like an operator's revert. */
+export function withStaleReadings(
   snapshot: ClusterSnapshot,
-  { begun, nodes: { inFlight } }: RunState["progress"],
+  { nodes: { inFlight } }: RunState["progress"],
 ): ClusterSnapshot {
-  const boots = begun.filter((change) => "node" in change).filter((change) => !isPatch(change));
-  const latest = new Map(boots.map((change) => [change.node, change]));
-  const nodes = snapshot.nodes.map((node) => {
-    const { to, kubelet } = (inFlight.has(node.name) ? latest.get(node.name) : undefined) ?? {};
-    return kubelet && node.talosVersion === to ? { ...node, kubeletVersion: kubelet.to } : node;
-  });
-  return inFlight.size === 0 ? snapshot : { ...snapshot, nodes };
+  return { ...snapshot, settledWorkers: inFlight.union(snapshot.settledWorkers ?? new Set()) };
 }

@@ -57,8 +57,10 @@ export interface TurnState {
   isSecondInstallation: boolean;
   /** The Node has the attempt annotation of this turn, and has not been seen to boot. */
   isAttemptOpen: boolean;
-  /** It has booted the requested system, or was sent its patch. */
+  /** It has booted the requested system. */
   hasBooted: boolean;
+  /** Its machine configuration has the new kubelet. `runningSince` is absent until that runs. */
+  kubelet?: { readonly runningSince?: number; readonly isVerified?: true };
   /** An earlier run has left it out of service. */
   readonly wasContained: boolean;
   /** It was uncordoned for pods that can run nowhere else. */

@@ -1,4 +1,5 @@
 // After a failure in a Talos hop that also changes kubelets: whether the kubelet is tested before Talos goes back.
+import { configuredVersion } from "../../../model/changes/kubernetes-images";
 import { lossSignals, type SignalName } from "../../../model/regression";
 import { type ChangedNode, findMachine, kubeletsOfTalosHop } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
@@ -43,7 +44,7 @@ export async function findSuspectKubelets(
 ): Promise<readonly ChangedNode[]> {
   const failing = new Set(regressions.flatMap(({ nodes }) => nodes));
   const kubelets = kubeletsOfTalosHop(run.hopRecord.current).filter(
-    ({ node, patched }) => failing.has(node) && patched?.isApplied,
+    (each) => failing.has(each.node) && wasApplied(run, each),
   );
   if (kubelets.length === 0) return [];
   const boots = run.hopRecord.current?.nodes ?? [];
@@ -58,6 +59,13 @@ export async function findSuspectKubelets(
   }
   const signals = regressions.map(({ signal }) => signal);
   return mayBeOfKubelet({ isOfBoot, signals, nodes }) ? kubelets : [];
+}
+
+/** A run that was killed during the patch has not recorded its result. */
+function wasApplied({ hopRecord, snapshot }: RunState, changed: ChangedNode): boolean {
+  const node = findMachine(changed, snapshot.nodes);
+  const configured = node && configuredVersion(node, "kubelet");
+  return changed.patched?.isApplied ?? configured === hopRecord.current?.kubernetes?.to;
 }
 
 /** No kubelet can be reverted on a node that does not respond. */

@@ -15,13 +15,16 @@ import { requireNoLoss } from "../../analysis/signals/detect-regressions";
 import { listTemplate } from "../../analysis/signals/pod-signal";
 import { checksFailedError, requireHealthChecks } from "../../cluster/checks/checks";
 import { requireSteadyComponents } from "../../cluster/control-plane/failed-components";
+import { restoreCordon } from "../../cluster/cordon/cordon";
 import { moveFailingPods, readPlacement, setTaints } from "../../cluster/drain/move-pods";
 import { findSurgingWorkloads } from "../../cluster/drain/plan-live-surge";
 import { excuseOf } from "../../cluster/workloads/excuses";
+import { awaitOwnPods } from "../../cluster/workloads/own-pods";
 import { requireRecovery } from "../../cluster/workloads/workload-baseline";
 import { nodesWithChange } from "../../job/hop/changed-nodes";
 import type { ObservedRegression } from "../../job/owners/judge";
 import type { RunState } from "../../job/run-state";
+import { requirePodNetwork } from "../../upgrade/manifests/data-path";
 import type { NodeTurn } from "../../upgrade/node/node-turn";
 import { returnToService, verify } from "../../upgrade/node/return-to-service";
 import { problemOf } from "./outcomes";
@@ -76,13 +79,25 @@ async function requireWorking(run: RunState, test: KubeletTest, trials: Trials):
   const { nodes, turns, regressions, pods: suspects } = test;
   for (const pod of suspects.filter((each) => !needsEviction(each)))
     await requirePod(run, pod, test, trials);
-  for (const turn of turns) await verifyAndReturn(run, turn);
+  for (const node of nodes) {
+    const turn = turns.find((each) => each.node.name === node);
+    await (turn === undefined ? returnUnbooted(run, node, test) : verifyAndReturn(run, turn));
+  }
   for (const pod of suspects.filter(needsEviction)) await requirePod(run, pod, test, trials);
   await requireRecovery(run, nodes);
   await requireEnded(run, regressions);
   await requireSteadyComponents(run, nodes);
   if (regressions.some(({ signal }) => signal === "health-check"))
     await requireHealthChecks(run, "after the rollback of the kubelet");
+}
+
+/** A node is still cordoned if its kubelet has failed before its reboot. */
+async function returnUnbooted(run: RunState, node: string, test: KubeletTest): Promise<void> {
+  await awaitOwnPods(run, node);
+  if (test.regressions.some(({ signal }) => signal === "data-path"))
+    await requirePodNetwork(run, node);
+  await restoreCordon(run.ports, node);
+  run.progress.nodes.returnToService(node);
 }
 
 async function verifyAndReturn(run: RunState, turn: NodeTurn): Promise<void> {
@@ -153,7 +168,8 @@ async function tryPod(
 ): Promise<TestResult> {
   const known = regressions.find(({ subject }) => subject === templateKey(pod));
   const steadyMs = known?.steadyMs ?? (restartCount(pod) > 0 ? steadyMsFor(pod) : minSteadyMs);
-  const placement = await readPlacement(run, pod, nodesWithChange(run));
+  // A node that had only the new kubelet has no change left.
+  const placement = await readPlacement(run, pod, nodesWithChange(run).union(new Set(nodes)));
   const isThere = nodes.includes(pod.node);
   const isReplaceable = placement.protection === undefined && pod.controller && !pod.isMirror;
   if (isThere && !(isReplaceable && keepsCrashing(run, pod))) {

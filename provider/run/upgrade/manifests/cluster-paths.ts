@@ -1,6 +1,11 @@
 // The tests from inside pods in a Kubernetes hop, whose kube-proxy and add-ons reach every node.
 import { groupBy } from "../../../model/text";
-import { type ClusterPaths, type PathBaseline, podPaths } from "../../../model/unresolved";
+import {
+  changedKubelets,
+  type ClusterPaths,
+  type PathBaseline,
+  podPaths,
+} from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { requestLimiter } from "../../../ports/requests";
 import { type FailedPath, failedPaths } from "../../../verify/pod-paths";
@@ -112,8 +117,7 @@ export async function findSuspectKubelet(
   run: RunState,
   failures: readonly NodeFailure[],
 ): Promise<string | undefined> {
-  const hop = run.hopRecord.current;
-  const changed = new Set(hop?.kind === "kubernetes" ? hop.nodes.map(({ node }) => node) : []);
+  const changed = new Set(changedKubelets(run.hopRecord.current).map(({ node }) => node));
   const [first] = failures;
   if (first === undefined || !failures.every(({ node }) => changed.has(node))) return undefined;
   const { targets } = pathsBeforeKubernetes(run, first.node);

@@ -190,9 +190,9 @@ async function awaitHostPaths(run: RunState, node?: string): Promise<UpgradeErro
   return result.kind === "passed" ? undefined : networkError(run, result.lastReason);
 }
 
-/** In a Kubernetes hop, requires the pod network of all nodes, or of one with a new kubelet. Throws UpgradeError CHECKS_FAILED. */
+/** Requires the pod network of a node with a new kubelet, or in a Kubernetes hop that of all nodes. Throws UpgradeError CHECKS_FAILED. */
 export async function requirePodNetwork(run: RunState, node?: string): Promise<void> {
-  if (run.hopRecord.current?.kind !== "kubernetes") return;
+  if (node === undefined && run.hopRecord.current?.kind !== "kubernetes") return;
   const error = await awaitHostPaths(run, node);
   if (error !== undefined) {
     const symptom = "pods cannot be reached from other nodes";

@@ -91,7 +91,7 @@ export async function recordFailedAttempt(turn: NodeTurn, error: unknown): Promi
  * Whether the node is known not to have rebooted, so that a later boot is not caused by this run. That holds for every
  * UpgradeError other than those of a boot. Any other error leaves the outcome unknown.
  */
-function hasNotRebooted(error: unknown): boolean {
+export function hasNotRebooted(error: unknown): boolean {
   return error instanceof UpgradeError && !isOfBoot(error);
 }
 

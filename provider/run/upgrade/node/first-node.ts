@@ -23,13 +23,7 @@ export async function rankFirstNodes(run: RunState, pending: Candidates): Promis
   const isRollback =
     hopPolicy(run).startsWithFailedParts || pending.some(({ from, to }) => isOlder(to, from));
   if (hasBegun || isRollback) return pending;
-  return sortByLastReplicas(run, withOldKubelet(await withoutEndpointNode(run, pending)));
-}
-
-/** The first node shows whether Talos works without the new kubelet. */
-function withOldKubelet(pending: Candidates): Candidates {
-  const [first, ...others] = pending.filter(({ kubelet }) => kubelet !== undefined);
-  return first === undefined ? pending : [first, ...others];
+  return sortByLastReplicas(run, await withoutEndpointNode(run, pending));
 }
 
 /** If the change failed on the node that is the Kubernetes endpoint, every client of the cluster would lose the API. */

@@ -1,6 +1,7 @@
 import { UpgradeError } from "../../../errors/upgrade-error";
 import { type AllowFields, allowedSubjects } from "../../../model/allow";
-import { findPart, isPatch, plannedParts } from "../../../model/changes/parts";
+import { deferredParts, patchOf } from "../../../model/changes/node-patches";
+import { findPart, isPatch, type NodePatch, plannedParts } from "../../../model/changes/parts";
 import { extensionsWithout } from "../../../model/images";
 import type { Node } from "../../../model/node";
 import { takesLegacyPath, type UpgradeNode } from "../../../model/plan";
@@ -20,8 +21,9 @@ export function startTurn(run: RunState, change: UpgradeNode, deadlineMs: number
   const node = run.snapshot.nodes.find(({ name }) => name === change.node);
   if (node === undefined)
     throw new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node: change.node } });
+  const parts = [...plannedParts(change, node), ...deferredParts(change, node)];
   return {
-    ...newTurn(run, node, { change, parts: plannedParts(change, node), deadlineMs }),
+    ...newTurn(run, node, { change, parts, deadlineMs }),
     installation: inheritInstallation(run, change),
   };
 }
@@ -70,6 +72,13 @@ function inheritInstallation(
   if (!finishes(change, pending))
     throw new UpgradeError("INSTALLATION_PENDING", { values: installationValues(pending) });
   return pending.isComplete ? "complete" : "unconfirmed";
+}
+
+/** The patch of the turn's kubelet, if that is one of its parts. */
+export function kubeletPatch({ change, node, parts }: NodeTurn): NodePatch | undefined {
+  if (isPatch(change)) return change;
+  const part = findPart(parts, "kubelet");
+  return part && { ...patchOf(node, part), address: change.address };
 }
 
 /** The Talos image that the turn installs, if any. */

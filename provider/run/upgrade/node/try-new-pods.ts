@@ -2,8 +2,10 @@ import { knownAddOns } from "../../../add-ons/catalogue";
 import { findAddOn } from "../../../add-ons/match";
 import { hostDirectories } from "../../../disruption/local-data";
 import { UpgradeError } from "../../../errors/upgrade-error";
+import type { NodePatch } from "../../../model/changes/parts";
 import { fieldsOf, listOf } from "../../../model/fields";
 import { groupBy, listed } from "../../../model/text";
+import { isOlder } from "../../../model/version";
 import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
 import { isApplicationPod } from "../../../workloads/kubelet-watch";
 import { isActive, isServing, type PodFacts } from "../../../workloads/pod";
@@ -14,6 +16,7 @@ import { liveScheduler, namespacesOf } from "../../cluster/drain/assess";
 import { findSurgingWorkloads } from "../../cluster/drain/plan-live-surge";
 import { reattachAfterFailure, reattachPods } from "../../cluster/drain/surge";
 import { currentLoadBalancers } from "../../cluster/drain/withdraw-traffic";
+import { pendingKubernetes } from "../../job/progress";
 import type { RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
 import { whyProtected } from "../../cluster/drain/move-pods";
@@ -53,9 +56,17 @@ export function chooseRestart(facts: RestartFacts): Restart | undefined {
   return facts.replicas > 1 ? "evict" : undefined;
 }
 
-/** Whether this is one of the first nodes with applications that get a kubelet without a drain. Throws UpgradeError CLUSTER_CALL_FAILED. */
-export async function isDueForNewPods(run: RunState, node: string): Promise<boolean> {
-  if (run.snapshot.nodes.length === 1) return false;
+/**
+ * Whether the node must start new pods, because no later drain of this hop moves any to it. That applies to the first kubelet
+ * of a hop that leaves the others to Talos, and to the first nodes with applications that are not drained.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED.
+ */
+export async function isDueForNewPods(run: RunState, patch: NodePatch): Promise<boolean> {
+  const { node, from, to, isDrained } = patch;
+  if (run.snapshot.nodes.length === 1 || !isOlder(from, to)) return false;
+  if (pendingKubernetes(run)?.deferred?.triesFirst === true) return true;
+  if (isDrained) return false;
   const changed = changedNodeNames(run).filter((name) => name !== node);
   const pods = (await listPodsWithRetry(run, {}, "watch")).filter(isApplicationPod);
   const hosts = new Set(pods.map((pod) => pod.node));
@@ -73,55 +84,17 @@ function changedNodeNames({ hopRecord }: Pick<RunState, "hopRecord">): readonly 
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, and those of `requirePodsHealthy`.
  */
-export function tryNewPods(run: RunState, node: string): Promise<void> {
-  const select = (pods: readonly PodFacts[]): Promise<readonly PodFacts[]> =>
-    Promise.resolve(pods.filter((pod) => pod.node === node));
-  return replacePods(run, node, { select });
-}
-
-interface Trial {
-  /** Chooses among the ready pods of all applications. May throw PortError. */
-  readonly select: (pods: readonly PodFacts[]) => Promise<readonly PodFacts[]>;
-  /** The node is out of the load balancers, so a pod that starts on it takes no traffic from them. */
-  readonly isExcluded?: boolean;
-  /** Runs while the new pods do, also if there are none. */
-  readonly meanwhile?: () => Promise<void>;
-}
-
-/** Like `tryNewPods`, with the applications of other nodes too. Those with the most replicas come first. */
-export function attractNewPods(
-  run: RunState,
-  node: string,
-  options: Omit<Trial, "select"> = {},
-): Promise<void> {
-  const select = async (pods: readonly PodFacts[]): Promise<readonly PodFacts[]> => {
-    if (run.request.kubeletDrains === "never" || pods.length === 0) return [];
-    const workloads = [...groupBy(pods, workloadName).values()].toSorted(
-      (a, b) => b.length - a.length,
-    );
-    const facts = await run.ports.kubernetes.scheduling(namespacesOf(pods));
-    const scheduler = liveScheduler({ ...facts, addOns: run.request.addOns });
-    const placed = new Map(facts.pods.map((pod) => [pod.uid, pod]));
-    const attracted: PodFacts[] = [];
-    for (const replicas of workloads) {
-      if (attracted.length === maxAttracted) break;
-      const pod = placed.get(replicas[0].uid);
-      if (replicas.some((each) => each.node === node) || pod === undefined) continue;
-      if (scheduler.schedulableNodes(pod).includes(node)) attracted.push(replicas[0]);
-    }
-    return [...pods.filter((pod) => pod.node === node), ...attracted];
-  };
-  return replacePods(run, node, { ...options, select });
-}
-
-async function replacePods(run: RunState, node: string, trial: Trial): Promise<void> {
+export async function tryNewPods(run: RunState, node: string): Promise<void> {
   const { ports } = run;
+  if (run.request.kubeletDrains === "never") return;
   const all = await listPodsWithRetry(run, {}, "watch");
   const serving = all.filter((pod) => isApplicationPod(pod) && isServing(pod));
-  const request = async (): Promise<Map<PodFacts, Restart>> =>
-    planRestarts(run, await trial.select(serving), { ...trial, all });
+  const request = async (): Promise<Map<PodFacts, Restart>> => {
+    const own = serving.filter((pod) => pod.node === node);
+    return planRestarts(run, [...own, ...(await attractedPods(run, node, serving))], all);
+  };
   const restarts = await withRetry(ports, { node, what: "its applications to be read", request });
-  if (restarts.size === 0) return trial.meanwhile?.();
+  if (restarts.size === 0) return;
   // The replacements then prefer the nodes that have the new kubelet.
   await taintWaitingNodes(run);
   const surged = [...restarts].flatMap(([pod, how]) => (how === "surge" ? pod : []));
@@ -129,7 +102,6 @@ async function replacePods(run: RunState, node: string, trial: Trial): Promise<v
   try {
     const replaced = await restart(run, node, restarts);
     await awaitNewPods(run, node, { replaced, earlier: new Set(all.map(({ uid }) => uid)) });
-    await trial.meanwhile?.();
   } catch (error) {
     for (const [host, pods] of hosts) await reattachAfterFailure(run, host, pods.map(workloadName));
     throw error;
@@ -139,11 +111,37 @@ async function replacePods(run: RunState, node: string, trial: Trial): Promise<v
   await removeTaints(run);
 }
 
+/**
+ * If the hop leaves the other kubelets to Talos, the applications of other nodes are tried too. Those with the most replicas
+ * come first. Throws PortError.
+ */
+async function attractedPods(
+  run: RunState,
+  node: string,
+  pods: readonly PodFacts[],
+): Promise<readonly PodFacts[]> {
+  if (pendingKubernetes(run)?.deferred === undefined || pods.length === 0) return [];
+  const facts = await run.ports.kubernetes.scheduling(namespacesOf(pods));
+  const scheduler = liveScheduler({ ...facts, addOns: run.request.addOns });
+  const placed = new Map(facts.pods.map((pod) => [pod.uid, pod]));
+  return [...groupBy(pods, workloadName).values()]
+    .toSorted((a, b) => b.length - a.length)
+    .values()
+    .filter((replicas) => replicas.every((each) => each.node !== node))
+    .map(([first]) => first)
+    .filter(({ uid }) => {
+      const pod = placed.get(uid);
+      return pod !== undefined && scheduler.schedulableNodes(pod).includes(node);
+    })
+    .take(maxAttracted)
+    .toArray();
+}
+
 /** One of the `selected` pods of each workload that has not started one under the new kubelet yet. Throws PortError. */
 async function planRestarts(
   run: RunState,
   selected: readonly PodFacts[],
-  { all, isExcluded = false }: Pick<Trial, "isExcluded"> & { readonly all: readonly PodFacts[] },
+  all: readonly PodFacts[],
 ): Promise<Map<PodFacts, Restart>> {
   const replicas = groupBy(all.filter(isActive), workloadName);
   const pods = [...groupBy(selected, workloadName)]
@@ -156,15 +154,13 @@ async function planRestarts(
   const restarts = new Map<PodFacts, Restart>();
   for (const pod of pods) {
     const siblings = replicas.get(workloadName(pod)) ?? [];
-    const canSurge = surging.has(workloadName(pod));
     const chosen = chooseRestart({
       kind: workloadOf(pod).kind,
       replicas: siblings.length,
       readyReplicas: siblings.filter(isServing).length,
-      canSurge,
+      canSurge: surging.has(workloadName(pod)),
       isProtected: await isProtected(run, reads, pod),
-      hasLocalTraffic:
-        local.some(({ namespace }) => namespace === pod.namespace) && !(isExcluded && canSurge),
+      hasLocalTraffic: local.some(({ namespace }) => namespace === pod.namespace),
     });
     if (chosen !== undefined && (await canStartAgain(run, reads, pod))) restarts.set(pod, chosen);
   }

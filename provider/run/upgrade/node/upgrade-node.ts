@@ -1,5 +1,5 @@
 import { hasCode, reasonOf, UpgradeError } from "../../../errors/upgrade-error";
-import { hasPart, isInPlace, isPatch, type NodePatch } from "../../../model/changes/parts";
+import { hasPart, isInPlace, isPatch } from "../../../model/changes/parts";
 import type { UpgradeNode } from "../../../model/plan";
 import { listed, nameOf } from "../../../model/text";
 import { timeOfDay } from "../../../ports";
@@ -26,7 +26,7 @@ import { locatePrimaries } from "../../cluster/workloads/primaries";
 import { removeTerminatedPods } from "../../cluster/workloads/terminated-pods";
 import { recordBaseline } from "../../cluster/workloads/workload-baseline";
 import { awaitSafe, bootImage } from "./boot-image";
-import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
+import { changeKubelet, testKubelet, verifyWithoutReboot } from "./change-kubelet";
 import { keepPreviousConfiguration } from "./changed-turns";
 import { settleService } from "./containment";
 import { checkDrainAllowed, drainUnlessSingle } from "./drain-node";
@@ -35,25 +35,14 @@ import { clearAfterUpgrade, recordFailedAttempt } from "./fallback";
 import { install } from "./install";
 import { copyEntriesToNodes } from "./node-copies";
 import { startNodeEvents } from "./node-events";
-import { type NodeTurn, startTurn } from "./node-turn";
+import { kubeletPatch, type NodeTurn, startTurn } from "./node-turn";
 import { pauseBefore, startPause } from "./pause-between-nodes";
-import {
-  closeHooks,
-  returnToService,
-  successOutcome,
-  uncordon,
-  type Verification,
-  verify,
-} from "./return-to-service";
+import { closeHooks, returnToService, successOutcome, uncordon, verify } from "./return-to-service";
 import { explainFailure, requireNotReverted } from "./reverted";
 import { awaitNodeReady } from "./verify-node";
 import { requireDataConsent } from "../../cluster/drain/local-data";
 import { requireEtcdImage } from "../../cluster/images/etcd-image";
-import { isOlder } from "../../../model/version";
-import { measureKubeletPath } from "../manifests/data-path";
-import { isDueForNewPods, tryNewPods } from "./try-new-pods";
-import { changeDeferredKubelet, requireDeferredImage } from "./deferred-kubelet";
-import { isLoneKubelet, verifyLoneKubelet } from "./lone-kubelet";
+import { openKubeletWatch } from "./watch-kubelet";
 
 /**
  * Upgrades one node, after naming the workloads whose last ready replica runs on it.
@@ -145,14 +134,13 @@ export async function upgradeNode(
   await pauseBefore(run, change.node);
   const started = timeOfDay(ports.clock);
 
-  const procedure = procedureFor(change);
   await check(turn);
   const events = startNodeEvents(ports, change);
   try {
-    await procedure.apply(turn);
+    await takeTurn(turn);
   } catch (thrown) {
     const error = await explainFailure(turn, thrown);
-    await procedure.undo(turn, error).catch((failure: unknown) => {
+    await undo(turn, error).catch((failure: unknown) => {
       ports.reporter.warn(`${change.node}: the clean-up did not finish: ${reasonOf(failure)}`);
     });
     events.failed(error);
@@ -166,71 +154,88 @@ export async function upgradeNode(
     progress.timings.add({ kind, ms: timeOfDay(ports.clock) - started });
 }
 
-/** What a turn does after its checks, and how it cleans up after a failure. */
-interface Procedure {
-  readonly apply: (turn: NodeTurn) => Promise<void>;
-  readonly undo: (turn: NodeTurn, error: unknown) => Promise<void>;
-}
-
-function procedureFor(change: UpgradeNode): Procedure {
-  if (!isPatch(change)) return { apply: changeSystem, undo };
-  switch (change.part.kind) {
-    case "kubelet":
-      return { apply: (turn) => changeKubelet(turn, change), undo: undoKubelet };
-    case "control-plane":
-      throw new Error("The control plane is patched by patch-control-plane.ts, without a turn.");
-  }
-}
-
-async function changeSystem(turn: NodeTurn): Promise<void> {
-  await takeOutOfService(turn);
-  await install(turn);
-  await reboot(turn);
+async function takeTurn(turn: NodeTurn): Promise<void> {
+  const { run, node } = turn;
+  if (!isInPlace(turn.change)) await takeOutOfService(turn);
+  const kubelet = kubeletPatch(turn);
+  if (kubelet !== undefined) await changeKubelet(turn, kubelet);
+  if (isPatch(turn.change)) return verifyAndReturn(turn);
+  await changeSystem(turn).catch(async (error: unknown) => {
+    throw await verifyWithoutReboot(turn, error);
+  });
   // It can pull once it is ready, and its pods take a while longer.
-  await awaitNodeReady(turn.run, turn.change, turn.bootId);
+  await awaitNodeReady(run, turn.change, turn.bootId);
+  if (kubelet !== undefined) await openKubeletWatch(run, node.name);
   // Workers that take their turns together would pull for the same next one.
-  if (turn.node.role === "worker" && turn.run.progress.nodes.inFlight.size > 1)
-    return verifyAndReturn(turn);
-  await pullingAhead(turn.run, turn.node.name, () => verifyAndReturn(turn));
+  if (node.role === "worker" && run.progress.nodes.inFlight.size > 1) return verifyAndReturn(turn);
+  await pullingAhead(run, node.name, () => verifyAndReturn(turn));
 }
 
+/** Only a reboot shows whether an unconfirmed installation has happened. If not, the new boot allows another. */
+async function changeSystem(turn: NodeTurn): Promise<void> {
+  const { run, node } = turn;
+  if (turn.kubelet !== undefined) requireNoObstacle(turn);
+  await install(turn);
+  recordActivation(run, node);
+  if ((await bootImage(turn)) === "booted") return;
+  turn.installation = undefined;
+  turn.isSecondInstallation = true;
+  await awaitNodeReady(run, turn.change, turn.bootId);
+  await awaitSafe(turn);
+  await install(turn);
+  await bootImage(turn);
+}
+
+/** Call before each part. Another worker may have met a regression, which this change would spread. */
+function requireNoObstacle({ run, node }: NodeTurn): void {
+  if (run.regressions.error !== undefined) throw run.regressions.error;
+  throwIfStopped(run, beforeDown(node.name));
+}
+
+/** The one verification of all parts. */
 async function verifyAndReturn(turn: NodeTurn): Promise<void> {
-  await changeDeferredKubelet(turn);
-  const verification = await verify(turn);
-  // Until its own pods are ready, its network agent may not be. It is then compared once it is in service.
-  if (verification.hasOwnPods)
-    await turn.run.analysis.requireNoLoss(turn.run, turn.node.name, turn.change.address);
-  await requireNotReverted(turn);
-  await returnToService(turn, verification);
-  await awaitWorkloads(turn, verification);
+  const { run, node } = turn;
+  let hasAllPods = true;
+  if (!isInPlace(turn.change)) {
+    const verification = await verify(turn);
+    // Until its own pods are ready, its network agent may not be. It is then compared once it is in service.
+    if (verification.hasOwnPods && turn.hasBooted)
+      await run.analysis.requireNoLoss(run, node.name, turn.change.address);
+    await requireNotReverted(turn);
+    await returnToService(turn, verification);
+    ({ hasAllPods } = verification);
+  }
+  if (isPatch(turn.change)) await testKubelet(turn, turn.change);
+  else await run.analysis.startObservation(run, node.name);
+  if (!hasAllPods) {
+    await run.analysis.requireEvictedWorkloads(turn);
+    await requireNotReverted(turn);
+  }
+  await endTurn(turn);
 }
 
-async function changeKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
-  const { run } = turn;
-  const { node, to, isDrained } = change;
-  if (isDrained) await takeOutOfService(turn);
-  const isTried = !isDrained && isOlder(change.from, to) && (await isDueForNewPods(run, node));
-  await measureKubeletPath(run, node, { needsNewPod: isTried });
-  const startedAt = await restartKubelet(turn, change);
-  if (isLoneKubelet(run)) {
-    await verifyLoneKubelet(turn, change, run.ports.clock.now() - startedAt);
-  } else {
-    if (isDrained) await returnToService(turn, await verify(turn));
-    // A drained node gets some of its pods only now.
-    await verifyRemainingPods(turn, isDrained ? 0 : run.ports.clock.now() - startedAt);
-    if (isTried && run.request.kubeletDrains !== "never") await tryNewPods(run, node);
-  }
-  if (isDrained) await turn.run.analysis.requireEvictedWorkloads(turn);
-  else run.ports.reporter.emit({ kind: "node-upgraded", node, version: to, component: "kubelet" });
-  await closeHooks(turn, successOutcome(to, "kubelet"));
+async function endTurn(turn: NodeTurn): Promise<void> {
+  const { run, change } = turn;
+  const { node, to } = change;
+  const component = isPatch(change) ? "kubelet" : undefined;
+  if (isInPlace(change))
+    run.ports.reporter.emit({ kind: "node-upgraded", node, version: to, component });
+  await closeHooks(turn, successOutcome(to, component));
+  if (hasPart(turn.parts, "configuration")) run.record.note({ kind: "activation-verified", node });
   startPause(run);
+  if (turn.hasBooted) {
+    await clearAfterUpgrade(run, node);
+    await removeTerminatedPods(run, node, turn.undrainedPods);
+  }
   run.turns.end(turn, "passed");
 }
 
 async function check(turn: NodeTurn): Promise<void> {
   const { run, node, change, deadlineMs } = turn;
   await requireImage(run, change, deadlineMs);
-  await requireDeferredImage(turn);
+  // A missing image must stop the run while the node is in service.
+  const kubelet = kubeletPatch(turn);
+  if (kubelet !== undefined && kubelet !== change) await requireImage(run, kubelet, deadlineMs);
   await run.analysis.awaitTestablePods(run, node.name);
   await run.analysis.requireChangedNodesHealthy(run);
   const clearEarlierNodes = run.turns.prepareClearance();
@@ -266,7 +271,7 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   await renewBackup(run);
   await awaitSafe(turn);
   await warnOfRemainingWork(run, node.name);
-  throwIfStopped(run, beforeDown(node.name));
+  requireNoObstacle(turn);
 }
 
 /** Returns false if a pod that it has evicted fails on a node that was changed earlier. */
@@ -303,38 +308,20 @@ async function tryWayBack(turn: NodeTurn): Promise<void> {
   await awaitNodeConditions(turn, "before");
 }
 
-/** Only a reboot shows whether an unconfirmed installation has happened. If not, the new boot allows another. */
-async function reboot(turn: NodeTurn): Promise<void> {
-  recordActivation(turn.run, turn.node);
-  if ((await bootImage(turn)) === "booted") return;
-  turn.installation = undefined;
-  turn.isSecondInstallation = true;
-  await awaitNodeReady(turn.run, turn.change, turn.bootId);
-  await awaitSafe(turn);
-  await install(turn);
-  await bootImage(turn);
-}
-
-async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Promise<void> {
-  const { run, change } = turn;
-  await run.analysis.startObservation(run, change.node);
-  if (!hasAllPods) {
-    await turn.run.analysis.requireEvictedWorkloads(turn);
-    await requireNotReverted(turn);
-  }
-  await closeHooks(turn, successOutcome(change.to));
-  if (hasPart(turn.parts, "configuration"))
-    run.record.note({ kind: "activation-verified", node: change.node });
-  startPause(run);
-  await clearAfterUpgrade(run, change.node);
-  await removeTerminatedPods(run, change.node, turn.undrainedPods);
-  run.turns.end(turn, "passed");
-}
-
 /** Everything that happens after a phase has failed. A failure in here must not replace that error. */
 async function undo(turn: NodeTurn, error: unknown): Promise<void> {
-  const { run, node } = turn;
   await recordFailedAttempt(turn, error);
+  const hasBooted = turn.hasBooted || isOfBoot(error);
+  const isUnverified = turn.kubelet !== undefined && !turn.kubelet.isVerified;
+  // A drained node stays cordoned unless its new kubelet was verified. The rest is left to `rollBackAfter`.
+  if (isPatch(turn.change) || (isUnverified && !hasBooted))
+    await settleService(turn, isUnverified && turn.cordon !== undefined && !isStop(error));
+  else await settleBoot(turn, error);
+  await closeHooks(turn, error instanceof UpgradeError ? error.code : "failed");
+}
+
+async function settleBoot(turn: NodeTurn, error: unknown): Promise<void> {
+  const { run, node } = turn;
   const regression = await turn.run.analysis.blameFailedTurn(turn, error);
   if (regression !== undefined) concludeRegression(run, regression);
   const isChanged = turn.hasBooted || isOfBoot(error);
@@ -349,11 +336,4 @@ async function undo(turn: NodeTurn, error: unknown): Promise<void> {
     run.regressions.judgedNodes("reverted").includes(node.name);
   if (isChanged) run.turns.end(turn, awaitsRollback ? "awaits-rollback" : "failed");
   if (!awaitsRollback) await settleService(turn, isContained);
-  await closeHooks(turn, error instanceof UpgradeError ? error.code : "failed");
-}
-
-/** A drained node stays cordoned unless its new kubelet was verified. The rest is left to `rollBackAfter`. */
-async function undoKubelet(turn: NodeTurn, error: unknown): Promise<void> {
-  await settleService(turn, turn.hasBooted && turn.cordon !== undefined && !isStop(error));
-  await closeHooks(turn, error instanceof UpgradeError ? error.code : "failed");
 }

@@ -3,6 +3,7 @@ import { isContained } from "../../../model/containment";
 import type { Node } from "../../../model/node";
 import type { ClearFallback, RestoreCordon } from "../../../model/plan";
 import { counted } from "../../../model/text";
+import { changedKubelets } from "../../../model/unresolved";
 import { cordonsRestored, coredns, machinesRunning, nodesReady } from "../../../verify/checks";
 import { waitForChecks } from "../../cluster/checks/checks";
 import { releaseWorkers } from "../../cluster/cordon/autoscalers";
@@ -45,9 +46,7 @@ async function restoreAll(run: RunState): Promise<void> {
   for (const { node } of leftoverCordons(run)) {
     await reattachPods(run.ports, node);
     const facts = run.snapshot.nodes.find(({ name }) => name === node);
-    const hasNewKubelet = run.hopRecord.current?.nodes.some(
-      (each) => each.node === node && each.patched,
-    );
+    const hasNewKubelet = changedKubelets(run.hopRecord.current).some((each) => each.node === node);
     if (facts !== undefined && (isContained(facts) || hasNewKubelet)) {
       contained.push(facts);
       run.progress.nodes.contain(node);

@@ -25,7 +25,7 @@ import { minorDistance } from "../../../model/version";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { hopPolicy } from "../../job/hop/hop-policy";
 import { findFirstFailed, watchSecondTry } from "../node/second-try";
-import { attractNewPods } from "../node/try-new-pods";
+import { tryNewPods } from "../node/try-new-pods";
 
 /** One node first, then the workers by their settings, and then the control-plane nodes one at a time. */
 export const upgradeKubelets: Step = {
@@ -95,8 +95,8 @@ async function startWithCanary(run: RunState, deadlineMs: number): Promise<void>
   );
   if (last === undefined) await upgradeCanary(run, deadlineMs);
   else await resumeKubeletWatches(run);
-  if (last !== undefined && !last.patched?.isWatched && hasLoneKubelet(run))
-    await attractNewPods(run, last.node);
+  // No record says whether its trial has ended, and no later turn of this hop would repeat it.
+  if (last !== undefined && hasLoneKubelet(run)) await tryNewPods(run, last.node);
   // The roll of the workers has its own soak periods.
   const remaining = pendingKubelets(run);
   const due = dueSoak(run);

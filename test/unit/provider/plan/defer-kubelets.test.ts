@@ -67,6 +67,15 @@ const knownIssue = { code: "issue", cluster: "any", from: "*", to: ">=1.13.0", p
 const withIssue = (issue: object): PlanContext => ({
   matrix: { ...fixedMatrix, badReleases: [{ ...knownIssue, ...issue } as never] },
 });
+const onOldTalos = (cluster = "any"): PlanContext =>
+  withIssue({ effect: "avoid-kubernetes-upgrade", to: "<1.13.0", cluster });
+const withUserVolumes = {
+  configuration: {
+    ...withoutImages.configuration,
+    images: { kubelet: `kubelet:v${old}` },
+    documentKinds: ["UserVolumeConfig"],
+  },
+};
 const twoMinors = { talosVersion: "1.13.10", kubernetesVersion: "1.36.1" };
 const onNewerTalos = (kubernetesVersion: string) =>
   buildSnapshot({ talosVersion: "1.13.0", kubernetesVersion });
@@ -110,6 +119,20 @@ describe("deferKubelets", () => {
 
     ["a first kubelet that no run has changed", afterFirst, {}, {}, "K4? T4"],
     ["a first kubelet that is not verified", afterFirst, {}, recorded({}), "K4 T4"],
+    [
+      "a verified one, and a known issue of upgrading Kubernetes on the old Talos",
+      afterFirst,
+      {},
+      { ...recorded({}, { isVerified }), ...onOldTalos() },
+      "T0 K0",
+    ],
+    [
+      "a verified one, and such an issue of the one node with user volumes",
+      withNode(afterFirst, other, withUserVolumes),
+      {},
+      { ...recorded({}, { isVerified }), ...onOldTalos("user-volumes") },
+      "T3 K0",
+    ],
     ["a verified first kubelet", afterFirst, {}, recorded({}, { isVerified }), "T4"],
     [
       "a verified one, and a node that Talos leaves out",
