@@ -11,7 +11,8 @@ import { patchImages } from "../../../simulator/in-process/talosctl/patch";
 import { watchInvariants } from "../../../simulator/invariants";
 import { hourMs, type KubeletStack, kubeletStack, minor, old, patch } from "./kubelet-stack";
 import { internalsOf } from "../../../simulator/cluster/internals";
-import { parseRecord } from "../../../provider/state/run-record";
+import { withKubelet } from "../../../provider/model/unresolved";
+import { parseRecord, recordText } from "../../../provider/state/run-record";
 import { recordAnnotation } from "../../../provider/ports/leases";
 import { applyRemedy, firstRemedy } from "../bad-changes/promises/remedy";
 import { namedIn } from "../bad-changes/promises/blame";
@@ -223,6 +224,27 @@ describe("an upgrade of Kubernetes and Talos", () => {
     await stack.wait(hourMs);
     await assertFinishes(stack, both());
     assert.equal(stack.logged("cordon").length, 7);
+  });
+
+  it("finishes after 0.11.0 has left a node with Talos, but without its kubelet", async () => {
+    const stack = await kubeletStack();
+    stack.at("down", 2, stack.endJob);
+    await stack.up(both());
+    const node = lastPatched(stack);
+    const kubelet = { image: `ghcr.io/siderolabs/kubelet:v${old}` };
+    patchImages(stack.sim, stack.node(node), JSON.stringify({ machine: { kubelet } }));
+    const { store } = internalsOf(stack.sim);
+    const lease = store.peek("Lease", "kube-system", "pulumi-talos-upgrade") ?? assert.fail();
+    const record = parseRecord(lease.metadata.annotations?.[recordAnnotation]) ?? assert.fail();
+    const hop = withKubelet(record.hop ?? assert.fail(), node, undefined);
+    const annotations = {
+      ...lease.metadata.annotations,
+      [recordAnnotation]: recordText({ ...record, hop }),
+    };
+    store.write({ ...lease, metadata: { ...lease.metadata, annotations } });
+    await stack.wait(hourMs);
+    await assertFinishes(stack, both());
+    assert.deepEqual([lastPatched(stack), stack.boots()], [node, [1, 1, 1, 1, 1, 1]]);
   });
 
   it("finishes the kubelets if Talos is withdrawn half-way", async () => {

@@ -59,8 +59,12 @@ export async function startObservation(run: RunState, node: string): Promise<voi
   await withRetry(run.ports, { node, what: "its pods to be listed", request });
 }
 
-/** Call once a node's control plane has restarted. From then on, an exit of one of its components counts. */
-export async function acceptStaticPods(run: RunState, node: string): Promise<void> {
+/**
+ * Call once a node's control plane has restarted. Requires its API server, and from then on counts each exit of a component.
+ * Throws as `requireNoLoss`.
+ */
+export async function requireStaticPods(run: RunState, node: string): Promise<void> {
+  await requireCleared(run, await observeApiServer(run, node));
   const pods = await listPodsWithRetry(run, { node });
   for (const pod of pods.filter(({ isMirror }) => isMirror))
     run.pods.acceptRestarts(pod, run.ports.clock.now());
@@ -114,13 +118,8 @@ export async function endObservation(run: RunState): Promise<void> {
  * @throws UpgradeError CHANGE_BREAKS_NODE, CHANGED_NODE_DEGRADED, RUN_STOPPED.
  */
 export async function requireNoLoss(run: RunState, node: string, address?: string): Promise<void> {
-  await requireApiServer(run, node);
-  await requireCleared(run, await observeLoss(run, node, address));
-}
-
-/** Requires that a node's API server responds as it did before its change. Throws as `requireNoLoss`. */
-export async function requireApiServer(run: RunState, node: string): Promise<void> {
   await requireCleared(run, await observeApiServer(run, node));
+  await requireCleared(run, await observeLoss(run, node, address));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { UpgradeError } from "../../../errors/upgrade-error";
 import { groupBy, listed, nameOf } from "../../../model/text";
 import { pacedMs, unlessPortError } from "../../../ports";
-import { type PollResult, waitFor } from "../../../verify/wait-for";
+import { asWaiting, type PollResult, waitFor } from "../../../verify/wait-for";
 import { isActive, isServing, needsEviction, type PodFacts } from "../../../workloads/pod";
 import { minSteadyMs } from "../../../workloads/pod-symptoms";
 import {
@@ -34,6 +34,9 @@ import { unchangedMs } from "../../cluster/workloads/pod-history";
 import { byTemplate, pollPods } from "./pod-regressions";
 import { isWatching } from "./watch-pods";
 import { newCachedReads } from "../../cluster/workloads/cached-reads";
+import { reattachPods } from "../../cluster/drain/surge";
+import type { NodeTurn } from "../../upgrade/node/node-turn";
+import { uncordon } from "../../upgrade/node/return-to-service";
 
 /** The turn of the node that is drained. */
 interface Drain extends Pick<TurnState, "node" | "drain"> {
@@ -268,12 +271,27 @@ async function needsDrainedNode(
 }
 
 /**
- * Tests the pods that have interrupted a drain. Call when the drained node is back in service. If it returns, they work,
- * or the change is not the cause.
+ * Returns the drained node to service, so that a pod which fails on a changed node can be tried on it. If it returns, the
+ * pod works, or the change is not the cause.
  *
  * @throws UpgradeError as `requireChangedNodesHealthy`.
  */
-export async function testMovedPods(turn: Drain): Promise<void> {
+export async function testOnDrainedNode(turn: NodeTurn): Promise<void> {
+  const { run, node } = turn;
+  run.turns.drained.delete(node.name);
+  run.ports.reporter.warn(
+    `${node.name}: returns to service for now, because one of its pods fails on a changed node`,
+  );
+  try {
+    await uncordon(turn, { staysProtected: false });
+    await testMovedPods(turn);
+  } finally {
+    // Until the verdict, the pod that a surge has detached keeps serving.
+    await reattachPods(run.ports, node.name).catch((error: unknown) => void asWaiting(error));
+  }
+}
+
+async function testMovedPods(turn: Drain): Promise<void> {
   const { run } = turn;
   const drained = turn.node.name;
   // After a kill, the next run must wait for these pods, and not take them for broken before.

@@ -35,8 +35,7 @@ export async function changeKubelet(turn: NodeTurn, patch: NodePatch): Promise<v
   const node = await preparePatch(run, turn.node, patch);
   const { address } = node;
   turn.change = { ...turn.change, address };
-  // Its pods keep running, so they are compared with their state under the old kubelet.
-  if (isOnlyPart) await run.analysis.startObservation(run, node.name);
+  if (isOnlyPart) await run.analysis.recordBaseline(run, node, "kubelet");
   await applyPatch(run, node, patch);
   turn.kubelet = {};
   const problem = await awaitKubelet(run, { ...patch, address });
@@ -58,7 +57,7 @@ async function requireStaticPods(turn: NodeTurn, patch: NodePatch): Promise<void
   const node = { ...turn.node, address: turn.change.address };
   const missing = await awaitStaticPods(run, node, patch.part);
   if (missing !== undefined) await throwNotUpgraded(turn, patch, missing);
-  await run.analysis.acceptStaticPods(run, node.name);
+  await run.analysis.verifyChange(run, node.name, "kubelet");
 }
 
 async function throwNotUpgraded(turn: NodeTurn, patch: NodePatch, missing: string): Promise<never> {

@@ -97,7 +97,7 @@ async function movePods(turn: NodeTurn, traffic: TrafficWithdrawal): Promise<Rep
   });
   const evicted = new Set<string>();
   const deleted = new Set<string>();
-  const findFailure: SurgeTask["findFailure"] = () => turn.run.analysis.guardMovedPods(turn);
+  const findFailure: SurgeTask["findFailure"] = () => turn.run.analysis.guardDrain(turn);
   const task = {
     node,
     evicted,

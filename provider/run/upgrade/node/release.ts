@@ -20,7 +20,7 @@ import { successOutcome } from "./return-to-service";
  * Returns the nodes that earlier runs have contained to service, once their own pods are ready. The run's health check
  * has covered the rest. A broken node that this run will repair stays cordoned until then.
  *
- * @throws UpgradeError NODE_HAS_LESS, CORDON_NOT_RESTORED, and those of `requireNoLoss`.
+ * @throws UpgradeError NODE_HAS_LESS, CORDON_NOT_RESTORED, and those of `verifyChange`.
  */
 export async function releaseNodes(run: RunState, nodes: readonly Node[]): Promise<void> {
   // The nodes of a wave wait together, so that they share one deadline.
@@ -76,7 +76,7 @@ async function releaseOnceHealthy(run: RunState, node: Node): Promise<void> {
     if (!isStop(error)) await saveEvidence(run, node.name);
     throw error;
   });
-  if (hasOwnPods) await run.analysis.requireNoLoss(run, node.name);
+  if (hasOwnPods) await run.analysis.verifyChange(run, node.name, "boot");
   // A pod that crashes after a minute has passed the wait above.
   if (hasOwnPods && hasRegression(run, node.name))
     await run.analysis.requirePodsHealthy(run, {

@@ -1,3 +1,4 @@
+import type { NodePatch } from "../../../model/changes/parts";
 import { startWait } from "../../../model/progress-event";
 import { describeDuration } from "../../../model/text";
 import { findMachine } from "../../../model/unresolved";
@@ -29,6 +30,12 @@ export async function watchKubelet(run: RunState, node: string, runningMs = 0): 
   const { clock } = run.ports;
   const limit = mayOverlap(run, node) ? clock.now() + pacedMs(clock, aloneMs) : Infinity;
   await observeUntil(run, Math.min(until, limit), node);
+}
+
+/** For a node that has booted into its new kubelet. Later turns need not wait, but `finishKubeletWatches` must follow. */
+export async function watchBootedKubelet(run: RunState, { node, to }: NodePatch): Promise<void> {
+  await openKubeletWatch(run, node);
+  run.ports.reporter.emit({ kind: "node-upgraded", node, version: to, component: "kubelet" });
 }
 
 /** Observes the kubelets until all their periods have ended. Throws as `watchKubelet`. */
@@ -64,12 +71,8 @@ function mayOverlap(
   return watched.some((each) => !isWorker || !each.isControlPlane);
 }
 
-/** Starts the period of a kubelet, and returns when it ends. `finishKubeletWatches` must follow. */
-export async function openKubeletWatch(
-  run: RunState,
-  node: string,
-  runningMs = 0,
-): Promise<number> {
+/** Starts the period of a kubelet, and returns when it ends. */
+async function openKubeletWatch(run: RunState, node: string, runningMs = 0): Promise<number> {
   const pods = await readPods(run, node);
   const proven = run.waits.verifiedTemplates(kubeletVersionOf(run));
   const { clock } = run.ports;

@@ -78,12 +78,9 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   await patchControlPlane(run, change.to, {
     before: async (node) => {
       await checkBeforeChange(run, node);
-      await run.analysis.recordApiServer(run, node);
+      await run.analysis.recordBaseline(run, node, "control-plane");
     },
-    after: async ({ name }) => {
-      await run.analysis.requireApiServer(run, name);
-      await run.analysis.acceptStaticPods(run, name);
-    },
+    after: ({ name }) => run.analysis.verifyChange(run, name, "control-plane"),
   });
   await awaitEtcdHealth(run);
   await checkBeforeChange(run, requireControlPlaneNode(run));

@@ -58,6 +58,10 @@ const regression = (signal: Regression["signal"], node: string): Regression => (
   evidence: { withChange: "keeps-failing", withoutChange: "works" },
 });
 
+const kubelet = { from: "1.35.1", patched: { kind: "kubelet", previousTags: {} } } as const;
+const kubeletOf = (node: string) => ({ ...entryOf(node), image: "", ...kubelet });
+const kubernetes = { from: "1.35.1", to: "1.35.5", controlPlane: [], rollouts: [] };
+
 type Row = readonly [
   name: string,
   last: Partial<BegunHop> | undefined,
@@ -66,6 +70,27 @@ type Row = readonly [
 ];
 
 const rows: readonly Row[] = [
+  [
+    "moves a node's kubelet into the entry of its boot",
+    { nodes: [] },
+    { kubernetes: { ...kubernetes, kubelets: [kubeletOf("a"), kubeletOf("b")] } },
+    {
+      nodes: [{ ...entryOf("b"), kubelet }],
+      kubernetes: { ...kubernetes, kubelets: [kubeletOf("a")] },
+    },
+  ],
+  [
+    "keeps the kubelet of a node that gets a second installation",
+    { ...next.hop, nodes: [{ ...entryOf("b"), kubelet }] },
+    { kubernetes },
+    { nodes: [{ ...entryOf("b"), kubelet }] },
+  ],
+  [
+    "does not keep the kubelet of another machine with that name",
+    { ...next.hop, nodes: [{ ...entryOf("b"), systemUuid: "old", kubelet }] },
+    { kubernetes, entry: { ...entryOf("b"), systemUuid: "new" } },
+    { nodes: [{ ...entryOf("b"), systemUuid: "new" }] },
+  ],
   [
     "starts with the first change",
     undefined,
