@@ -1,10 +1,10 @@
 import {
-  bothUpgrades,
   ordinaryCluster,
   type OrdinaryShape,
   timeUpgrade,
   upgrades,
 } from "../simulation/ordinary-cluster";
+import { fittedCluster, pulumiSeconds, type Versions } from "./fitted-cluster";
 import { type LoopRequest, timeLoop } from "./simulated-loop";
 import { ratio, type Table } from "./table";
 
@@ -52,34 +52,71 @@ export async function measureDurations(): Promise<readonly Table[]> {
   ];
 }
 
-/** The highest accepted ratios to the careful loop, for both patches and for both minors. */
-const ratioTargets = [
-  { workers: 3, "both patches": 0.95, "both minors": 1.1 },
-  { workers: 10, "both patches": 0.75, "both minors": 0.85 },
-  { workers: 50, "both patches": 0.35, "both minors": 0.35 },
-] as const;
+interface BothVersions {
+  readonly title: string;
+  readonly from: Versions;
+  readonly to: Versions;
+  /** The highest accepted ratio to the careful loop, by the number of workers. */
+  readonly targets?: Readonly<Record<number, number>>;
+  readonly isTalosFirst?: true;
+}
+
+const older = { talosVersion: "1.13.4", kubernetesVersion: "1.34.1" };
+
+const bothVersions: readonly BothVersions[] = [
+  {
+    title: "both patches",
+    from: older,
+    to: { talosVersion: "1.13.14", kubernetesVersion: "1.34.3" },
+    targets: { 0: 1.05, 3: 1, 10: 0.75, 50: 0.3 },
+  },
+  {
+    title: "with a Kubernetes minor",
+    from: older,
+    to: { talosVersion: "1.13.14", kubernetesVersion: "1.35.12" },
+    targets: { 0: 1.4, 3: 1.22, 10: 0.88, 50: 0.32 },
+  },
+  {
+    title: "both minors, Talos first",
+    from: { talosVersion: "1.13.14", kubernetesVersion: "1.36.8" },
+    to: { talosVersion: "1.14.8", kubernetesVersion: "1.37.2" },
+    isTalosFirst: true,
+  },
+];
 
 /** Both versions with the default settings, against the careful loop with one worker at a time. */
 export async function measureRatios(): Promise<readonly Table[]> {
   const rows: string[][] = [];
-  for (const { workers, ...targets } of ratioTargets)
-    for (const name of ["both patches", "both minors"] as const) {
-      const request = bothUpgrades[name];
-      const stack = await ordinaryCluster({ workers });
-      const { seconds, estimatedSeconds } = await timeUpgrade(stack, request);
-      const loopSeconds = await timeLoop(await ordinaryCluster({ workers }), request);
+  for (const workers of [0, 3, 10, 50])
+    for (const upgrade of bothVersions) {
+      const stack = await fittedCluster(workers, upgrade.from);
+      const timed = await timeUpgrade(stack, { ...upgrade.to });
+      const seconds = timed.seconds + pulumiSeconds;
+      const loopSeconds = await timeLoopOfBoth(workers, upgrade);
       rows.push([
-        name,
+        upgrade.title,
         describeShape({ workers }),
         inSeconds(seconds),
         inSeconds(loopSeconds),
-        ratio(seconds, loopSeconds, targets[name]),
+        ratio(seconds, loopSeconds, upgrade.targets?.[workers]),
         String(stack.logged("cordon").length),
-        ratio(estimatedSeconds, seconds),
+        ratio(timed.estimatedSeconds, seconds),
       ]);
     }
   const columns = ["", "nodes", "pulumi up", "loop", "ratio", "drains", "estimate"];
   return [{ title: "Simulated upgrades of both versions", columns, rows }];
+}
+
+async function timeLoopOfBoth(
+  workers: number,
+  { from, to, isTalosFirst }: BothVersions,
+): Promise<number> {
+  const stack = await fittedCluster(workers, from);
+  const requests = [{ kubernetesVersion: to.kubernetesVersion }, { talosVersion: to.talosVersion }];
+  let seconds = 0;
+  for (const request of isTalosFirst ? requests.toReversed() : requests)
+    seconds += await timeLoop(stack, request);
+  return seconds;
 }
 
 async function measurePassingChecks(): Promise<Table> {

@@ -26,11 +26,7 @@ export const upgrades = {
   minor: { kubernetesVersion: "1.35.5" },
 } as const;
 
-/** Both versions at once, which the targets against the careful loop are about. */
-export const bothUpgrades = {
-  "both patches": { talosVersion: "1.13.14", kubernetesVersion: "1.34.3" },
-  "both minors": { talosVersion: "1.14.8", kubernetesVersion: "1.35.12" },
-} as const;
+export const bothPatches = { talosVersion: "1.13.14", kubernetesVersion: "1.34.3" };
 
 const versions = { talosVersion: "1.13.4", kubernetesVersion: "1.34.1" };
 
