@@ -150,8 +150,10 @@ export function* restartKubelet(sim: SimulatedCluster, node: SimulatedNode): Pro
   startKubelet(sim, node);
   if (minorOfImage(node.kubelet.image) === minorOfImage(previous)) return;
   // A kubelet of another minor restarts the static pods (seen on real nodes: contributing/performance.md).
+  // It stops them within seconds, however long they then take to start.
+  const stopMs = Math.min(sim.options.durations.staticPodRestart / 3, 8_000);
   for (const [component, { isReady }] of node.staticPods)
-    if (isReady) runOnNode(sim, node, restartStaticPod(sim, node, component));
+    if (isReady) runOnNode(sim, node, restartStaticPod(sim, node, component, stopMs));
 }
 
 function minorOfImage(image: string): string | undefined {
@@ -178,10 +180,11 @@ export function* restartStaticPod(
   sim: SimulatedCluster,
   node: SimulatedNode,
   component: ControlPlaneComponentName,
+  stopMs = sim.options.durations.staticPodRestart / 3,
 ): Procedure {
   const { staticPodRestart, apiServerStart } = sim.options.durations;
   const version = node.componentVersions[component];
-  yield staticPodRestart / 3;
+  yield stopMs;
   const stopped = node.staticPods.get(component);
   if (stopped !== undefined) {
     stopped.isRestarting = true;
