@@ -128,6 +128,20 @@ describe("an upgrade of Kubernetes and Talos", () => {
     assert.deepEqual([stack.applied("kubelet", patch).length, stack.logged("down")], [1, []]);
   });
 
+  it("reverts a first kubelet under which new pods exit after a minute", async () => {
+    const stack = await kubeletStack();
+    const fails = ({ node }: { readonly node: SimulatedNode }): boolean =>
+      imageVersion(node.kubelet.image) === patch;
+    programContainers(stack.sim, {
+      selects: ({ metadata }) => metadata.labels?.["app"] === "shop",
+      behave: (start) => (fails(start) ? { exitsAfter: 60 } : {}),
+      exitsIn: (run) => fails(run) && 60,
+    });
+    const { code, text } = await stack.up(both(patch));
+    assert.equal(code, "ROLLED_BACK", text);
+    assert.deepEqual([stack.kubelets(), talosOf(stack)], [[old], [oldTalos]]);
+  });
+
   it("repeats the trial of the first kubelet after a kill", async () => {
     const stack = await kubeletStack();
     const killDuringTrial = (): void => {
@@ -338,6 +352,35 @@ describe("a fault that shows between a node's kubelet and its reboot", () => {
       assert.equal(stepsOf(stack, broken), "cordon kubelet kubelet uncordon");
       assert.deepEqual([stack.kubelets(), stack.logged("rollback")], [[old], []]);
     });
+
+  it("does not hold a kubelet if the lost network does not return without it", async () => {
+    const stack = await kubeletStack();
+    stack.onApplied("kubelet", minor, 5, (name) => {
+      armFault(stack.sim, { kind: "installer-fails", node: name });
+      losePath(stack.sim, { path: "services", affects: (node) => node.name === name });
+    });
+    assert.equal((await stack.up(both())).code, "ROLLBACK_DID_NOT_HELP");
+    assert.deepEqual([held(stack), stack.logged("rollback")], [[], []]);
+  });
+
+  it("does not uncordon a node after a kill while its kubelet breaks its own pods", async () => {
+    const stack = await kubeletStack({ kind: "DaemonSet" });
+    let broken = "";
+    stack.onApplied("kubelet", minor, 5, (name) => {
+      broken = name;
+      programContainers(stack.sim, {
+        selects: ({ metadata }) => metadata.labels?.["app"] === "shop",
+        behave: ({ node }) => (node.name === name ? { exitsAfter: 2, readyAfter: Infinity } : {}),
+        exitsIn: ({ node }) => node.name === name && 2,
+      });
+      stack.kill();
+    });
+    const request = { ...both(), rollbackOnFailure: false };
+    assert.equal((await stack.up(request)).code, "killed");
+    await stack.wait(hourMs);
+    assert.equal((await stack.up(request)).code, "NODE_HAS_LESS");
+    assert.equal(stepsOf(stack, broken), "cordon kubelet");
+  });
 
   it("leaves a node that falls back with its new kubelet, and holds only Talos", async () => {
     const stack = await kubeletStack();

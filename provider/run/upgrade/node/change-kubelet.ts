@@ -5,6 +5,7 @@ import { controlPlaneOf } from "../../../model/snapshot";
 import { isOlder } from "../../../model/version";
 import { requireImage } from "../../cluster/images/pull-image";
 import { awaitOwnPods } from "../../cluster/workloads/own-pods";
+import { storeBaselines } from "../../cluster/workloads/stored-baselines";
 import { requireRecovery } from "../../cluster/workloads/workload-baseline";
 import { hasKind, isOfHealth } from "../../job/error-kinds";
 import { requirePatchKept } from "../../job/hop/other-writers";
@@ -30,6 +31,8 @@ export async function changeKubelet(turn: NodeTurn, patch: NodePatch): Promise<v
   const { run } = turn;
   const isOnlyPart = isPatch(turn.change);
   if (isOnlyPart) await measureNetwork(turn, patch);
+  // A Kubernetes hop has stored it. After a kill, the next run would take what the kubelet has broken for broken before.
+  else await storeBaselines(run, [patch.node]);
   // Talos stops the old kubelet before it pulls the new one (v1.13.0 …/controllers/k8s/kubelet_service.go).
   await requireImage(run, patch, turn.deadlineMs);
   const node = await preparePatch(run, turn.node, patch);

@@ -133,6 +133,13 @@ describe("deferKubelets", () => {
       { ...recorded({}, { isVerified }), ...onOldTalos("user-volumes") },
       "T3 K0",
     ],
+    [
+      "a verified one, and a worker whose old Talos does not support the new kubelet",
+      withNode(afterFirst, other, { talosVersion: "1.11.5" }),
+      { talosVersion: "1.12.6" },
+      recorded({}, { isVerified }),
+      "T3 K0",
+    ],
     ["a verified first kubelet", afterFirst, {}, recorded({}, { isVerified }), "T4"],
     [
       "a verified one, and a node that Talos leaves out",
