@@ -156,10 +156,10 @@ function refusalsOf({
 function heldReleasesText(status: Status): Message {
   const isRefused = refusalsOf(status).some(({ code }) => code === "NODE_FELL_BACK_BEFORE");
   if (isRefused || status.heldReleases.length === 0) return "";
-  const lines = status.heldReleases.map(
-    ({ release, nodes }) =>
-      `Held: ${printable(`${release} has failed on ${listed(nodes)}`)}, so every run refuses it.\n`,
-  );
+  const lines = status.heldReleases.map(({ release, nodes, isRolledBack }) => {
+    const event = isRolledBack ? "was rolled back" : "has failed";
+    return `Held: ${printable(`${release} ${event} on ${listed(nodes)}`)}, so every run refuses it.\n`;
+  });
   return msg`${lines.join("")}For another patch or a fixed release, see: ${cliCommand("versions")}\n`;
 }
 
@@ -218,7 +218,7 @@ export function statusAsJson(status: Status, now: number): object {
         }
       : null,
     held: status.held,
-    heldReleases: status.heldReleases,
+    heldReleases: status.heldReleases.map(({ release, nodes }) => ({ release, nodes })),
     installations: status.installations,
     contained: snapshot.nodes.filter(isContained).map(({ name }) => name),
     gate: status.gate ?? null,
@@ -246,6 +246,14 @@ export function verdictOf(
   return isRunning ? "pending" : "refused";
 }
 
+/** What is refused when it is requested. */
+interface HeldRelease {
+  readonly release: string;
+  readonly nodes: readonly string[];
+  /** An operator may have done that, so it does not show that the release has failed. */
+  readonly isRolledBack: boolean;
+}
+
 /** A cluster, and the runs that upgrade it, at one moment. */
 export interface Status {
   readonly snapshot: ClusterSnapshot;
@@ -270,8 +278,7 @@ export interface Status {
   readonly lastFailure?: LastFailure | undefined;
   /** The nodes that a setting or a lock keeps from the requested versions. */
   readonly held: readonly Hold[];
-  /** What has failed on this cluster, and is refused when it is requested. */
-  readonly heldReleases: readonly { readonly release: string; readonly nodes: readonly string[] }[];
+  readonly heldReleases: readonly HeldRelease[];
   readonly installations: readonly PendingInstallation[];
   readonly pause: Pause | undefined;
   /** Undefined without `after`. */
@@ -353,6 +360,7 @@ function findHeldReleases(
   return [...groupBy(holds, describeImage)].map(([release, same]) => ({
     release,
     nodes: same.map(({ node }) => node),
+    isRolledBack: same.every(({ kind }) => kind === "rolled-back"),
   }));
 }
 

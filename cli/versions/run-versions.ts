@@ -57,7 +57,7 @@ export function optionToWrite({ rows, isComplete }: Survey, level: Level): Optio
   const [failed] = row.failed;
   if (failed !== undefined)
     throw refuse(
-      msg`${row[failed]} has failed on this cluster, and some nodes run it. For the way back, see: ${cliCommand("status")}`,
+      msg`${row[failed]} was rolled back or has failed on this cluster, and some nodes run it. For the way back, see: ${cliCommand("status")}`,
     );
   const hold = row.refusals.find(({ code }) => code === "NODE_FELL_BACK_BEFORE");
   if (hold !== undefined) throw refuse(hold.message);

@@ -229,7 +229,7 @@ function failureNotes(rows: readonly Row[], cluster: Subject): readonly string[]
     const isInRow = rows.some((row) => row.kind === "option" && row[component] === version);
     const isAhead = runningVersions(component, cluster).every((each) => isOlder(each, version));
     if (isInRow || !isAhead) return [];
-    return `${componentNames[component]} ${version} has failed on this cluster, so no row offers it.`;
+    return `${componentNames[component]} ${version} was rolled back or has failed on this cluster, so no row offers it.`;
   });
   return [...new Set(notes)];
 }

@@ -165,7 +165,7 @@ export const entryKinds = {
     permits: (name) =>
       isVersion(name)
         ? `install ${name} again on all nodes`
-        : `install on all nodes what has failed on ${name}`,
+        : `install on all nodes what is held because of ${name}`,
     risks: "it may fail again, and is then not rolled back where it had failed",
     lifetime: "upgrade",
     afterwards: "Installing the image again after another failure",

@@ -62,7 +62,7 @@ export function isSameRequest({ request }: Rejection, talosVersion: string | und
   return request !== undefined && request.talosVersion === talosVersion;
 }
 
-/** A kubelet that an operator has reverted as a test is no longer held once the request blames Talos. */
+/** A suspect kubelet that an operator has reverted is no longer held once another Talos is requested. */
 export function hasLapsed(rejection: Rejection, talosVersion: string | undefined): boolean {
   const { request, templates } = rejection;
   return (

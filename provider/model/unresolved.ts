@@ -325,6 +325,11 @@ export function kubeletsOfTalosHop(hop: BegunHop | undefined): readonly ChangedN
   return [...(hop.kubernetes?.kubelets ?? []), ...own];
 }
 
+/** Whether a Talos hop has failed on a node whose new kubelet may be the cause, and no test has decided that. */
+export function hasSuspectKubelets(hop: BegunHop | undefined): boolean {
+  return kubeletsOfTalosHop(hop).some(({ hasFailed }) => hasFailed);
+}
+
 /** The hop with other facts about a node's kubelet, or with undefined, without that kubelet. */
 export function withKubelet(
   hop: BegunHop,

@@ -29,7 +29,7 @@ export function failedVersionFindings(
       {
         code: "version-failed-before",
         severity: "warning",
-        message: `${componentNames[component]} ${version} has failed on this cluster: ${rejected.reason}.`,
+        message: `${componentNames[component]} ${version} was tried on this cluster before: ${rejected.reason}.`,
         remedy: "Unless you have fixed the cause, request another release.",
       },
     ];

@@ -3,7 +3,13 @@ import type { Finding, Hop, Plan } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import { apiServerVersionsOf, type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
-import type { WayBack } from "../model/unresolved";
+import {
+  type BegunHop,
+  type ChangedNode,
+  hasSuspectKubelets,
+  kubeletsOfTalosHop,
+  type WayBack,
+} from "../model/unresolved";
 import { highestVersion, isOlder, minorDistance, type Version } from "../model/version";
 import type { Downgrade } from "../model/allow";
 import { kubernetesDowngrades, takesOnlyRequestedBack, talosDowngrades } from "./path/downgrades";
@@ -60,6 +66,23 @@ export function findKeptKubernetes(
   );
   const isDue = wayBack.kind === "talos" || talosDowngrades(path).length > 0;
   return revertsTalos && isDue && requestsWayBack(path, wayBack) ? running : undefined;
+}
+
+/**
+ * The kubelets that go back before these hops, those of the failed nodes first. A rollback of Talos would otherwise keep
+ * the other suspect, and fail on it.
+ */
+export function kubeletsToRevertFirst(
+  [next]: readonly Hop[],
+  last: BegunHop | undefined,
+): readonly ChangedNode[] {
+  const revertsTalos =
+    next?.kind === "talos" && next.changes.some(({ from, to }) => isOlder(to, from));
+  if (!revertsTalos || !hasSuspectKubelets(last)) return [];
+  const rank = ({ hasFailed }: ChangedNode): number => (hasFailed ? 0 : 1);
+  return kubeletsOfTalosHop(last)
+    .toReversed()
+    .toSorted((left, right) => rank(left) - rank(right));
 }
 
 /** Says what remains of the reverted update, and what to write into the stack. */

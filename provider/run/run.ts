@@ -10,6 +10,7 @@ import { withCorrectedManifests } from "../observe/corrected-manifests";
 import { withAllowScope } from "../plan/allow-scope";
 import { describeVersionCounts } from "../plan/lines/version-counts";
 import { describeCondition } from "../report/cluster-condition";
+import { kubeletsToRevertFirst } from "../plan/way-back";
 import { isRollback, suspectNodes } from "../state/repair";
 import {
   recordingAcceptingEntries,
@@ -70,6 +71,7 @@ import { maintainSilence } from "./job/notify/silence";
 import { endEarlierObservation } from "./analysis/signals/detect-regressions";
 import { refusedRollbacks } from "./recovery/rollback/outcomes";
 import { finishRollbacks, rollBackAfter } from "./recovery/rollback/roll-back";
+import { revertKubeletsFirst } from "./recovery/rollback/roll-back-kubelets";
 import { forgetTriedWorkloads } from "./upgrade/node/try-new-pods";
 import { hopSteps, steps } from "./upgrade/steps";
 import { requireEarlierDataPath } from "./upgrade/steps/finish";
@@ -202,9 +204,11 @@ async function runHops(run: RunState): Promise<void> {
   for (;;) {
     const hop = pendingHop(run.planned.plan);
     if (hop === undefined) return;
-    if (await run.gate.mayStartHop(run.planned.plan, run.snapshot))
-      await runHop(run, hop, completed++).catch((error: unknown) => continueWayBack(run, error));
-    else run.planned = await run.plan(run.snapshot);
+    const kubelets = kubeletsToRevertFirst(run.planned.plan.hops, run.hopRecord.current);
+    if (!(await run.gate.mayStartHop(run.planned.plan, run.snapshot)))
+      run.planned = await run.plan(run.snapshot);
+    else if (kubelets.length > 0) await revertKubeletsFirst(run, kubelets);
+    else await runHop(run, hop, completed++).catch((error: unknown) => continueWayBack(run, error));
   }
 }
 

@@ -7,6 +7,7 @@ import {
   type BegunHop,
   findMachine,
   changedNodes,
+  hasSuspectKubelets,
   type KubernetesChange,
   type WorkloadRollout,
 } from "../model/unresolved";
@@ -48,10 +49,10 @@ export function findOperatorRejection(
     if (changed.hasFailed && !isPresent(changed.node)) return { ...rejection, kind: "removed" };
     const node = findMachine(changed, nodes);
     if (node === undefined || !hasRevertedComponent(part, node)) continue;
-    // The advice offers this revert as a test of the two changes, and another Talos if it does not help.
-    if (changed.hasFailed && hop.kind === "talos" && part.kind === "kubelet")
-      return { ...rejection, request: { talosVersion: hop.goal.talos } };
-    if (changed.hasFailed ?? isControlPlaneAhead(part, nodes)) return rejection;
+    if (!(changed.hasFailed ?? isControlPlaneAhead(part, nodes))) continue;
+    // Talos may be the cause instead, so only the pair of versions is held.
+    const isOfPair = part.kind === "kubelet" && hasSuspectKubelets(hop);
+    return isOfPair ? { ...rejection, request: { talosVersion: hop.goal.talos } } : rejection;
   }
   return undefined;
 }

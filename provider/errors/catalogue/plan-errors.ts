@@ -268,7 +268,7 @@ export const planErrors = {
       msg`When the lock is no longer needed, remove it: ${clusterCommand`kubectl annotate node ${node} ${mark}-`}. Or leave Kubernetes unmanaged until you remove upgradeType: os (${onlyTalos}).`,
   },
   NODE_FELL_BACK_BEFORE: {
-    title: "A node previously failed with this image, so it is not retried.",
+    title: "This change was rolled back or has failed, so it is not retried.",
     why: ({ node = "", how = "", image = "", kind = optional(), part = optional() }) => {
       if (kind === "removed")
         return `${node} ${how} ${image}, and has since left the cluster. The same change could break the next node.`;

@@ -1,3 +1,4 @@
+import { configuredVersion } from "../../model/changes/kubernetes-images";
 import type { Fallback } from "../../model/fallback";
 import {
   describeMove,
@@ -8,6 +9,8 @@ import {
   type RestoreCordon,
 } from "../../model/plan";
 import type { StepDurations } from "../../model/state";
+import { type BegunHop, findMachine } from "../../model/unresolved";
+import { kubeletsToRevertFirst } from "../way-back";
 import { lowestVersion } from "../../model/version";
 import type { PlanInput } from "../plan-hops";
 import { describeHop, type Detail, type HopPosition } from "./describe-hop";
@@ -32,6 +35,7 @@ const maxLines = 40;
 interface DescribeContext extends PlanInput {
   readonly durations?: StepDurations;
   readonly fallbacks?: readonly Fallback[];
+  readonly lastHop?: BegunHop | undefined;
 }
 
 type Pending = Pick<Plan, "changes" | "hops">;
@@ -68,7 +72,8 @@ function describeWith(
   detail: Detail,
 ): readonly string[] {
   const planned = hops.map(({ hop }) => hop);
-  const summary = hops.length === 0 ? [] : [describeSummary(planned, pace)];
+  const reverts = kubeletReverts(planned, context);
+  const summary = hops.length === 0 ? [] : [describeSummary(planned, pace, reverts)];
   return [
     ...summary,
     ...describeDrift(context, detail),
@@ -79,6 +84,7 @@ function describeWith(
     ...taintLines(changes),
     ...autoscalerLines(changes),
     ...clearLines(changes, detail),
+    ...reverts.map((move) => `first revert ${move}, which may be the cause of the failure`),
     ...leaderLines(hops),
     ...waveLines(planned, pace),
     ...hops.flatMap((position) => describeHop(position, { ...context, pace }, detail)),
@@ -142,6 +148,21 @@ function rollbackLines(changes: readonly PendingChange[]): readonly string[] {
     .map(({ node }) => fitLine(`finish the rollback of node ${node}`));
 }
 
+/** Such as `3 kubelets 1.35.5 → 1.35.4`. */
+function kubeletReverts(
+  hops: readonly Hop[],
+  { lastHop, snapshot }: DescribeContext,
+): readonly string[] {
+  const { to } = lastHop?.kubernetes ?? {};
+  const pending = kubeletsToRevertFirst(hops, lastHop).filter((changed) => {
+    const node = findMachine(changed, snapshot.nodes);
+    return node !== undefined && configuredVersion(node, "kubelet") === to;
+  });
+  const previous = lowestVersion(pending.map(({ from }) => from));
+  if (to === undefined || previous === undefined) return [];
+  return [`${counted(pending.length, "kubelet")} ${to} → ${previous}`];
+}
+
 function cordonLines(changes: readonly PendingChange[], detail: Detail): readonly string[] {
   const cordons = changes.filter((change) => change.kind === "restore-cordon");
   if (detail === "nodes" || cordons.length < 2) return cordons.map(describeCordon);
@@ -200,7 +221,11 @@ function profileLines(changes: readonly PendingChange[]): readonly string[] {
 }
 
 /** `2 hops, 15 reboots, ~44 min, up to 3 workers at once: Kubernetes 1.35.1 → 1.36.8, Talos 1.13.4 → 1.13.14`. */
-export function describeSummary(hops: readonly Hop[], pace: Pace): string {
+export function describeSummary(
+  hops: readonly Hop[],
+  pace: Pace,
+  reverts: readonly string[] = [],
+): string {
   // A resumed hop may begin with its widest wave.
   const widest = Math.min(mostWorkers(hops, pace), pace.workerConcurrency);
   const parts = [
@@ -210,7 +235,8 @@ export function describeSummary(hops: readonly Hop[], pace: Pace): string {
     ...(widest < 2 ? [] : [`up to ${String(widest)} workers at once`]),
   ];
   const moves = [
-    ...moveOf(hops, "kubernetes"),
+    // A hop of Kubernetes names the kubelets' final version.
+    ...(hops.some(({ kind }) => kind === "kubernetes") ? moveOf(hops, "kubernetes") : reverts),
     ...remainingKubelets(hops),
     ...moveOf(hops, "talos"),
     ...moveOf(hops, "reboot"),

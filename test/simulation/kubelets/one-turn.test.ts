@@ -14,7 +14,6 @@ import { internalsOf } from "../../../simulator/cluster/internals";
 import { withKubelet } from "../../../provider/model/unresolved";
 import { parseRecord, recordText } from "../../../provider/state/run-record";
 import { recordAnnotation } from "../../../provider/ports/leases";
-import { applyRemedy, firstRemedy } from "../bad-changes/promises/remedy";
 import { namedIn } from "../bad-changes/promises/blame";
 
 const [oldTalos, newTalos] = ["1.13.4", "1.13.14"];
@@ -528,45 +527,5 @@ describe("a fault that shows after a node has both changes", () => {
     assert.equal(code, "ROLLED_BACK", text);
     assert.notDeepEqual(stack.logged("rollback"), []);
     assert.ok(!held(stack).includes("kubelet"));
-  });
-
-  it("prints the revert of the kubelet first without rollbackOnFailure", async () => {
-    const stack = await kubeletStack();
-    onLaterWorker(stack, (node) => faults["a kubelet that does not start"](stack, minor, node));
-    const { text } = await stack.up({ ...both(), rollbackOnFailure: false });
-    assert.match(text, new RegExp(`kubelet:v${old}[^]*talosVersion ${oldTalos}`));
-    assert.deepEqual(stack.applied("kubelet", old), []);
-  });
-
-  it("does not speak of the previous kubelet if the operator has installed a third one", async () => {
-    const stack = await kubeletStack({ kind: "DaemonSet" });
-    stack.onApplied("kubelet", minor, 5, () =>
-      injectDefect(stack.sim, { kind: "pods-crash", app: "shop", talosVersion: newTalos }),
-    );
-    const request = { ...both(), rollbackOnFailure: false };
-    await stack.up(request);
-    const kubelet = { image: "ghcr.io/siderolabs/kubelet:v1.35.3" };
-    for (const { node = "" } of stack.applied("kubelet", minor))
-      patchImages(stack.sim, stack.node(node), JSON.stringify({ machine: { kubelet } }));
-    await stack.wait(hourMs);
-    const { text } = await stack.up(request);
-    assert.match(text, new RegExp(`talosVersion ${oldTalos}`));
-    assert.doesNotMatch(text, /previous kubelet/);
-  });
-
-  it("holds a kubelet that the operator has reverted only until Talos goes back", async () => {
-    const stack = await kubeletStack({ kind: "DaemonSet" });
-    stack.onApplied("kubelet", minor, 5, () =>
-      injectDefect(stack.sim, { kind: "pods-crash", app: "shop", talosVersion: newTalos }),
-    );
-    const request = { ...both(), rollbackOnFailure: false };
-    const { text } = await stack.up(request);
-    await applyRemedy(stack, request, firstRemedy(text));
-    const patched = stack.applied("kubelet", minor).length;
-    assert.match((await stack.up(request)).text, new RegExp(`talosVersion ${oldTalos}`));
-    assert.deepEqual([held(stack), stack.applied("kubelet", minor).length], [["kubelet"], patched]);
-
-    await assertFinishes(stack, { ...request, talosVersion: oldTalos });
-    assert.deepEqual(held(stack), []);
   });
 });

@@ -40,11 +40,17 @@ describe("the error of a failed wave", () => {
     }
   });
 
-  it("has one command for the logs, and one for the kubelets of all workers", async () => {
-    const { error } = await failWave({ talosVersion, kubernetesVersion: "1.35.12" });
-    const commands = (word: string) => commandLines(error).filter((line) => line.includes(word));
-    assert.equal(commands("read-backup").length, 1, error);
-    const [patch = "", ...others] = commands("patch machineconfig");
-    assert.deepEqual([patch.match(/10\.5\.\d+\.\d+/g)?.length, others], [3, []], error);
+  it("takes two more rows with both versions, and has one way back", async () => {
+    const { error, status } = await failWave({ talosVersion, kubernetesVersion: "1.35.12" });
+    assert.ok(allRowsOf(error) <= 27, error);
+    const commands = (screen: string, word: string) =>
+      commandLines(screen).filter((line) => line.includes(word));
+    assert.equal(commands(error, "read-backup").length, 1, error);
+    for (const screen of [error, status]) {
+      assert.deepEqual(commands(screen, "talosctl"), [], screen);
+      assert.match(screen, /set talosVersion 1\.13\.4.*&&\n.*set kubernetesVersion 1\.35\.1 /);
+    }
+    const [uncordon = "", ...others] = commands(status, "kubectl uncordon");
+    assert.deepEqual([uncordon.match(/demo-worker-\d+/g)?.length, others], [3, []], status);
   });
 });

@@ -88,17 +88,17 @@ async function releaseAdvice({ ports }: RunState): Promise<Message> {
       ({ annotations }) =>
         autoscalerAnnotation in annotations && !(cordonAnnotation in annotations),
     )
-    .map((node) => annotateCommand(node.name, withoutScaleDownProtection(node)));
+    .map((node) => annotateCommand([node.name], withoutScaleDownProtection(node)));
   return commands.length === 0
     ? msg`For the commands that restore its annotations, run: ${cliCommand("status")}`
     : msg`To restore its annotations, run: ${chain(commands)}`;
 }
 
-export function annotateCommand(node: string, annotations: Annotations): Message {
+export function annotateCommand(nodes: readonly string[], annotations: Annotations): Message {
   const changes = Object.entries(annotations).map(([key, value]) =>
     shellQuote(value === null ? `${key}-` : `${key}=${value}`),
   );
-  return clusterCommand`kubectl annotate node ${shellQuote(node)} --overwrite ${changes.join(" ")}`;
+  return clusterCommand`kubectl annotate node ${nodes.map(shellQuote).join(" ")} --overwrite ${changes.join(" ")}`;
 }
 
 /**

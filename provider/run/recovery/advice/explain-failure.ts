@@ -4,7 +4,12 @@ import { type Message, joinMessages, msg } from "../../../errors/message";
 import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { hasNode } from "../../../model/snapshot";
 import { listed } from "../../../model/text";
-import { type BegunHop, type ChangedNode, changedNodes } from "../../../model/unresolved";
+import {
+  type BegunHop,
+  type ChangedNode,
+  changedNodes,
+  hasSuspectKubelets,
+} from "../../../model/unresolved";
 import { canReturnTo } from "../../../plan/way-back";
 import type { KubernetesApi } from "../../../ports";
 import { isRollback } from "../../../state/repair";
@@ -16,13 +21,7 @@ import {
   runsPreviousConfiguration,
   runsPreviousVersion,
 } from "./failure-facts";
-import {
-  explainMinorLimit,
-  hasRevertedSuspect,
-  readRestoredRollouts,
-  revertKubernetes,
-  revertSuspectKubelets,
-} from "./kubernetes-reverts";
+import { explainMinorLimit, readRestoredRollouts, revertKubernetes } from "./kubernetes-reverts";
 import { restoreConfigurations, stagedWarning } from "./previous-configurations";
 import { restoreSystems, isTalosIrreversible } from "./previous-systems";
 import { requestPreviousKubernetes, requestPreviousVersions } from "./previous-versions";
@@ -77,19 +76,7 @@ async function nextSteps(facts: FailureFacts, kubernetes: ObjectReader): Promise
   if (hop.kind === "kubernetes") return undoKubernetes(facts, kubernetes);
   if (diagnosis.isOfKubelets) return afterKubeletRollback(facts);
   if (hasRolledBack(diagnosis)) return completeRollback(facts, hop);
-  const kubelets = facts.isUnreachable ? [] : revertSuspectKubelets(facts);
-  const boots = await undoBoots(facts, hop, kubernetes);
-  const [first, ...others] = boots.filter((step) => step !== undefined);
-  if (kubelets.length === 0) {
-    if (first === undefined || !hasRevertedSuspect(facts) || facts.isUnreachable) return boots;
-    return [msg`If the previous kubelet has not helped, Talos is the cause. ${first}`, ...others];
-  }
-  return [
-    "The new kubelet may be the cause. To revert it, which needs no reboot, run:",
-    ...kubelets,
-    first && msg`If that does not help, Talos is the cause. ${first}`,
-    ...others,
-  ];
+  return undoBoots(facts, hop, kubernetes);
 }
 
 /** The Talos hop has begun, and can go either way without the kubelets. */
@@ -120,6 +107,9 @@ async function undoBoots(
   const systems = hop.kind === "talos" ? restoreSystems(failed, facts) : undefined;
   if (systems === undefined && isTalosIrreversible(facts))
     return [configurations, ...(await explainEtcdLimit(facts, hop, kubernetes))];
+  // The failed nodes have only the new kubelet.
+  if (systems === undefined && hasSuspectKubelets(hop))
+    return [configurations, ...(await undoKubernetes(facts, kubernetes))];
   if (configurations === undefined || systems === undefined) return [configurations, systems];
   return [configurations, msg`If that is not the cause: ${systems}`];
 }
@@ -131,7 +121,7 @@ async function explainEtcdLimit(
   kubernetes: ObjectReader,
 ): Promise<Steps> {
   const limit = `There is no way back for Talos on the control plane, because etcd cannot return to its previous minor. If Talos ${hop.to} is the cause, request a fixed release.`;
-  if (!suspectsEarlierHop(facts)) return [limit];
+  if (!suspectsEarlierHop(facts) && !hasSuspectKubelets(hop)) return [limit];
   return [
     limit,
     "The upgrade of Kubernetes may also be the cause.",

@@ -6,9 +6,7 @@ import {
   previousImages,
   imageAt,
   configuredVersion,
-  patchStateOn,
 } from "../../../model/changes/kubernetes-images";
-import { recordedPatch } from "../../../model/changes/parts";
 import type { KubernetesImages, Node } from "../../../model/node";
 import { imagePatch } from "../../../model/configuration-patch";
 import {
@@ -16,10 +14,8 @@ import {
   type WorkloadRollout,
   type ChangedNode,
   changedKubelets,
-  findMachine,
   type KubernetesChange,
 } from "../../../model/unresolved";
-import { groupBy } from "../../../model/text";
 import type { Version } from "../../../model/version";
 import { machineConfigCommand } from "../../../model/lossy-talosctl";
 import { begunRollouts, clusterWideChange } from "../../../model/changes/kubernetes-change";
@@ -77,36 +73,6 @@ export function revertKubernetes(
     lines.push("If that does not help, the next run prints what else can go back.");
   if (isIrreversible && hasRun) lines.push(explainMinorLimit(change.to));
   return lines;
-}
-
-/** For a Talos hop in which a kubelet may be the cause: the commands that revert those of the failing nodes. */
-export function revertSuspectKubelets({ hop, snapshot }: FailureFacts): readonly Message[] {
-  const suspects = changedKubelets(hop).filter(({ hasFailed }) => hasFailed);
-  const mayRevert = ({ from }: Pick<ChangedNode, "from">): boolean =>
-    from !== hop?.kubernetes?.replaces;
-  const pending = reversible({ hop, snapshot, mayRevert }, suspects)
-    .map((each) => ({ node: each.node, images: imagesToRevert(each) }))
-    .filter(({ images }) => imageEntries(images).length > 0);
-  // A new kubelet may restart the static pods, so each control-plane node has a command of its own.
-  const batches = groupBy(pending, ({ node, images }) =>
-    node.role === "worker" ? patchFlags(node, images) : node.name,
-  );
-  return [...batches.values()].map(([first, ...others]) =>
-    patchCommand(
-      first.node,
-      first.images,
-      others.map(({ node }) => node),
-    ),
-  );
-}
-
-/** Whether the operator has reverted a suspect kubelet. A run forgets the kubelets that it reverts itself. */
-export function hasRevertedSuspect({ hop, snapshot }: FailureFacts): boolean {
-  return changedKubelets(hop).some((changed) => {
-    const node = findMachine(changed, snapshot.nodes);
-    const part = hop?.kubernetes && recordedPatch(changed, hop.kubernetes.to);
-    return changed.hasFailed && node && part && patchStateOn(part, node) === "reverted";
-  });
 }
 
 export function explainMinorLimit(version: Version): string {
@@ -187,22 +153,18 @@ function undoCommand({ kind, namespace, name }: WorkloadRollout): Message {
   return clusterCommand`kubectl rollout undo --namespace ${shellQuote(namespace)} ${workload}`;
 }
 
-function patchFlags(node: Node, images: KubernetesImages): string {
-  const patches = imageEntries(images).map(([name, image]) => imagePatch(node, name, image));
-  return patches.map((patch) => `--patch ${shellQuote(JSON.stringify(patch))}`).join(" ");
-}
-
-/** The `others` take the same patch. */
-function patchCommand(node: Node, images: KubernetesImages, others: readonly Node[] = []): Message {
-  const nodes = [node, ...others];
+function patchCommand(node: Node, images: KubernetesImages): Message {
+  const flags = imageEntries(images)
+    .map(([name, image]) => imagePatch(node, name, image))
+    .map((patch) => `--patch ${shellQuote(JSON.stringify(patch))}`);
   return machineConfigCommand(
     "patch",
-    nodes.map(({ talosVersion }) => talosVersion),
-    `-n ${nodes.map(({ address }) => address).join()} --mode no-reboot ${patchFlags(node, images)}`,
+    [node.talosVersion],
+    `-n ${node.address} --mode no-reboot ${flags.join(" ")}`,
   );
 }
 
-/** The add-ons that have their previous template again. A second clusterCommand`kubectl rollout undo` would reinstall the failed one. */
+/** The add-ons that have their previous template again. A second `kubectl rollout undo` would reinstall the failed one. */
 export async function readRestoredRollouts(
   kubernetes: Pick<KubernetesApi, "objects">,
   { hop, isUnreachable }: FailureFacts,

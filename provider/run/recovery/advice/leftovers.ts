@@ -8,7 +8,7 @@ import type { Fields } from "../../../model/fields";
 import { type Node, cordonAnnotation, ownExclusionKeys, waitingTaint } from "../../../model/node";
 import type { Finding } from "../../../model/plan";
 import { templateHashLabel, detachedAnnotation } from "../../../model/surge";
-import { listed, nameOf } from "../../../model/text";
+import { groupBy, listed, nameOf } from "../../../model/text";
 import { type KubernetesApi, type KubernetesNodeFacts, unlessPortError } from "../../../ports";
 import { type PodFacts, isActive } from "../../../workloads/pod";
 import { revisionOf, templateOf } from "../../../workloads/templates";
@@ -40,10 +40,15 @@ export async function readLeftovers(
   const detached = pods.flatMap((each = []) =>
     each.filter((pod) => pod.isDetached && isActive(pod)),
   );
+  const alike = groupBy(
+    nodes.filter(({ name }) => !reinstalled.includes(name)),
+    (node) => JSON.stringify(leftOn(node, contained)),
+  );
   return [
-    ...nodes
-      .filter(({ name }) => !reinstalled.includes(name))
-      .flatMap((node) => nodeLeftovers(node, contained.includes(node.name), detached)),
+    ...[...alike.values()].flatMap((group) => {
+      const names = group.map(({ name }) => name);
+      return nodeLeftovers(names, leftOn(group[0], contained), detached);
+    }),
     ...taintLeftovers(nodes),
     ...detached.map(detachedPod),
     ...(proxies ?? []).filter(isPausedByRun).map(pausedRollout),
@@ -55,46 +60,69 @@ function leftover(message: string, commands: readonly Message[]): Finding {
   return { code: "run-leftover", severity: "warning", message, remedy };
 }
 
+/** What runs have left on one Node. */
+interface LeftOnNode {
+  readonly isUnverified: boolean;
+  readonly isCordoned: boolean;
+  /** The labels that exclude it from load balancers. */
+  readonly labels: readonly string[];
+  readonly isProtected: boolean;
+  /** The values to restore; null to remove one. */
+  readonly annotations: Readonly<Record<string, string | null>>;
+}
+
+function leftOn(node: KubernetesNodeFacts, contained: readonly string[]): LeftOnNode {
+  const isUnverified = contained.includes(node.name);
+  const restored = withoutScaleDownProtection(node);
+  return {
+    isUnverified,
+    // With the value "true", the cordon was there before the run.
+    isCordoned:
+      node.unschedulable && (node.annotations[cordonAnnotation] === "false" || isUnverified),
+    labels: ownExclusionKeys(node.labels),
+    isProtected: Object.keys(restored).length > 0,
+    // With this annotation, a later run would take a person's cordon for its own, and remove it.
+    annotations:
+      cordonAnnotation in node.annotations ? { ...restored, [cordonAnnotation]: null } : restored,
+  };
+}
+
+/** One finding for nodes in the same state, such as those of a failed wave. */
 function nodeLeftovers(
-  node: KubernetesNodeFacts,
-  isUnverified: boolean,
+  nodes: readonly string[],
+  left: LeftOnNode,
   detached: readonly PodFacts[],
 ): readonly Finding[] {
-  const name = shellQuote(node.name);
+  const names = nodes.map(shellQuote).join(" ");
   const states: string[] = [];
   // Only the cordon's annotation leads a run to these pods, so they come before its removal.
-  const commands = detached.filter((pod) => pod.node === node.name).map(reattachCommand);
-  // With the value "true", the cordon was there before the run.
-  if (node.unschedulable && (node.annotations[cordonAnnotation] === "false" || isUnverified)) {
+  const commands = detached.filter((pod) => nodes.includes(pod.node)).map(reattachCommand);
+  if (left.isCordoned) {
     states.push("cordoned");
-    commands.push(clusterCommand`kubectl uncordon ${name}`);
+    commands.push(clusterCommand`kubectl uncordon ${names}`);
   }
-  const labels = ownExclusionKeys(node.labels).map((key) => `${key}-`);
-  if (labels.length > 0) {
+  if (left.labels.length > 0) {
     states.push("excluded from load balancers");
-    commands.push(clusterCommand`kubectl label node ${name} ${labels.join(" ")}`);
+    const removals = left.labels.map((key) => `${key}-`).join(" ");
+    commands.push(clusterCommand`kubectl label node ${names} ${removals}`);
   }
-  const restored = withoutScaleDownProtection(node);
-  if (Object.keys(restored).length > 0) states.push("protected from autoscalers");
-  // With this annotation, a later run would take a person's cordon for its own, and remove it.
-  const annotations =
-    cordonAnnotation in node.annotations ? { ...restored, [cordonAnnotation]: null } : restored;
-  if (Object.keys(annotations).length > 0) commands.push(annotateCommand(node.name, annotations));
+  if (left.isProtected) states.push("protected from autoscalers");
+  if (Object.keys(left.annotations).length > 0)
+    commands.push(annotateCommand(nodes, left.annotations));
   if (states.length === 0) states.push("with the annotation of its cordon");
   if (commands.length === 0) return [];
-  if (!isUnverified)
-    return [
-      leftover(
-        `A run has left ${node.name} ${new Intl.ListFormat("en").format(states)}.`,
-        commands,
-      ),
-    ];
+  if (!left.isUnverified) {
+    const state = new Intl.ListFormat("en").format(states);
+    return [leftover(`A run has left ${listed(nodes)} ${state}.`, commands)];
+  }
+  const [is, it, its, subject] =
+    nodes.length === 1 ? ["is", "it", "its", "it is"] : ["are", "them", "their", "they are"];
   return [
     {
       code: "node-contained",
       severity: "warning",
-      message: `${node.name} is out of service (${states.join(", ")}), because no run has seen it healthy since its reboot.`,
-      remedy: msg`Once it is healthy, pulumi up returns it to service. To use it as it is, run: ${chain(commands)}`,
+      message: `${listed(nodes)} ${is} out of service (${states.join(", ")}), because no run has seen ${it} healthy since ${its} reboot.`,
+      remedy: msg`Once ${subject} healthy, pulumi up returns ${it} to service. To use ${it} as ${subject}, run: ${chain(commands)}`,
     },
   ];
 }

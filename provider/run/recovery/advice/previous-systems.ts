@@ -13,14 +13,19 @@ import { desiredSystem } from "../../../model/desired-system";
 import { extensionsWithout } from "../../../model/images";
 import { hasLifecycleApi, lastKubernetes } from "../../../model/plan";
 import { hasNode } from "../../../model/snapshot";
-import type { BegunHop, ChangedNode } from "../../../model/unresolved";
+import { type BegunHop, type ChangedNode, hasSuspectKubelets } from "../../../model/unresolved";
 import type { Version } from "../../../model/version";
 import { needsLegacyPath } from "../../../plan/requested";
 import { allowEntries, downgradeEntry, extensionEntry } from "../../../model/allow";
 import { upgradesOf } from "../../../state/way-back";
 import { kindOfCode } from "../../job/error-kinds";
 import { type FailureFacts, findLiveNode, runsPreviousVersion } from "./failure-facts";
-import { isHeldByEtcd, requestPreviousVersions, mayFinishKubelets } from "./previous-versions";
+import {
+  isHeldByEtcd,
+  requestPreviousVersions,
+  mayFinishKubelets,
+  withdrawKubelets,
+} from "./previous-versions";
 
 /** What a node ran before the hop, and the settings that return it to that system. */
 interface Rollback {
@@ -203,9 +208,10 @@ function holdCommands(names: readonly string[], facts: FailureFacts): Message[] 
     ...unread.map(({ name }) => name),
   ].some((name) => !names.includes(name));
   const hasKubernetes = lastKubernetes(changes) !== undefined && !mayFinishKubelets(facts);
+  const withoutKubernetes = hasKubernetes ? [configSetCommand("upgradeType", "os")] : [];
   return [
     ...(hasOthers && request.nodeSelector ? [configRemoveCommand("nodeSelector")] : []),
     ...(hasOthers ? [configSetCommand("nodes", names.join(","))] : []),
-    ...(hasKubernetes ? [configSetCommand("upgradeType", "os")] : []),
+    ...(hop && hasSuspectKubelets(hop) ? withdrawKubelets(facts, hop) : withoutKubernetes),
   ];
 }

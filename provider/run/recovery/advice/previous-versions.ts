@@ -1,10 +1,16 @@
-import { allowCommand, chain, configSetCommand, pulumiUp } from "../../../errors/commands";
+import {
+  allowCommand,
+  chain,
+  configRemoveCommand,
+  configSetCommand,
+  pulumiUp,
+} from "../../../errors/commands";
 import { type Message, msg } from "../../../errors/message";
 import { allowEntries, downgradeEntry } from "../../../model/allow";
 import { desiredSystem } from "../../../model/desired-system";
 import type { Component } from "../../../model/gate";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../../model/snapshot";
-import type { BegunHop } from "../../../model/unresolved";
+import { type BegunHop, hasSuspectKubelets } from "../../../model/unresolved";
 import { isOlder, lowestVersion, minorOf, type Version } from "../../../model/version";
 import { isRequestedNode } from "../../../plan/requested";
 import { findWayBack, upgradesOf } from "../../../state/way-back";
@@ -17,7 +23,7 @@ import {
 import { builtInMatrix } from "../../../releases/matrix";
 import type { FailureFacts } from "./failure-facts";
 
-/** The edit of the stack that undoes the failed hop, and no other. Undefined if no version undoes it. */
+/** The edit of the stack that undoes the failed hop, and its kubelets if they are suspects too. Undefined if no version undoes it. */
 export function requestPreviousVersions(facts: FailureFacts): Message | undefined {
   const { hop, request } = facts;
   if (hop === undefined || hop.kind === "reboot" || !hop.isUpgrade) return undefined;
@@ -25,8 +31,8 @@ export function requestPreviousVersions(facts: FailureFacts): Message | undefine
   if (previous === undefined || previous === request[`${hop.kind}Version`]) return undefined;
   const other = hop.kind === "talos" ? "kubernetes" : "talos";
   const commands = [
-    configSetCommand(`${hop.kind}Version`, previous),
-    ...holdCommands(other, facts),
+    ...requestVersion(hop.kind, previous, facts),
+    ...(hasSuspectKubelets(hop) ? withdrawKubelets(facts, hop) : holdCommands(other, facts)),
   ];
   if (!isFailureRecorded(facts)) {
     if (hop.kind === "kubernetes") return undefined;
@@ -45,11 +51,30 @@ export function requestPreviousKubernetes(
   const kubernetes = previousVersion("kubernetes", facts, hop);
   if (kubernetes === undefined) return undefined;
   const talos = previousVersion("talos", facts, hop);
-  const commands = [configSetCommand("kubernetesVersion", kubernetes)];
+  const commands = [...requestVersion("kubernetes", kubernetes, facts)];
   if (keepsTalos) return describeEdit(commands);
   if (talos === undefined) commands.push(...holdCommands("talos", facts));
   else if (talos !== request.talosVersion) commands.push(configSetCommand("talosVersion", talos));
   return describeEdit(commands);
+}
+
+/** Where Kubernetes cannot go back, the way back of Talos reverts the kubelets, and must not upgrade them again. */
+export function withdrawKubelets(facts: FailureFacts, hop: BegunHop): readonly Message[] {
+  const previous = isFailureRecorded(facts) ? previousVersion("kubernetes", facts, hop) : undefined;
+  return previous === undefined
+    ? [configSetCommand("upgradeType", "os")]
+    : requestVersion("kubernetes", previous, facts);
+}
+
+/** Earlier advice may have set an `upgradeType` under which the version would be ignored. */
+function requestVersion(
+  component: Component,
+  version: Version,
+  { request }: FailureFacts,
+): readonly Message[] {
+  const isIgnored = request.upgradeType === (component === "talos" ? "k8s" : "os");
+  const command = configSetCommand(`${component}Version`, version);
+  return isIgnored ? [configRemoveCommand("upgradeType"), command] : [command];
 }
 
 function describeEdit(commands: readonly Message[]): Message {

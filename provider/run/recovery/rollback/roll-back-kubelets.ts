@@ -9,7 +9,10 @@ import { setTaints } from "../../cluster/drain/move-pods";
 import { nodesWithChange } from "../../job/hop/changed-nodes";
 import { isConfirmed, type ObservedRegression, originOf } from "../../job/owners/judge";
 import { concludeRegression, reportRegression } from "../../job/regressions";
+import { requireAllowed } from "../../job/progress";
+import { replan } from "../../job/replan";
 import type { RunState } from "../../job/run-state";
+import { throwIfStopped } from "../../job/stopping";
 import { whyPatchStays } from "../../upgrade/kubernetes/patch-images";
 import { containOrWarn, settleService } from "../../upgrade/node/containment";
 import { evacuateIsolatedNodes } from "../../upgrade/node/evacuate";
@@ -67,6 +70,30 @@ export async function rollBackKubelets(
     for (const { turn } of suspects) await settleService(turn, turn.cordon !== undefined);
     return unfinishedError(names, failed.failure, error);
   }
+}
+
+/**
+ * Begins a requested way back from a failure that the kubelets may have caused too. It holds nothing, and the next job
+ * repeats it after a kill.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, CLUSTER_NOT_OBSERVABLE, RUN_STOPPED, LEASE_LOST.
+ */
+export async function revertKubeletsFirst(
+  run: RunState,
+  kubelets: readonly ChangedNode[],
+): Promise<void> {
+  requireAllowed(run.planned);
+  throwIfStopped(run, "before the kubelets were rolled back");
+  for (const patch of revertiblePatches(run, kubelets)) {
+    const problem = await revertPatch(run, patch);
+    if (problem === undefined) continue;
+    // If no kubelet can start on this Talos, each further revert would take down a node that still works.
+    run.ports.reporter.warn(`The other kubelets are not reverted. ${render(summarize(problem))}`);
+    break;
+  }
+  for (const { node } of kubelets) run.hopRecord.amendKubelet(node, undefined);
+  run.hopRecord.amendKubernetes({ isVerified: undefined });
+  await replan(run);
 }
 
 function revertiblePatches(

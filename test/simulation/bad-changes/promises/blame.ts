@@ -51,7 +51,7 @@ function heldIn({ store }: ApplicationStack, row: Row): readonly Suspect[] {
   const { talosVersion } = initialVersions(row);
   if (installers.some(({ image }) => installerContents(image).version !== talosVersion))
     held.push("Talos");
-  // After an operator's own test of the kubelet, the pair of versions is held, which includes the guilty one.
+  // After an operator's revert of a suspect kubelet, the pair of versions is held, which includes the guilty one.
   const isOfPair = ({ request, templates }: Rejection): boolean =>
     request !== undefined && templates === undefined;
   if (rejected.some((each) => each.part !== undefined && !isOfPair(each))) held.push("Kubernetes");

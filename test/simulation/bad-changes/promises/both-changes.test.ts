@@ -6,7 +6,7 @@ import { isBroken } from "./verdicts";
 
 /** Seeds of `--with even-guilt --with prompt` that have failed. */
 const titles: Readonly<Record<number, string>> = {
-  5: "holds no Kubernetes once the operator's revert of a kubelet is followed by that of Talos",
+  5: "holds no Kubernetes after the printed way back from both changes",
   31: "rolls back a member whose kubelet keeps exiting before the worker that has failed with it",
   46: "tests a pod on the worker that an earlier job has rolled back",
   57: "does not blame the kubelet while the endpoint is still down",

@@ -413,8 +413,6 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_600_074: ["way out", "true culprit"],
   // A user's manifest reboots every member every 90 s, so no job passes its health check.
   9_600_086: ["way out"],
-  // A kubelet exits late on a node with both changes. The first remedy reverts the kubelet, and only the second Talos.
-  9_600_089: ["way out"],
   // A component of a new minor loses Services. The control plane goes back only if one of its components fails.
   9_600_095: ["rolled back"],
   9_600_223: ["rolled back"],
@@ -443,6 +441,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_600_020: "Kubernetes stays a suspect after the Talos patch that precedes a minor",
   9_600_023: "a commit is reverted after a success, with the printed consent",
   9_600_040: "a kube-proxy that also crashes under old kubelets is not blamed on the new one",
+  9_600_089: "one request undoes both changes if a kubelet exits late on a node with both",
   9_600_098: "the way back from a CoreDNS that reboots nodes restores it",
   9_600_110: "a way back that does not restore the pod network is no success",
   9_600_130: "a node that reboots by itself before its verification holds up the next one",

@@ -143,7 +143,10 @@ describe("status", () => {
     const back = buildRequest({ talosVersion: "1.12.0" });
     for (const request of [back, buildRequest()]) {
       const status = await read(true, request, leases);
-      assert.deepEqual(status.heldReleases, [{ release: "Talos 1.13.0", nodes: [node] }]);
+      assert.partialDeepStrictEqual(statusAsJson(status, sim.now), {
+        heldReleases: [{ release: "Talos 1.13.0", nodes: [node] }],
+      });
+      assert.doesNotMatch(describeStatus(status, sim.now), /Talos 1\.13\.0 has failed/);
       assert.match(describeStatus(status, sim.now), /Talos 1\.13\.0[^]* versions/);
     }
     const retry = buildRequest({ allow: allowing(`retry-fallback:${node}@1.13.0`) });
