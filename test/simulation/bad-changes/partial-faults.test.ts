@@ -7,6 +7,7 @@ import { addOperator } from "../../../simulator/cluster/reconcile";
 import { goDown } from "../../../simulator/cluster/sequences/shutdown";
 import type { SimulatedNode } from "../../../simulator/cluster/types";
 import { pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
+import { cordonedNodes } from "../node-objects";
 import {
   type ApplicationStack,
   crash,
@@ -125,6 +126,52 @@ describe("a fault that only some changed nodes have", () => {
     cutPodNetwork(stack.sim, (node) => isCut && isBad(node));
     assert.deepEqual(await stack.codesOf(2), ["ROLLED_BACK", "NODE_FELL_BACK_BEFORE"]);
     assert.deepEqual(stack.select(isBad), []);
+  });
+});
+
+describe("a pod network that a node loses minutes after each boot", () => {
+  async function loseAfterBoot(isBad: NodeRule) {
+    const stack = await open("3+3", { workers: { soakSeconds: 900 } });
+    stack.add("DaemonSet", "app", 0, { ...withProbe, ...everywhere });
+    const { bootId } = stack.node(stack.host(0));
+    const affects: NodeRule = (node) =>
+      node.isUp && node.name === stack.host(0) && node.bootId !== bootId && isBad(node);
+    cutPodNetwork(stack.sim, after(stack, 8, affects));
+    return stack;
+  }
+
+  it("holds the release if it stays after the rollback", async () => {
+    const stack = await loseAfterBoot(hasTalos);
+    assert.deepEqual(await stack.codesOf(2), ["ROLLED_BACK", "NODE_FELL_BACK_BEFORE"]);
+  });
+
+  it("is not watched after the rollback if the node's verification has found it", async () => {
+    const stack = await open("3+3");
+    stack.add("DaemonSet", "app", 0, { ...withProbe, ...everywhere });
+    cutPodNetwork(stack.sim, (node) => hasTalos(node) && node.name === stack.host(0));
+    assert.equal((await stack.timedJob()).code, "ROLLED_BACK");
+    assert.ok(stack.clock.now() - (stack.logged("uncordon").at(-1)?.at ?? NaN) < minuteMs);
+  });
+
+  for (const end of ["kill", "interrupt"] as const)
+    it(`holds the release after ${end} in the watch that follows the rollback`, async () => {
+      const stack = await loseAfterBoot(hasTalos);
+      stack.at("rollback", 1, () => stack.clock.after(10 * minuteMs, stack[end]));
+      const [first, ...later] = await stack.codesOf(3);
+      assert.equal(first, end === "kill" ? "killed" : "ROLLBACK_UNFINISHED");
+      assert.deepEqual(later, ["ROLLED_BACK", "NODE_FELL_BACK_BEFORE"]);
+      assert.deepEqual([cordonedNodes(stack.sim), stack.logged("rollback").length], [[], 1]);
+    });
+
+  it("holds nothing, and keeps the node out of service, if it is lost again after the rollback", async () => {
+    let isBroken = true;
+    const stack = await loseAfterBoot(() => isBroken);
+    assert.equal((await stack.timedJob()).code, "ROLLBACK_DID_NOT_HELP");
+    assert.deepEqual(cordonedNodes(stack.sim), [stack.host(0)]);
+    assert.notEqual((await stack.timedJob()).code, "done");
+    assert.deepEqual(cordonedNodes(stack.sim), [stack.host(0)]);
+    isBroken = false;
+    assert.equal((await stack.timedJob()).code, "done");
   });
 });
 

@@ -1,5 +1,5 @@
 import type { Message } from "../../../errors/message";
-import { UpgradeError } from "../../../errors/upgrade-error";
+import { hasCode, UpgradeError } from "../../../errors/upgrade-error";
 import { findPart, hasPart } from "../../../model/changes/parts";
 import { isContained, runsWrongSystem } from "../../../model/containment";
 import { attemptAnnotation, fallbackAnnotation } from "../../../model/fallback";
@@ -13,6 +13,7 @@ import { recordActivation, recordClearedChange, recordRollback } from "../../job
 import { requireHealthChecks } from "../../cluster/checks/checks";
 import { findEtcdObstacle } from "../../cluster/etcd/minor-rollback";
 import { hasOldSystem } from "../../job/connection/follow-node";
+import { clusterNow } from "../../job/cluster-time";
 import { isBrokenVersion } from "../../job/hop/hop-policy";
 import { confirmSideBySide } from "../../analysis/blame/blame-nodes";
 import { outcomeOf } from "../../upgrade/node/changed-turns";
@@ -61,6 +62,7 @@ import {
 import {
   concludeTests,
   requireEnded,
+  requireLossesStayAway,
   requireRelief,
   retestHealthChecks,
   retestSignals,
@@ -255,6 +257,7 @@ export async function revertAndVerify(
   rollbacks: Rollbacks,
 ): Promise<UpgradeError | undefined> {
   const { all, unhealthy } = rollbacks;
+  const since = clusterNow(run);
   await revertInTurn(run, first, rollbacks);
   const { confirmed, unconfirmed } = await retestSignals(run, testedOn(run, namesOf(first)));
   if (confirmed !== undefined) rollbacks.failure = summarize(confirmed);
@@ -271,7 +274,25 @@ export async function revertAndVerify(
     concludeTests(run, ofTurn, persists ? "keeps-failing" : "works");
   }
   const ofOthers = problem ?? (await problemOf(requireEnded(run, onKeptNodes(run))));
-  return ofOthers ?? retestHealthChecks(run);
+  return ofOthers ?? (await retestHealthChecks(run)) ?? watchRestored(run, rollbacks, since);
+}
+
+/** A node that has failed its verification with the change has passed the same one now, and needs no watch. */
+async function watchRestored(
+  run: RunState,
+  { all, unhealthy }: Rollbacks,
+  since: number,
+): Promise<UpgradeError | undefined> {
+  const late = namesOf(all.filter(({ open }) => open.rollback.hasPassed));
+  try {
+    await requireLossesStayAway(run, late, since);
+    return undefined;
+  } catch (error) {
+    // A failed request does not show that the loss has returned.
+    if (!hasCode(error, "CHECKS_FAILED")) throw error;
+    for (const node of late) if (node === error.values["node"]) unhealthy.set(node, error);
+    return error;
+  }
 }
 
 /** The confirmed regressions of nodes that could not go back. The rollback of other nodes does not show that they have ended. */

@@ -1,5 +1,5 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
-import { type SignalName, updateEvidence } from "../../../model/regression";
+import { lossSignals, type SignalName, updateEvidence } from "../../../model/regression";
 import { describeDuration, nameOf } from "../../../model/text";
 import { unlessPortError } from "../../../ports";
 import { waitFor } from "../../../verify/wait-for";
@@ -21,11 +21,13 @@ import {
 } from "../../job/owners/judge";
 import type { RunState } from "../../job/run-state";
 import { excuseOf } from "../../cluster/workloads/excuses";
+import { watchUntil } from "../../upgrade/node/watch-until";
 import { problemOf } from "./outcomes";
 
 const restartMs = 120_000;
 const maxSteadyMs = 300_000;
 const intervalMs = 10_000;
+const watchIntervalMs = 30_000;
 
 /** What the signals have seen after a rollback that was a counter-test. */
 export interface Retest {
@@ -101,6 +103,42 @@ export function requireRelief(run: RunState, nodes: readonly string[]): Promise<
     .concluded()
     .filter(({ signal, subject }) => signal === "node-pressure" && nodes.includes(subject));
   return requireEnded(run, pressures);
+}
+
+/**
+ * The reboot of a rollback also ends a loss that begins some time after each boot. So these nodes are watched for as long
+ * as in a second try, from `since` in the cluster's time. Pods and reboots get that time in their own tests.
+ *
+ * @throws UpgradeError CHECKS_FAILED with the node, if its loss returns; RUN_STOPPED, CLUSTER_CALL_FAILED.
+ */
+export async function requireLossesStayAway(
+  run: RunState,
+  nodes: readonly string[],
+  since: number,
+): Promise<void> {
+  const losses = run.regressions
+    .concluded()
+    .filter(({ signal }) => lossSignals.some((each) => each === signal))
+    .filter((each) => nodes.includes(each.subject) && isConfirmed(each));
+  if (losses.length === 0) return;
+  const { watchMs = 0 } = run.hopRecord.current?.secondTry ?? {};
+  const what = "the rollback to outlast the failure";
+  await watchUntil(run, {
+    wait: { what },
+    until: since + watchMs,
+    maxMs: watchMs,
+    intervalMs: watchIntervalMs,
+    where: "while it observed the rollback",
+    poll: async () => {
+      for (const loss of losses) {
+        const report = await retestRegression(run, loss);
+        if (report === undefined || hasRecovered(report.evidence)) continue;
+        reportRegression(run, report);
+        concludeRegression(run, report);
+        throw checksFailedError({ what, node: loss.subject }, report.symptom, "");
+      }
+    },
+  });
 }
 
 /** Waits for the user's health checks, and concludes their regressions. Returns the error if one keeps failing. */
