@@ -88,12 +88,13 @@ function isStillDue(open: OpenRollback, facts: RecoveryFacts): boolean {
 }
 
 function planReleases(plan: Plan, { nodes }: ClusterSnapshot): PendingChange[] {
-  // A kubelet that has failed leaves only a cordon or a taint.
-  const isOfKubelet = plan.hops[0]?.kind === "kubernetes";
+  // A kubelet that has failed leaves only a cordon or a taint. During a Talos hop, the taint may be for Talos.
+  const kubernetes = plan.hops.findIndex(({ kind }) => kind === "kubernetes");
   const contained = nodes.filter(
     (node) =>
       isContained(node) ||
-      (isOfKubelet && (node.cordonState ?? node.hasWaitingTaint) !== undefined),
+      (kubernetes >= 0 && node.cordonState !== undefined) ||
+      (kubernetes === 0 && node.hasWaitingTaint !== undefined),
   );
   if (contained.length === 0 || !contained.every(mayHaveRecovered)) return [];
   const cleanUps = ["restore-cordon", "remove-taints", "restore-autoscaler-annotations"];
