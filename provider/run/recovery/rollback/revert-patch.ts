@@ -4,6 +4,8 @@ import { describePrevious } from "../../../model/changes/part-traits";
 import type { PatchPart } from "../../../model/changes/parts";
 import { patchTraits } from "../../../model/changes/patch-traits";
 import type { Node } from "../../../model/node";
+import type { RollbackRecord } from "../../../model/unresolved";
+import type { Version } from "../../../model/version";
 import { callFailedError } from "../../../verify/wait-for";
 import { checksFailedError } from "../../cluster/checks/checks";
 import type { RunState } from "../../job/run-state";
@@ -17,6 +19,11 @@ import { groupBy, listed } from "../../../model/text";
 export interface PatchedNode {
   readonly node: Node;
   readonly part: PatchPart;
+}
+
+/** The stored format is that of a boot's rollback. */
+export function patchRollbackRecord(code: string, version: Version): RollbackRecord {
+  return { code, bootId: "none", version, hasPassed: true, isRequested: false };
 }
 
 /** Such as `3 nodes were rolled back to kubelet 1.34.0`. */

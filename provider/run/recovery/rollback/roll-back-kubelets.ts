@@ -20,7 +20,12 @@ import { saveEvidence } from "../../upgrade/node/evidence";
 import { clearAfterUpgrade } from "../../upgrade/node/fallback";
 import { endRollback, type UndoneChange, unfinishedError } from "./end-rollback";
 import { reversible } from "./kubernetes-suspects";
-import { type PatchedNode, revertPatch, describeReverted } from "./revert-patch";
+import {
+  type PatchedNode,
+  patchRollbackRecord,
+  revertPatch,
+  describeReverted,
+} from "./revert-patch";
 import { withdrawRejections } from "./roll-back-kubernetes";
 import { listSuspects, type Suspect } from "./suspects";
 import { type KubeletTestResult, testKubelets, findSuspectPods } from "./test-kubelets";
@@ -130,16 +135,8 @@ async function revertAll(
   code: string,
 ): Promise<UpgradeError | undefined> {
   run.record.note({ kind: "step-started", step: "roll-back" });
-  for (const { node, part } of patches) {
-    const rollback = {
-      code,
-      bootId: "none",
-      version: part.to,
-      hasPassed: true,
-      isRequested: false,
-    };
-    run.hopRecord.amendKubelet(node.name, { rollback });
-  }
+  for (const { node, part } of patches)
+    run.hopRecord.amendKubelet(node.name, { rollback: patchRollbackRecord(code, part.to) });
   let problem: UpgradeError | undefined;
   for (const each of patches) problem = (await revertPatch(run, each)) ?? problem;
   return problem;

@@ -33,7 +33,7 @@ import { requireRecovery } from "../../cluster/workloads/workload-baseline";
 import type { UndoneChange, Verdict } from "./end-rollback";
 import { type Round, suspectRollouts } from "./kubernetes-suspects";
 import { problemOf } from "./outcomes";
-import { describeReverted, type PatchedNode } from "./revert-patch";
+import { describeReverted, type PatchedNode, patchRollbackRecord } from "./revert-patch";
 import { revertRound } from "./revert-round";
 import {
   awaitSteadyReplacements,
@@ -137,7 +137,7 @@ function reopen(run: RunState, regression: ObservedRegression): void {
 /** After a kill, the next run must finish the round, and must not install the version again. */
 function recordRound(run: RunState, rollback: KubernetesRollback, round: Round): void {
   const { change, code } = rollback;
-  const record = { code, bootId: "none", version: change.to, hasPassed: true, isRequested: false };
+  const record = patchRollbackRecord(code, change.to);
   const isOfCluster = round.addOns.length + round.controlPlane.length > 0;
   run.record.note({ kind: "step-started", step: "roll-back" });
   if (run.hopRecord.current?.kind === "kubernetes")
