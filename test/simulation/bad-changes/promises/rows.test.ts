@@ -409,30 +409,24 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_600_058: ["rolled back"],
   9_600_160: ["rolled back"],
   9_600_217: ["rolled back"],
-  // A user's manifest first fails in the Talos hop. Talos is blamed, and the corrected manifest counts as no repair.
-  9_600_074: ["way out", "true culprit"],
+  // A user's manifest first fails in the Talos hop, and the corrected manifest counts as no repair.
+  9_600_074: ["way out"],
   // A user's manifest reboots every member every 90 s, so no job passes its health check.
   9_600_086: ["way out"],
   // A component of a new minor loses Services. The control plane goes back only if one of its components fails.
   9_600_095: ["rolled back"],
   9_600_223: ["rolled back"],
   9_600_273: ["rolled back"],
-  // The first kubelet is reverted in the Talos hop, and the pod that would test that cannot be moved back.
-  9_600_122: ["rolled back"],
   // A configuration that an earlier hop has activated gets no remedy, because the record has only the last hop.
   9_600_130: ["way out"],
   // Two members fail late. The first rollback cannot be verified while the other is down.
   9_600_165: ["rolled back"],
-  // Talos first fails in the Kubernetes hop that follows it, whose record no longer has its way back.
-  9_600_195: ["rolled back"],
   // A CoreDNS reboots nodes after the run, and still does after an upgrade to the Talos that ships its fix.
   9_700_001: ["way out"],
   // A CoreDNS that fails only on workers gets the kubelet held, which then blocks the Talos that ships its fix.
   9_700_006: ["rolled back", "way out"],
   // A scheduler breaks the network after the run, and the preview refuses its fix with `pod-network-unchecked`.
   9_700_007: ["way out"],
-  // A Talos fails on a third of the nodes while talosctl fails too, and the printed remedies do not end the fault.
-  9_700_013: ["way out"],
 };
 
 /** Seeds with late or partial faults, and what each has once got wrong. */
@@ -444,6 +438,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_600_089: "one request undoes both changes if a kubelet exits late on a node with both",
   9_600_098: "the way back from a CoreDNS that reboots nodes restores it",
   9_600_110: "a way back that does not restore the pod network is no success",
+  9_600_122: "a pod that fails under the first kubelet during the Talos hop causes a rollback",
   9_600_130: "a node that reboots by itself before its verification holds up the next one",
   9_600_144: "a member that reboots during another one's installation keeps that from booting",
   9_600_159: "a scheduler that begins to crash in the Talos hop is no success",
