@@ -69,19 +69,15 @@ const faults = {
 describe("after a commit that has raised both versions", () => {
   for (const [title, arrange] of Object.entries(faults))
     describe(title, () => {
-      it("the reverted commit leads back, and the first remedy reverts only the failed hop", async () => {
+      it("the reverted commit leads back, and the first remedy reverts only the suspects", async () => {
         const stack = await repairStack();
         arrange(stack);
         const error = await stack.fails(bad);
-        const hasFailedOnTalos = title.includes("Talos");
-        const remedy = hasFailedOnTalos ? { ...bad, talosVersion: before.talosVersion } : before;
-        // On a node that has both changes, the revert of its kubelet is offered as a test.
-        const advice = error.replace(
-          /^ *talosctl patch .*kubelet:.*\n(?=If that does not help)/m,
-          "",
-        );
-        assert.deepEqual(withConfigCommands(bad, firstRemedy(advice).join("\n")), remedy, error);
-        assert.doesNotMatch(advice, /overrides|talosctl (?:rollback|patch|reboot)/);
+        // Any other fault of Talos shows on a node whose new kubelet may be the cause too.
+        const isOfTalosAlone = title === "etcd does not start on Talos";
+        const remedy = isOfTalosAlone ? { ...bad, talosVersion: before.talosVersion } : before;
+        assert.deepEqual(withConfigCommands(bad, firstRemedy(error).join("\n")), remedy, error);
+        assert.doesNotMatch(error, /overrides|talosctl (?:rollback|patch|reboot)/);
         await stack.ends(before, "done");
         stack.assertHealthyOn(before);
       });
@@ -96,7 +92,7 @@ describe("after a commit that has raised both versions", () => {
     });
 
   for (const [title, maxLines] of [
-    // Two lines create the files that the commands name. The first row has one more for the test of the kubelet.
+    // Two lines create the files that the commands name. The first row has one more for the second version.
     ["an application crashes on Talos", 20],
     ["the kubelet breaks an application", 19],
   ] as const)
