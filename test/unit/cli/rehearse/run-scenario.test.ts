@@ -36,7 +36,10 @@ describe("runScenario", () => {
     const { problem, report } = await runScenario({ ...copy, nodes }, { seed: 0, faults: [] });
     assert.equal(problem, undefined);
     const worker = report.tracks.find(({ name }) => name === "w-b");
-    assert.match(worker?.stretches.map(({ does }) => does).join() ?? "", /reboots.*installs/);
+    assert.match(
+      worker?.stretches.map(({ does }) => does).join() ?? "",
+      /installs.*installs,reboots/,
+    );
   });
 
   const kubernetesPatch = (more = {}): ClusterCopy => ({
