@@ -177,11 +177,11 @@ const notRecovered = {
   next: ({
     node = "<node>",
     cordoned = optional(),
-    action = optional(),
+    action = optionalMessage(),
     recovering = optional(),
     longer = optionalMessage(),
     ignorePods = optionalMessage(),
-    ignoreHealth = optional(),
+    ignoreHealth = optionalMessage(),
     ignoreResources = optionalMessage(),
   }) => {
     if (cordoned !== "") {
@@ -196,7 +196,7 @@ const notRecovered = {
         ignorePods !== "" &&
           msg`If those pods fail regardless of the upgrade, ignore them in every upgrade (${ignorePods}).`,
         ignoreHealth !== "" &&
-          `If that status is harmless, exempt the resource from all later checks (${ignoreHealth}).`,
+          msg`If that status is harmless, exempt the resource from all later checks (${ignoreHealth}).`,
         ignoreResources !== "" &&
           msg`If those quantities vary on their own, ignore them on all nodes (${ignoreResources}).`,
         // What is still recovering is not gone, and without the baseline its siblings would be taken down next.

@@ -9,6 +9,7 @@ import {
   shellCommand,
 } from "../../../../provider/errors/shell-commands";
 import { stepsOf } from "../../../../provider/errors/steps";
+import { describeError } from "../../../../provider/errors/upgrade-error";
 import { projectRoot } from "../../../../scripts/project-root";
 
 const clusterFiles = {
@@ -47,6 +48,20 @@ describe("commands of other tools", () => {
   ] as const)
     it(`renders ${expected}`, () => {
       assert.equal(render(command, { clusterFiles }), expected);
+    });
+
+  for (const [code, name] of [
+    ["NODE_HAS_LESS", "ignoreHealth"],
+    ["NODE_HAS_LESS", "action"],
+    ["APPLICATION_NOT_READY", "ignoreHealth"],
+    ["COMPONENT_NOT_READY", "log"],
+    ["HEALTH_CHECK_FAILED", "reason"],
+    ["ROLLOUT_FAILED", "logs"],
+    ["STORAGE_NOT_READY", "command"],
+  ] as const)
+    it(`keep their flags as the value ${name} of ${code}`, () => {
+      const text = render(describeError(code, { [name]: dmesg }, []), { clusterFiles });
+      assert.ok(text.includes(`talosctl dmesg ${talos}`), text);
     });
 
   it("takes no command from a value that is filled into data", () => {
