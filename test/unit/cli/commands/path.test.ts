@@ -80,7 +80,7 @@ on 3 control-plane nodes and 2 workers
 2. Talos 1.11.6 → 1.12.0
    the requested version
 
-2 hops, 5 reboots, ~24 min: Kubernetes 1.34.0 → 1.34.1, Talos 1.11.6 → 1.12.0
+2 hops, 5 reboots, ~22 min: Kubernetes 1.34.0 → 1.34.1, Talos 1.11.6 → 1.12.0
 `,
       stderr: "",
     });
