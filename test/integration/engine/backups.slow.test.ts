@@ -129,7 +129,7 @@ describe("engine: stored backups", function () {
     const stores = [{ kind: "folder", directory: directories()[0] }];
     request("1.35.2", { stores, maxAgeSeconds: 86_400 });
     const preview = await fixture.succeeds("preview");
-    assert.match(preview.output, /would reuse the etcd backup .*\(backup-only-local\)/);
+    assert.match(preview.output, /would reuse the etcd backup .*\(backup-planned\)/);
     const { output } = await fixture.succeeds("up");
     assert.match(output, /Reusing the recent etcd backup/);
     assert.equal(backupsTaken(), before);

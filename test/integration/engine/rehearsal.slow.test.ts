@@ -32,7 +32,7 @@ describe("engine: preflight checks in a preview", function () {
     const healthy = await runPreview();
     const codes = healthy.messages.match(/\((?:[a-z]+-)+[a-z]+\)$/gm);
     assert.deepEqual(codes?.toSorted(), [
-      "(backup-only-local)",
+      "(backup-planned)",
       "(no-rollback)",
       "(parallel-statefulsets-stuck)",
       "(stored-configurations)",

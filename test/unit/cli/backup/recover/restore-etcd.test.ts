@@ -342,6 +342,21 @@ describe("restoreEtcd", () => {
     assert.deepEqual([code, actions], ["RESTORE_FAILED", []]);
   });
 
+  it("does not repeat a reboot whose response was lost", async () => {
+    const at = await open({});
+    const requested = new Set<string>();
+    const wrap = withTalosctl((real) => ({
+      reboot: async (...given) => {
+        const result = await real.reboot(...given);
+        const isFirst = !requested.has(given[0].node);
+        requested.add(given[0].node);
+        return isFirst ? failed("Unavailable") : result;
+      },
+    }));
+    const { code, actions, message } = await at.run({ wrap });
+    assert.deepEqual([code, actions], ["done", renamesAll], message);
+  });
+
   it("clears a node again that has rejoined the old etcd", async () => {
     const at = restorableCluster();
     const isRejoined = () =>
