@@ -105,6 +105,20 @@ describe("after a commit that has raised both versions", () => {
       assert.match(lines.at(-2) ?? "", /lose-workload:/);
     });
 
+  it("the way back is no success while a node's pod network stays down", async () => {
+    const stack = await repairStack();
+    // No temporary pod can test the network, so only the path from the hosts shows the fault.
+    stack.inject({ kind: "image-lacks-tools" });
+    faults["Talos loses the pod network"](stack);
+    await stack.fails(bad);
+    const node = (stack.nodes.find(runsBadTalos) ?? assert.fail()).name;
+    stack.inject({ kind: "pod-network-down", talosVersion: before.talosVersion, node });
+    await stack.ends(
+      { ...bad, talosVersion: before.talosVersion, upgradeType: "os" },
+      "CHECKS_FAILED",
+    );
+  });
+
   it("the failed version gets a warning after its rollback, and no other does", async () => {
     const stack = await repairStack();
     faults["Talos loses the pod network"](stack);

@@ -437,7 +437,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_600_040: "a kube-proxy that also crashes under old kubelets is not blamed on the new one",
   9_600_089: "one request undoes both changes if a kubelet exits late on a node with both",
   9_600_098: "the way back from a CoreDNS that reboots nodes restores it",
-  9_600_110: "a way back that does not restore the pod network is no success",
+  9_600_110: "a reverted commit also reverts a kubelet under which pods lose Services",
   9_600_122: "a pod that fails under the first kubelet during the Talos hop causes a rollback",
   9_600_130: "a node that reboots by itself before its verification holds up the next one",
   9_600_144: "a member that reboots during another one's installation keeps that from booting",
