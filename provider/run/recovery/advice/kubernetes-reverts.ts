@@ -18,7 +18,11 @@ import {
 } from "../../../model/unresolved";
 import type { Version } from "../../../model/version";
 import { machineConfigCommand } from "../../../model/lossy-talosctl";
-import { begunRollouts, clusterWideChange } from "../../../model/changes/kubernetes-change";
+import {
+  begunRollouts,
+  clusterWideChange,
+  isKubeProxy,
+} from "../../../model/changes/kubernetes-change";
 import { canReturnTo } from "../../../plan/way-back";
 import { cliCommand, placeholder } from "../../../errors/commands";
 import { type KubernetesApi, unlessPortError } from "../../../ports";
@@ -31,6 +35,7 @@ import {
   reversible,
 } from "../rollback/kubernetes-suspects";
 import type { PatchedNode } from "../rollback/revert-patch";
+import { isRestorable } from "../../upgrade/manifests/restore-add-ons";
 import type { FailureFacts } from "./failure-facts";
 import { controlPlaneOf } from "../../../model/snapshot";
 
@@ -63,7 +68,7 @@ export function revertKubernetes(
     // Everything else needs a control plane that works.
     return blame.components.length > 0 ? [...components, ...others] : [...others, ...components];
   });
-  const last = undo(allOfUser.filter((each) => !ofUser.includes(each)));
+  const last = undo([...allOfUser.filter((each) => !ofUser.includes(each)), ...keptAddOns(hop)]);
   const [first, ...later] = [undo(ofUser), ...rounds, last].filter(({ length }) => length > 0);
   const lines: Message[] = [];
   if (first !== undefined)
@@ -73,6 +78,12 @@ export function revertKubernetes(
     lines.push("If that does not help, the next run prints what else can go back.");
   if (isIrreversible && hasRun) lines.push(explainMinorLimit(change.to));
   return lines;
+}
+
+/** Talos ships its add-ons for every Kubernetes version, so a way back leaves them as they are. Only kube-proxy follows it. */
+function keptAddOns({ kind, isUpgrade, kubernetes }: BegunHop): readonly WorkloadRollout[] {
+  if (kind !== "kubernetes" || isUpgrade || kubernetes?.replaces === undefined) return [];
+  return kubernetes.rollouts.filter((each) => isRestorable(each) && !isKubeProxy(each));
 }
 
 export function explainMinorLimit(version: Version): string {

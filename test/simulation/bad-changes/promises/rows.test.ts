@@ -448,6 +448,8 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_600_240: "a suspect CNI gets a remedy although Talos cannot go back",
   9_600_246: "a user's manifest is the last thing that the printed remedies undo",
   9_600_273: "a way back of Talos is no success while the new Kubernetes cuts the network",
+  9_610_026: "a CoreDNS that outlasts the way back of both versions gets a remedy",
+  9_610_142: "so does a CNI that no check has suspected",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
