@@ -130,17 +130,14 @@ function findFaults(
   const exposed = siblings.filter(
     (pod) => hosts.has(pod.node) && exemptionOf(run.request, pod) === undefined,
   );
-  const longestWorkingMs = Math.max(...exposed.map((pod) => workingMs(run, pod)));
   const isShort = lacksReadyPods(run, siblings);
   return exposed.flatMap((pod): PodFault | [] => {
     if (excuseOf(run, pod) !== undefined) return [];
     const { verifiedRestarts, wasReadyMs } = historyOf(run, pod);
     const symptom = symptomOf(pod, verifiedRestarts, clusterNow(run));
     if (symptom === "none") {
-      // Without a reboot, a sibling's uptime may be from before the change.
-      const upMs =
-        run.hopRecord.current?.kind === "kubernetes" ? workingMs(run, pod) : longestWorkingMs;
-      const isUnsteady = pod.ready && upMs < requiredWorkingMs(run, pod);
+      // A sibling that has worked for longer may be on other hardware, so each pod must outlive its own exit.
+      const isUnsteady = pod.ready && workingMs(run, pod) < requiredWorkingMs(run, pod);
       return isUnsteady ? { pod, symptom: "unsteady" } : [];
     }
     if (symptom !== "starting") return { pod, symptom };

@@ -31,8 +31,15 @@ export class PathTests {
     else this.#testedAt.delete(node);
   }
 
-  /** Those that fail or have no current test, and a few others in turn. The caller must test them. */
-  takeDue(nodes: readonly string[], now: number): readonly string[] {
+  /**
+   * Those that fail or have no current test, and a few others in turn. The caller must test them. The nodes of `suspects`
+   * have a rotation of their own, so that the others do not delay their tests.
+   */
+  takeDue(
+    nodes: readonly string[],
+    now: number,
+    suspects: readonly string[] = [],
+  ): readonly string[] {
     const isUrgent = (node: string): boolean =>
       !this.#testedAt.has(node) || failedPaths(this.latest(node)).length > 0;
     const urgent = nodes.filter(isUrgent);
@@ -40,10 +47,11 @@ export class PathTests {
     // The pods of DNS may have waited for that node's uncordon.
     const lastAt = (node: string): number =>
       this.latest(node).dns?.kind === "no-target" ? -Infinity : (this.#testedAt.get(node) ?? 0);
-    const inTurn = nodes
+    const waiting = nodes
       .filter((node) => !isUrgent(node) && now - lastAt(node) >= roundIntervalMs)
-      .toSorted((left, right) => lastAt(left) - lastAt(right) || 0)
-      .slice(0, nodesPerRound);
+      .toSorted((left, right) => lastAt(left) - lastAt(right) || 0);
+    const rotations = Map.groupBy(waiting, (node) => suspects.includes(node));
+    const inTurn = [...rotations.values()].flatMap((group) => group.slice(0, nodesPerRound));
     if (inTurn.length > 0) this.#roundAt = now;
     return [...urgent, ...inTurn];
   }

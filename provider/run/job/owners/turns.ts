@@ -57,6 +57,8 @@ export interface TurnState {
   isSecondInstallation: boolean;
   /** The Node has the attempt annotation of this turn, and has not been seen to boot. */
   isAttemptOpen: boolean;
+  /** How often the connection had been lost when the drained node was last found safe to go down. */
+  outagesWhenSafe?: number | undefined;
   /** It has booted the requested system. */
   hasBooted: boolean;
   /** Its machine configuration has the new kubelet. `runningSince` is absent until that runs. */

@@ -73,8 +73,9 @@ async function findFailures(run: RunState, only?: string): Promise<readonly Node
   const names = run.snapshot.nodes
     .map(({ name }) => name)
     .filter((name) => isUsable(run, name) && pathsBeforeKubernetes(run, name).paths.length > 0);
-  const due =
-    only === undefined ? run.comparisons.paths.takeDue(names, run.ports.clock.now()) : [only];
+  const kubelets = changedKubelets(run.hopRecord.current).map(({ node }) => node);
+  const now = run.ports.clock.now();
+  const due = only === undefined ? run.comparisons.paths.takeDue(names, now, kubelets) : [only];
   const limit = requestLimiter(concurrentNodes);
   const failures = due.map(async (node) => {
     const results = await limit(() => retestPaths(run, node, pathsBeforeKubernetes(run, node)));

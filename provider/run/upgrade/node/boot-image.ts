@@ -93,12 +93,18 @@ async function rebootWithRetries(turn: NodeTurn): Promise<string> {
 }
 
 /** The last check. During the installation, a configuration can be staged, a member can fail, and leadership can move. */
-async function isStillSafe({ run, node, change }: NodeTurn): Promise<boolean> {
+async function isStillSafe(turn: NodeTurn): Promise<boolean> {
+  const { run, node, change } = turn;
   const isPlanned = await unlessPortError(
     bootsAsPlanned(run.ports.talos, { ...node, address: change.address }),
   );
-  if (isPlanned !== true) return false;
+  if (isPlanned !== true || hasLostConnection(turn)) return false;
   return node.role !== "controlplane" || isSafeNow(run, node);
+}
+
+/** A changed control-plane node that reboots by itself can be the reason. */
+function hasLostConnection({ run, outagesWhenSafe }: NodeTurn): boolean {
+  return outagesWhenSafe !== undefined && run.ports.connection?.outages() !== outagesWhenSafe;
 }
 
 /** Waits until a drained node may go down. */
@@ -106,13 +112,14 @@ export async function awaitSafe(turn: NodeTurn): Promise<void> {
   const { run, node, replaced } = turn;
   const startedAt = timeOfDay(run.ports.clock);
   await awaitNodeConditions(turn, "drained");
-  if (timeOfDay(run.ports.clock) - startedAt > maxPassAgeMs) {
+  if (timeOfDay(run.ports.clock) - startedAt > maxPassAgeMs || hasLostConnection(turn)) {
     // The conditions may have waited for a changed node that has rebooted by itself.
     await run.analysis.requireChangedNodesHealthy(run);
     await awaitNodeConditions(turn, "drained");
   }
   // The node may have been uncordoned or locked in the meantime.
   await requireNoCoveredPod(run.ports, { node: node.name, replaced });
+  turn.outagesWhenSafe = run.ports.connection?.outages();
 }
 
 type NotBooted = Exclude<Reboot, { readonly kind: "booted" }>;

@@ -24,6 +24,8 @@ export async function verifyBeforeStop(run: RunState, error: UpgradeError): Prom
 async function verifyLastChange(run: RunState): Promise<void> {
   const { hopRecord, progress } = run;
   await finishKubeletWatches(run);
+  // No later round will reach the nodes whose test is not due.
+  run.comparisons.paths.expire();
   await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
   // The turn of a node that reboots has verified these.
   if (hopRecord.current?.kind === "kubernetes") {

@@ -413,10 +413,11 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_600_074: ["way out"],
   // A user's manifest reboots every member every 90 s, so no job passes its health check.
   9_600_086: ["way out"],
-  // A component of a new minor loses Services. The control plane goes back only if one of its components fails.
+  // A component of a new minor loses Services or DNS. The control plane goes back only if one of its components fails.
   9_600_095: ["rolled back"],
   9_600_223: ["rolled back"],
   9_600_273: ["rolled back"],
+  9_610_156: ["rolled back"],
   // A configuration that an earlier hop has activated gets no remedy, because the record has only the last hop.
   9_600_130: ["way out"],
   // Two members fail late. The first rollback cannot be verified while the other is down.
@@ -449,7 +450,12 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_600_246: "a user's manifest is the last thing that the printed remedies undo",
   9_600_273: "a way back of Talos is no success while the new Kubernetes cuts the network",
   9_610_026: "a CoreDNS that outlasts the way back of both versions gets a remedy",
-  9_610_142: "so does a CNI that no check has suspected",
+  9_610_070: "a worker does not boot its installation after the only member has rebooted by itself",
+  9_610_091: "a pod must outlive its own exit, although a sibling has worked for longer",
+  9_610_097: "a lost connection during an installation repeats the checks before the reboot",
+  9_610_142: "a CNI that no check has suspected gets a remedy if it outlasts the way back",
+  9_610_156: "a stop tests the paths of every node",
+  9_610_178: "unchanged nodes do not delay the test of a new kubelet's paths",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {

@@ -32,6 +32,10 @@ describe("PathTests", () => {
     assert.deepEqual(tests.takeDue(nodes, 2 * minuteMs), ["d", "e", "a"]);
   });
 
+  it("gives the suspects a rotation of their own", () => {
+    assert.deepEqual(tested().takeDue(nodes, minuteMs, ["e"]), ["a", "b", "c", "e"]);
+  });
+
   it("keeps a node due for as long as one of its paths fails", () => {
     const tests = tested();
     tests.note("e", { pod: { kind: "fails", symptom: "", hosts: [] } }, 5);
