@@ -59,13 +59,15 @@ export async function breakKubelets(
     for (const [node, runs] of await readKubelets(kubectl).catch(() => [])) {
       if (node !== (only ?? node)) continue;
       if (runs !== version && brokenSince.has(node)) await repair(node);
-      if (runs !== version || brokenSince.has(node)) continue;
+      // A reboot removes the table, but does not cure a kubelet.
+      if (runs !== version || (await nft(node, "list tables")).stdout.includes("ip kubelet"))
+        continue;
       const rule = `oifname != "eth0" ${await fault(kubectl, node)} tcp dport 8080 reject with tcp reset`;
       await nft(
         node,
         `table ip kubelet { chain out { type filter hook output priority 0; ${rule}; }; }`,
       );
-      brokenSince.set(node, Date.now());
+      brokenSince.set(node, brokenSince.get(node) ?? Date.now());
     }
   };
   const ended = new AbortController();

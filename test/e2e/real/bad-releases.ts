@@ -42,6 +42,15 @@ export const losesDns: BadRelease = ({ nodes }) =>
     }`,
   );
 
+/** The node's pods cannot open TCP connections to the pods of other nodes. Hosts still reach every pod, and DNS works. */
+export const losesOtherPods: BadRelease = ({ nodes }) =>
+  dropPackets(
+    nodes.directory,
+    `table ip pods {
+      chain out { type filter hook forward priority -10; iifname "cni0" oifname != "cni0" ip daddr 10.244.0.0/16 tcp flags == syn drop; }
+    }`,
+  );
+
 /** Nothing outside the cluster reaches the node's port 6443, as with a wrong firewall rule. Nodes and pods still do. */
 export const closedApiPort: BadRelease = ({ nodes }) =>
   dropPackets(
@@ -103,6 +112,16 @@ export async function movedPodsOnDemand(
   return (node) => writeFile(join(directory, "nodes", node, "disk/var/log", marker), "");
 }
 
+/** An application that only this node can run exits a minute after each start. */
+export function lateExitOn(node: string): BadRelease {
+  return (cluster) =>
+    installFiles(cluster, {
+      replicas: 1,
+      failsIf: `${hasBadVersion} && touch /tmp/ready && sleep 60`,
+      nodeSelector: { "kubernetes.io/hostname": node },
+    });
+}
+
 const labels = { app: "files" };
 
 interface Files {
@@ -110,11 +129,12 @@ interface Files {
   /** A shell condition. `/release` is the node's /etc/os-release, and `/log` its /var/log. */
   readonly failsIf: string;
   readonly affinity?: object;
+  readonly nodeSelector?: object;
 }
 
 async function installFiles(
   { upgrades }: ApplicationCluster,
-  { replicas, failsIf, affinity }: Files,
+  { replicas, failsIf, ...placement }: Files,
 ): ReturnType<BadRelease> {
   // Pod Security admits a hostPath there.
   const kubectl = await upgrades.inNamespace("kube-system");
@@ -130,7 +150,7 @@ async function installFiles(
     readinessProbe: { exec: { command: ["test", "-e", "/tmp/ready"] }, periodSeconds: 3 },
     volumeMounts: volumes.map(({ name }) => ({ name, mountPath: `/${name}`, readOnly: true })),
   };
-  const pod = { terminationGracePeriodSeconds: 1, affinity, volumes, containers: [container] };
+  const pod = { terminationGracePeriodSeconds: 1, ...placement, volumes, containers: [container] };
   const template = { metadata: { labels }, spec: pod };
   const spec = { replicas, selector: { matchLabels: labels }, template };
   await kubectl("apply -f -", [

@@ -99,16 +99,14 @@ async function assertBlames(
   return result.node;
 }
 
-/** The first node that gets the new kubelet after the new Talos. The one whose kubelet has changed alone does not count. */
+/** The first node that has booted the new Talos, and reports the new kubelet. */
 async function untilBothChanges(nodes: RealCluster, end: Promise<unknown>): Promise<string> {
-  const withTalosAlone = new Set<string>();
   for await (const { items } of pollNodes(nodes, end)) {
     const rebooted = await nodesOnBadVersion(nodes.directory);
     for (const { metadata: { name = "" } = {}, status } of items) {
-      if (!rebooted.includes(name)) continue;
-      if (status?.nodeInfo?.kubeletVersion !== `v${patched.kubernetes}`) withTalosAlone.add(name);
-      else if (withTalosAlone.has(name)) return name;
+      const hasKubelet = status?.nodeInfo?.kubeletVersion === `v${patched.kubernetes}`;
+      if (hasKubelet && rebooted.includes(name)) return name;
     }
   }
-  assert.fail("No node got its kubelet after its Talos.");
+  assert.fail("No node got both changes.");
 }

@@ -8,20 +8,16 @@ import { program } from "../../unit/cli/run-program";
 import { type CheckedUpgrades, until } from "./checked-upgrades";
 import type { RealCluster } from "./real-cluster";
 
-/** Reboots all control-plane nodes without their etcd data. */
-export async function loseEtcd({
-  nodes,
-  upgrades,
-}: {
-  nodes: RealCluster;
-  upgrades: CheckedUpgrades;
-}): Promise<void> {
-  for (const index of nodes.controlPlanes.keys())
+/** Reboots the first `count` control-plane nodes without their etcd data. Default: all. */
+export async function loseEtcd(
+  { nodes, upgrades }: { nodes: RealCluster; upgrades: CheckedUpgrades },
+  count?: number,
+): Promise<void> {
+  const members = nodes.controlPlanes.slice(0, count);
+  for (const index of members.keys())
     await writeFile(join(nodes.directory, "nodes", `controlplane-${index + 1}`, "lose-etcd"), "");
   const each = (...command: readonly string[]) =>
-    Promise.all(
-      nodes.controlPlanes.map((node) => upgrades.talosctl([node], "-e", node, ...command)),
-    );
+    Promise.all(members.map((node) => upgrades.talosctl([node], "-e", node, ...command)));
   await each("reboot", "--wait=false");
   await until("etcd to be lost", async () =>
     (await each("service", "etcd")).every((text) => /^STATE +Preparing/m.test(text)),
