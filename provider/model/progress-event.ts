@@ -52,6 +52,8 @@ export type ProgressEvent =
       readonly id: string;
       readonly nodes: readonly string[];
       readonly symptom: string;
+      /** The name of the controller whose pods fail, for a display that has no room for the symptom. */
+      readonly owner?: string | undefined;
     }
   | { readonly kind: "regression-cleared"; readonly id: string }
   /** `workload` is such as `Deployment default/web`. */

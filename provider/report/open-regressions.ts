@@ -3,7 +3,11 @@ import type { ProgressEvent } from "../model/progress-event";
 interface OpenRegression {
   readonly nodes: readonly string[];
   readonly symptom: string;
+  readonly owner?: string | undefined;
 }
+
+/** With its label, this much of a name fits into the table of a terminal with 100 columns. */
+const shortNameLength = 9;
 
 /** The regressions for which a run waits, for the live displays. */
 export class OpenRegressions {
@@ -28,6 +32,12 @@ export class OpenRegressions {
     );
     if (found === undefined) return [];
     const title = "Possible regression";
-    return [`${title}: ${found.symptom}`, `${title}, waiting`, title, "Regression?"];
+    const { symptom, owner } = found;
+    const short = owner === undefined ? [`${title}, waiting`, title] : namingOwner(owner);
+    return [`${title}: ${symptom}`, ...short, "Regression?"];
   }
+}
+
+function namingOwner(owner: string): readonly string[] {
+  return [`Failing: ${owner}`, `Failing: ${owner.slice(0, shortNameLength)}…`];
 }

@@ -68,6 +68,11 @@ export function templateKey(pod: PodFacts): string {
   );
 }
 
+/** The name of the controller in a `templateKey`, without its namespace. */
+export function controllerNameIn(key: string): string | undefined {
+  return /\/(\S+)/.exec(key)?.[1];
+}
+
 /** Each poll needs the key of every pod several times. */
 const templateKeys = new WeakMap<PodFacts, string>();
 

@@ -233,9 +233,12 @@ function tableDisplay(log: EngineLog, { inContext, done, room }: Table): Display
       const context = inContext("");
       const terse = context.replace(" done,", ",");
       const [, withoutRow] = [...regressions].find(([node]) => !names.has(node)) ?? [];
-      const line = fit(
-        withoutRow ?? [inContext(ofCluster), context, terse, done() || fitLabel(ofCluster, room)],
-      );
+      // The estimate does not include the wait for a regression.
+      const overview =
+        regressions.size > 0
+          ? [[done(), "waiting"].filter(Boolean).join(", "), "Waiting"]
+          : [inContext(ofCluster), context, terse, done() || fitLabel(ofCluster, room)];
+      const line = fit(withoutRow ?? overview);
       if (isChanged("", line)) log.status(line);
       for (const [node, name] of names) {
         const text = fit(regressions.get(node) ?? wordings.get(node) ?? []);

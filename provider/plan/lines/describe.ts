@@ -202,7 +202,7 @@ function clearLines(changes: readonly PendingChange[], detail: Detail): readonly
       fitLine(`remove the annotation of an earlier upgrade from node ${node}`),
     );
   }
-  return [`remove the annotations of earlier upgrades from ${counted(clears.length, "node")}`];
+  return [`remove the upgrade annotations from ${counted(clears.length, "node")}`];
 }
 
 function hookLines(changes: readonly PendingChange[]): readonly string[] {
@@ -250,7 +250,7 @@ const cleanUps: Readonly<Partial<Record<PendingChange["kind"], string>>> = {
   "restore-cordon": "undo a run's cordons",
   "remove-taints": "remove a run's taints",
   "restore-autoscaler-annotations": "restore autoscaler annotations",
-  "lift-fallback": "remove the annotations of earlier upgrades",
+  "lift-fallback": "remove the upgrade annotations",
   "finish-hooks": "run the afterRun hooks",
   "update-profile": "update the profile",
 };

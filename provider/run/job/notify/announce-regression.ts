@@ -2,6 +2,7 @@ import { redact } from "../../../errors/redact";
 import { isFailing, isSameRegression, type Regression } from "../../../model/regression";
 import { lineOf } from "../../../model/text";
 import { describeRegression } from "../../../state/describe-run";
+import { controllerNameIn } from "../../../workloads/workload";
 import { jobCache, type RunState } from "../run-state";
 import { post } from "./run-messages";
 import { distinctWebhooks, type Notification } from "./webhooks";
@@ -25,7 +26,9 @@ export function announceRegression(run: RunState, id: string, regression: Regres
   run.ports.reporter.warn(summary);
   // Pulumi's table shows a warning only when the update has ended.
   const symptom = redact(lineOf(regression.symptom));
-  run.ports.reporter.emit({ kind: "regression-opened", id, nodes: regression.nodes, symptom });
+  const { signal, subject, nodes } = regression;
+  const owner = signal === "pods" ? controllerNameIn(subject) : undefined;
+  run.ports.reporter.emit({ kind: "regression-opened", id, nodes, symptom, owner });
   // `status` reads the record. If this write fails, so does the one before the next change, which reports it.
   run.record.flush().catch(() => undefined);
   if (wasReported(run, regression) || posted(run).size >= maxPosted) return;

@@ -489,7 +489,7 @@ describe("annotations of earlier upgrades", () => {
     assertLike(linesOf(1).at(-1), `remove … annotation … node ${node}`);
     assert.deepEqual(linesOf(60), [
       "back up etcd before the first change",
-      "remove the annotations of earlier upgrades from 63 nodes",
+      "remove the upgrade annotations from 63 nodes",
     ]);
   });
 });

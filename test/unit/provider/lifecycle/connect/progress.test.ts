@@ -105,6 +105,20 @@ describe("openProgress", () => {
         assert.match(JSON.stringify(engine.received), /regression/i);
       });
 
+  for (const width of [89, 100, 120])
+    it(`names the failing pods instead of an estimate, at width ${width}`, async () => {
+      const { progress, reporter } = start(width);
+      progress.overview("2/5 done, ~4 min", "2/5 done");
+      reporter.emit({ kind: "phase-started", ...draining });
+      const symptom = "pod default/web-138546044d-fsklc is not ready (Running)";
+      const owner = "web-138546044d";
+      reporter.emit({ kind: "regression-opened", id: "a", nodes: ["w-1"], symptom, owner });
+      await progress.end();
+      const last = new Map(received().map(([row, text]) => [row, text]));
+      assert.match(last.get("w-1") ?? "", /web/);
+      assert.doesNotMatch(last.get(undefined) ?? "", /min/);
+    });
+
   it("gives the row back to its phase when the regression is cleared", async () => {
     const { progress, reporter } = start(120);
     reporter.emit({ kind: "phase-started", ...draining });
