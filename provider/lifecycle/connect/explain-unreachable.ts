@@ -85,7 +85,8 @@ function isLost(members: readonly MemberState[]): boolean {
   if (count("working") > 0 || count("unreachable") === members.length) return false;
   // A single member lacks a leader only while it starts.
   if (members.length === 1) return count("broken") === 1;
-  const isOneRebootAway = count("restarting") > 0 && count("no-leader") + 1 > members.length / 2;
+  // An upgrade never restarts two members at once.
+  const isOneRebootAway = count("restarting") === 1 && count("no-leader") + 1 > members.length / 2;
   return !isOneRebootAway;
 }
 

@@ -108,6 +108,9 @@ describe("explainUnreachable", () => {
     "every member has failed": { members: ["lost", "lost", "lost"] },
     "most nodes are down": { members: ["running", "down", "down"] },
     "most members have failed": { members: ["running", "lost", "lost"] },
+    "most members have just booted without data": {
+      members: ["preparing", "preparing", "running"],
+    },
     "the only member keeps crashing": { members: ["crashing"] },
     "the only member stays Preparing": { members: ["preparing"], minutesLater: 6 },
     "the only member of Talos 1.15 has no data": { members: ["joining"], talosVersion: "1.15.0" },
