@@ -7,7 +7,7 @@ import type { LeaseFacts } from "../provider/ports/leases";
 import { heldSince, progressOn, renewedWhen } from "../provider/lease/lease";
 import { readPause } from "../provider/state/pause";
 import type { CommandResult } from "./command-line/command";
-import { wrapLine } from "./command-line/wrap";
+import { wrapLine } from "../provider/errors/wrap";
 import { howToResume } from "./describe-lease";
 import { isHeld } from "./lease";
 import { explainPause } from "./pause";

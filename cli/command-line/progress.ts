@@ -1,7 +1,7 @@
 import { redact } from "../../provider/errors/redact";
 import { indentContinuation } from "../../provider/model/text";
 import { forTerminal } from "./output";
-import { wrapText } from "./wrap";
+import { wrapText } from "../../provider/errors/wrap";
 
 /** Progress output on stderr while a command runs. */
 export interface CommandProgress {

@@ -27,7 +27,7 @@ import { FileError } from "../../provider/ports/file-error";
 import { promptYesNo, openTerminal, type Terminal } from "./terminal";
 import type { CommandResult, Command, ParsedArguments } from "./command";
 import { forTerminal } from "./output";
-import { wrapText } from "./wrap";
+import { wrapText } from "../../provider/errors/wrap";
 import { logProgress, terminalProgress } from "./progress";
 import { parseCommandLine, type Program } from "./parse-command-line";
 import { invocation } from "./usage";

@@ -3,7 +3,7 @@ import type { CurrentStack } from "../../provider/errors/render";
 import { redact, redactJson } from "../../provider/errors/redact";
 import { forTerminal, withColour } from "./output";
 import { type CommandProgress, noProgress } from "./progress";
-import { wrapText } from "./wrap";
+import { wrapText } from "../../provider/errors/wrap";
 
 /** The environment in which a command runs. */
 export interface Terminal {

@@ -1,6 +1,6 @@
 // How commands, flags and examples are written, in the help and in the manual.
 import type { Command, Flag } from "./command";
-import { wrapLine } from "./wrap";
+import { wrapLine } from "../../provider/errors/wrap";
 
 export const programName = "pulumi-talos-upgrade";
 

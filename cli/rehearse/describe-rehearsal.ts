@@ -1,7 +1,7 @@
 import { counted, describeDuration, groupBy, listed } from "../../provider/model/text";
 import { approximately } from "../../provider/plan/lines/estimate";
 import type { Paint, Terminal } from "../command-line/terminal";
-import { wrapLine } from "../command-line/wrap";
+import { wrapLine } from "../../provider/errors/wrap";
 import { failures } from "./scenarios";
 import type { FailureOutcome, Pause } from "./summary";
 import { predictsPause, type Rehearsal, type RehearsalFinding } from "./verdict";

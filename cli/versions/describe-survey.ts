@@ -3,7 +3,7 @@ import { type Message, msg } from "../../provider/errors/message";
 import { type CurrentStack, render } from "../../provider/errors/render";
 import { groupBy } from "../../provider/model/text";
 import type { Paint } from "../command-line/terminal";
-import { wrapLine } from "../command-line/wrap";
+import { wrapLine } from "../../provider/errors/wrap";
 import { mergeAdvisories, type Option, type Row, type Survey } from "./survey";
 import type { Level } from "./targets";
 import { renderScreen } from "../../provider/errors/screen";

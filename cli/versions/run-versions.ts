@@ -6,7 +6,7 @@ import type { Request } from "../../provider/model/request";
 import { systemFiles } from "../../provider/adapters/system/files";
 import type { CommandResult } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
-import { wrapLine } from "../command-line/wrap";
+import { wrapLine } from "../../provider/errors/wrap";
 import { openStackCluster } from "../plan/stored-cluster";
 import { describeSurvey } from "./describe-survey";
 import type { Query } from "./read-flags";

@@ -11,7 +11,7 @@ import { dependencies } from "../../../provider/lifecycle";
 import { forTerminal } from "../../command-line/output";
 import { toUpgradeError } from "../../command-line/run-command-line";
 import { plainTerminal } from "../../command-line/terminal";
-import { wrapText } from "../../command-line/wrap";
+import { wrapText } from "../../../provider/errors/wrap";
 import { readKeyFile, readKeyFromNodes } from "../key-sources";
 import { connect, type RestoreConnection } from "./connect";
 import { getSnapshot } from "./get-snapshot";

@@ -6,6 +6,7 @@ import type * as engineMessages from "@pulumi/pulumi/proto/engine_pb";
 import { redact } from "../../errors/redact";
 import { printable } from "../../model/text";
 import { systemClock } from "./clock";
+import { wrapDiagnostic } from "./wrap-diagnostic";
 
 export interface EngineLogOptions {
   /** URN of the resource that persistent messages are attached to. */
@@ -116,8 +117,9 @@ function connectedLog(address: string, urn: string, print: (line: string) => voi
     kind: "status" | "info" | "warn",
     orElse = fallback[kind],
   ): void => {
+    const text = engineText(line, { multiline: kind !== "status" });
     const request = new LogRequest()
-      .setMessage(engineText(line, { multiline: kind !== "status" }))
+      .setMessage(kind === "status" ? text : wrapDiagnostic(text))
       .setUrn(row)
       .setSeverity(kind === "warn" ? LogSeverity.WARNING : LogSeverity.INFO)
       .setStreamid(0)

@@ -4,14 +4,13 @@ import type { Activity } from "../../report/activity";
 import type { Wordings } from "../../report/node-rows";
 import { onShutdownSignal } from "../../adapters/system/shutdown-handler";
 import { repeatEvery, systemClock } from "../../adapters/system/clock";
-import { providerScript } from "../../adapters/system/engine";
 import {
   type EngineLog,
   engineLog,
   type EngineLogOptions,
   printLine,
 } from "../../adapters/system/engine-log";
-import { liveTableWidth } from "../../adapters/system/terminal";
+import { widthUnderPulumi } from "../../adapters/system/wrap-diagnostic";
 import type { Progress } from "./dependencies";
 import { parseUrn } from "../../model/urn";
 import { describeEvent, withNode } from "../../model/progress-event";
@@ -114,10 +113,6 @@ export function openProgress(options: ProgressOptions): Progress {
       log.close();
     },
   };
-}
-
-function widthUnderPulumi(): number | undefined {
-  return providerScript() === undefined ? undefined : liveTableWidth();
 }
 
 /** Well below the inactivity timeout of CI systems. */

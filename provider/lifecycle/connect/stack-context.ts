@@ -2,6 +2,7 @@ import { describeException } from "../../errors/crash";
 import type { CurrentStack } from "../../errors/render";
 import { openScreen, type Screen } from "../../errors/screen";
 import { engineText } from "../../adapters/system/engine-log";
+import { wrapDiagnostic } from "../../adapters/system/wrap-diagnostic";
 import { rememberSecrets, redact } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type Fields, fieldsOf, isFields, listOf, textIn } from "../../model/fields";
@@ -42,7 +43,9 @@ export function providerCallWrapper(
       } catch (error) {
         if (!(error instanceof Error)) throw error;
         const message =
-          error instanceof UpgradeError ? screen(error.text) : withBugReport(error, dependencies);
+          error instanceof UpgradeError
+            ? wrapDiagnostic(engineText(screen(error.text)))
+            : withBugReport(error, dependencies);
         error.stack = engineText((error.stack ?? "").replace(error.message, () => message));
         error.message = engineText(message);
         throw error;

@@ -12,6 +12,7 @@ import { digestFindings } from "../../findings/digest";
 import { countRows, rowsPerBlocker } from "../../findings/rows";
 import { PortError } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
+import { wrapDiagnostic } from "../../adapters/system/wrap-diagnostic";
 import type { parseRequest } from "../../inputs/parse-request";
 import type { Request } from "../../model/request";
 import { oneAllowCommand, countAllowCommands, deferAllowCommands } from "../../errors/one-command";
@@ -43,7 +44,7 @@ export function renderFailures(
 ): Failure[] {
   return problems.map((problem) => ({
     property: "",
-    reason: engineText(screen(describeProblem(problem))),
+    reason: wrapDiagnostic(engineText(screen(describeProblem(problem))), { startsOnOwnLine: true }),
   }));
 }
 

@@ -1,4 +1,5 @@
 import { engineText } from "../../adapters/system/engine-log";
+import { wrapDiagnostic } from "../../adapters/system/wrap-diagnostic";
 import { findBackups } from "../../backup/archive/find-backups";
 import { oldBackupFindings } from "../../backup/archive/old-backups";
 import { requirePersistentBackup } from "../../backup/directory/persistent-directory";
@@ -146,7 +147,7 @@ function failWithState(
   { screen = openScreen(undefined) }: Dependencies,
 ): Error {
   // The failure copies the message, and must know its final size.
-  cause.message = engineText(screen(cause.text));
+  cause.message = wrapDiagnostic(engineText(screen(cause.text)));
   return failureAfter({ id, outputs, provider: inputs["__provider"], cause });
 }
 

@@ -1,4 +1,4 @@
-import { wrapText } from "../../../cli/command-line/wrap";
+import { wrapText } from "../../../provider/errors/wrap";
 import { readView } from "../../../cli/plan/read-view";
 import { describeBlockers, describeDetails, describeView } from "../../../cli/plan/view";
 import { describeStatus, readStatus } from "../../../cli/status";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { withColour } from "../../../../cli/command-line/output";
-import { wrapText } from "../../../../cli/command-line/wrap";
+import { wrapText } from "../../../../provider/errors/wrap";
 
 describe("wrapText", () => {
   const red = withColour("one two", [31, 39]);
