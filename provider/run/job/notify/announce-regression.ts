@@ -27,7 +27,7 @@ export function announceRegression(run: RunState, id: string, regression: Regres
   // Pulumi's table shows a warning only when the update has ended.
   const symptom = redact(lineOf(regression.symptom));
   const { signal, subject, nodes } = regression;
-  const owner = signal === "pods" ? controllerNameIn(subject) : undefined;
+  const owner = signal === "pods" ? controllerNameIn(redact(subject)) : undefined;
   run.ports.reporter.emit({ kind: "regression-opened", id, nodes, symptom, owner });
   // `status` reads the record. If this write fails, so does the one before the next change, which reports it.
   run.record.flush().catch(() => undefined);
