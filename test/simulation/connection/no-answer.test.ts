@@ -6,6 +6,7 @@ import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
 import { imagesOf, nodeNameOf } from "../../../simulator/cluster/kubernetes/read-objects";
 import { type Call, connectionOf } from "../../../simulator/in-process/connection";
+import { sample } from "../../support/sample";
 import { hourMs, minuteMs, type Shape, stackWithApplications } from "../bad-changes/applications";
 import { cordonedNodes } from "../bad-changes/breakages";
 import { watchSafety } from "../bad-changes/invariants";
@@ -63,6 +64,17 @@ async function openStack(shape: Shape, request: Properties) {
   };
 }
 
+/** Delays a call into an outage. The other members respond before it, and one of them fails during it. */
+function loseMemberInOutage(stack: Awaited<ReturnType<typeof openStack>>) {
+  const { sim, clock, connection } = stack;
+  const [drained] = cordonedNodes(stack);
+  clock.after(500, () => connection.cut(10 * minuteMs));
+  const other = stack.node(stack.names.find((each) => each !== drained) ?? "");
+  armFault(sim, { kind: "node-stays-down", node: other.name });
+  clock.after(minuteMs, () => reboot(sim, other, "powercycle"));
+  return { delayMs: 1_000 };
+}
+
 describe("a runner that loses its connection", () => {
   const rows = [
     { shape: "3+0", outage: "offline", minutes: 25, codes: ["done"] },
@@ -112,7 +124,7 @@ describe("a runner that loses its connection", () => {
   for (const delayed of ["etcdStatus", "bootId"])
     it(`checks quorum again if an outage delays a read of ${delayed} before a reboot`, async () => {
       const stack = await openStack("3+0", talos);
-      const { sim, clock, connection } = stack;
+      const { connection } = stack;
       const checker = watchSafety(stack);
       let isInstalled = false;
       connection.disturb = ({ name, node }) => {
@@ -121,16 +133,40 @@ describe("a runner that loses its connection", () => {
         if (name !== delayed || drained === "" || node !== stack.node(drained).address)
           return undefined;
         connection.disturb = undefined;
-        // The other members respond before the outage, and one of them fails during it.
-        clock.after(500, () => connection.cut(10 * minuteMs));
-        const other = stack.node(stack.names.find((each) => each !== drained) ?? "");
-        armFault(sim, { kind: "node-stays-down", node: other.name });
-        clock.after(minuteMs, () => reboot(sim, other, "powercycle"));
-        return { delayMs: 1_000 };
+        return loseMemberInOutage(stack);
       };
       assert.notEqual((await stack.nextJob()).code, "done");
       assert.equal(stack.logged("down").length, 1);
       assert.deepEqual(checker.finish(), []);
+    });
+
+  /** An outage during the installation makes the run repeat its checks. A second one delays a call that follows. */
+  async function runWithSecondOutage(delayedCall?: number) {
+    const stack = await openStack("3+0", talos);
+    const checker = watchSafety(stack);
+    let calls = 0;
+    let drained = "";
+    stack.onceAt(/upgrading to Talos/, () => {
+      [drained = ""] = cordonedNodes(stack);
+      stack.connection.cut(minuteMs);
+      stack.connection.disturb = ({ name }) => {
+        if (name === "reboot") stack.connection.disturb = undefined;
+        else calls += 1;
+        return calls === delayedCall ? loseMemberInOutage(stack) : undefined;
+      };
+    });
+    const { code } = await stack.nextJob();
+    // The other member fails in any case, also if the delayed call runs next to the reboot.
+    const violations = checker.finish().filter(({ detail }) => detail.startsWith(`${drained}:`));
+    return { calls, code, violations };
+  }
+
+  for (const back of sample(1, [7, 6, 5, 4, 3, 2, 1]))
+    it(`checks quorum again if a second outage begins ${back} calls before a reboot`, async () => {
+      const { calls } = await runWithSecondOutage();
+      const { code, violations } = await runWithSecondOutage(calls - back);
+      assert.notEqual(code, "done");
+      assert.deepEqual(violations, []);
     });
 
   it("still reports a node that is missing while the others respond", async () => {

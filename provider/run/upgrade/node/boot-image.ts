@@ -73,6 +73,7 @@ export async function bootImage(turn: NodeTurn): Promise<"booted" | "not-install
 /** Returns the ID of the new boot. */
 async function rebootWithRetries(turn: NodeTurn): Promise<string> {
   const { run, node } = turn;
+  turn.outagesWhenSafe ??= run.ports.connection?.outages();
   for (let tries = 1; ; tries += 1) {
     // DHCP may change the address at any time. Finding the node can be slow, so the quorum check comes afterwards.
     turn.change = await followNode(run.ports, turn.change);
@@ -117,9 +118,9 @@ export async function awaitSafe(turn: NodeTurn): Promise<void> {
     await run.analysis.requireChangedNodesHealthy(run);
     await awaitNodeConditions(turn, "drained");
   }
+  turn.outagesWhenSafe = run.ports.connection?.outages();
   // The node may have been uncordoned or locked in the meantime.
   await requireNoCoveredPod(run.ports, { node: node.name, replaced });
-  turn.outagesWhenSafe = run.ports.connection?.outages();
 }
 
 type NotBooted = Exclude<Reboot, { readonly kind: "booted" }>;
@@ -150,11 +151,10 @@ const lingerMs = 120_000;
  */
 async function rebootOnce(turn: NodeTurn): Promise<Reboot> {
   const { run, node, change, expected, deadlineMs } = turn;
-  const outages = run.ports.connection?.outages();
   const bootId = await bootIdWithRetry(run.ports, change);
   const endpoints = await run.ports.talos.otherEndpoints(change.address);
   // The last check of quorum is stale.
-  if (run.ports.connection?.outages() !== outages)
+  if (hasLostConnection(turn))
     return { kind: "dropped", outcome: "the connection to the cluster was interrupted" };
   const installs = installsWithReboot(turn);
   if (installs) turn.bootId = bootId;
