@@ -64,6 +64,7 @@ async function takeTurns(run: RunState, turns: readonly Turn[], hooks: TurnHooks
         change,
         index === 0 ? firstSteadyMsOf(run, change.to) : laterSteadyMs,
       );
+      if (beginsPass(change, turns[index - 1]?.change)) run.comparisons.paths.expire();
       await hooks.after(node);
     } finally {
       run.ports.reporter.emit({
@@ -74,6 +75,12 @@ async function takeTurns(run: RunState, turns: readonly Turn[], hooks: TurnHooks
       });
     }
   }
+}
+
+/** The first new instance of a component can affect the pods of any node. */
+function beginsPass({ part }: NodePatch, previous: NodePatch | undefined): boolean {
+  const changed = previous?.part.previousTags ?? {};
+  return Object.keys(part.previousTags).some((component) => !(component in changed));
 }
 
 function pullsOf({ node, change }: Turn): readonly ImagePull[] {

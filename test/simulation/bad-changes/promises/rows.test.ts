@@ -405,6 +405,8 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   // A CoreDNS fails after the run. The Talos that ships its fix is installed, but only a Kubernetes hop applies manifests.
   9_600_047: ["way out"],
   9_600_253: ["way out", "true culprit"],
+  // The same with a CNI. The workload that it has broken was failing before the upgrade of Talos, which therefore succeeds.
+  9_610_180: ["way out", "true success"],
   // A fault shows once the control plane runs a Talos minor whose etcd cannot go back.
   9_600_058: ["rolled back"],
   9_600_160: ["rolled back"],
@@ -454,6 +456,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_610_091: "a pod must outlive its own exit, although a sibling has worked for longer",
   9_610_097: "a lost connection during an installation repeats the checks before the reboot",
   9_610_142: "a CNI that no check has suspected gets a remedy if it outlasts the way back",
+  9_610_143: "the paths of all nodes are tested after the first scheduler",
   9_610_156: "a stop tests the paths of every node",
   9_610_178: "unchanged nodes do not delay the test of a new kubelet's paths",
 };
@@ -490,7 +493,9 @@ describe("the table of promises", () => {
     });
 
   const written = Object.keys(writtenSeeds).map(Number);
-  const failing = seedsFrom(9_600_001, 300).filter((seed) => seed in knownFailures);
+  const failing = Object.keys(knownFailures)
+    .map(Number)
+    .filter((seed) => seed < 9_700_001);
   for (const seed of new Set([...sample(6, [...seedsFrom(9_600_001, 15), ...failing]), ...written]))
     it(`npm run simulate -- --promise-seed ${seed} # ${writtenSeeds[seed] ?? "drawn"}`, async () => {
       const { verdicts } = await runRow(drawRow(seed));
