@@ -14,6 +14,7 @@ import { hazards } from "../provider/model/request";
 import { builtInMatrix } from "../provider/releases/matrix";
 import { checks } from "../provider/verify/checks";
 import { type VerificationLevel, verificationLevels } from "../provider/model/backup-settings";
+import { escapeMarkdown, formatMarkdown, table, withSection } from "./markdown";
 import { pluginSchema, pluginSchemaPath } from "./plugin-schema";
 import { projectRoot } from "./project-root";
 import { type Member, readChoices, readDeclaration } from "./read-declaration";
@@ -53,8 +54,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
     "docs/troubleshooting.md": troubleshootingPage(),
   };
   const formatted = Object.entries(pages).map(
-    async ([path, text]) =>
-      [path, await format(text, { parser: "markdown", printWidth: 100 })] as const,
+    async ([path, text]) => [path, await formatMarkdown(text)] as const,
   );
   const preset = JSON.stringify(renovatePreset(builtInMatrix), null, 2);
   const schema = JSON.stringify(pluginSchema(), null, 2);
@@ -166,7 +166,7 @@ function describeSeverity({
     : severity;
 }
 
-/** Only the table of advisories is generated. */
+/** The table of advisories. test/docs/write-findings.ts writes the other findings. */
 function findingsPage(): string {
   const rows = builtInMatrix.advisories.map(
     ({ code, severity, hazard, message, remedy, source }) => [
@@ -199,28 +199,6 @@ function troubleshootingPage(): string {
   const lines = screen.slice(screen.search(/^error: /m)).split("\n");
   const block = ["```text", ...lines, "```"].join("\n");
   return withSection(readText("docs/troubleshooting.md"), "failure", block);
-}
-
-function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [header, header.map(() => "---"), ...rows]
-    .map((cells) => `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`)
-    .join("\n");
-}
-
-/** Escapes Markdown syntax outside code spans. */
-function escapeMarkdown(text: string): string {
-  return text.replace(/`[^`]*`|[*<[]/g, (match) => (match.length > 1 ? match : `\\${match}`));
-}
-
-/** Replaces the text between a section's two marker comments. */
-function withSection(page: string, name: string, text: string): string {
-  const [opening, closing] = [
-    `<!-- ${name}: written by npm run docs -->`,
-    `<!-- end of the ${name} -->`,
-  ];
-  const [before = "", rest = ""] = page.split(opening);
-  const [, after = ""] = rest.split(closing);
-  return [before + opening, text, closing + after].join("\n\n");
 }
 
 function readText(path: string): string {

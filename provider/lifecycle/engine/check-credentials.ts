@@ -28,7 +28,7 @@ export async function checkCredentials(
   ];
 }
 
-function endpointFinding(nodeServer: string): Finding {
+export function endpointFinding(nodeServer: string): Finding {
   return {
     code: "kubernetes-endpoint-down",
     severity: "warning",

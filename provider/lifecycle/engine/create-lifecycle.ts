@@ -399,7 +399,10 @@ function warnIfPostponed(finding: Finding, { gate, postponed = [] }: Preview): F
 }
 
 /** During a pause the preview passes, but it must not look as if the requested versions were accepted. */
-function pausedRefusals({ planned, gate }: Preview): readonly Finding[] {
+export function pausedRefusals({
+  planned,
+  gate,
+}: Pick<Preview, "planned" | "gate">): readonly Finding[] {
   if (planned.kind !== "refused" || gate?.pause === undefined) return [];
   return planned.refusals.map(({ code, message }) => ({
     code: "refused-after-pause",

@@ -243,7 +243,7 @@ function validatorFor(client: Promise<Talosctl | undefined>): ValidateConfigurat
 }
 
 /** Counts as a failed read: the update may get its talosctl, and would then run with configurations that nobody has validated. */
-function unusableTalosctl(error: unknown, input: PreflightRequest): Finding {
+export function unusableTalosctl(error: unknown, input: Parameters<typeof verdictOn>[1]): Finding {
   if (!(error instanceof UpgradeError)) throw error;
   const { code, values } = error;
   const { title, why, next } = explain(code, values);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { missingPart } from "../../../provider/errors/allow-entries";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { parseMatrixAdditions } from "../../../provider/inputs/support-matrix-file";
 import { isFields } from "../../../provider/model/fields";
@@ -62,6 +63,11 @@ describe("the YAML examples in the manual", () => {
       assert.deepEqual(
         parsed.kind === "invalid" ? parsed.validationErrors : parsed.kind,
         "request",
+      );
+      const entries = parsed.kind === "request" ? parsed.request.allow : [];
+      assert.deepEqual(
+        entries.filter(({ text: entry }) => missingPart(entry) !== undefined),
+        [],
       );
     });
 });
