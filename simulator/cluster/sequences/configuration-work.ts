@@ -149,7 +149,7 @@ export function* restartKubelet(sim: SimulatedCluster, node: SimulatedNode): Pro
   const previous = node.kubelet.image;
   startKubelet(sim, node);
   if (minorOfImage(node.kubelet.image) === minorOfImage(previous)) return;
-  // A kubelet of another minor restarts the static pods (seen on real nodes: contributing/performance.md).
+  // A kubelet of another minor restarts the static pods (seen on real nodes).
   // It stops them within seconds, however long they then take to start.
   const stopMs = Math.min(sim.options.durations.staticPodRestart / 3, 8_000);
   for (const [component, { isReady }] of node.staticPods)
