@@ -96,7 +96,10 @@ export interface Unchecked {
   readonly query?: string;
 }
 
-/** Full sentences. `{namespace}` and `{name}` stand for the application, `{pod}` and `{owner}` for a pod and its controller. */
+/**
+ * Full sentences. `{namespace}` and `{name}` stand for the application, `{pod}` and `{owner}` for a pod and its controller.
+ * A `talosctl` or `kubectl` command in backticks is printed with the flags that select the stack's cluster.
+ */
 export interface Advice {
   /** For a PDB that cannot allow a disruption although all replicas are ready. */
   readonly blockedPdb?: string;

@@ -15,12 +15,9 @@ function argumentsOf(prefix: string): readonly (readonly string[])[] {
   return found.map((command) => wordsOf(command.slice(prefix.length)));
 }
 
-/** The code spans in the tables of options in the tutorial that match a pattern. */
-function optionsOf(pattern: RegExp): readonly (readonly string[])[] {
-  const options = readPage("docs/getting-started.md").match(/(?<=^\| `)--[^`]+/gm) ?? [];
-  const found = options.filter((option) => pattern.test(option));
-  assert.notDeepEqual(found, [], pattern.source);
-  return found.map(wordsOf);
+/** The options in the first column of a page's tables. */
+function optionsOf(page: string): readonly (readonly string[])[] {
+  return (readPage(page).match(/(?<=^\| `)--[^`]+/gm) ?? assert.fail(page)).map(wordsOf);
 }
 
 // test/integration/engine/manual-flags.slow.test.ts checks the flags of pulumi and talosctl.
@@ -61,9 +58,12 @@ describe("the commands in the manual", () => {
   });
 
   it("pass valid options to the sandbox and the demo", () => {
-    for (const words of [...argumentsOf("npm run sandbox --"), ...optionsOf(/^--(?:defect|seed)/)])
+    for (const words of [
+      ...argumentsOf("npm run sandbox --"),
+      ...optionsOf("docs/getting-started.md"),
+    ])
       assert.doesNotThrow(() => parseSimulatorArguments(words), words.join(" "));
-    for (const words of optionsOf(/^--(?!defect|seed)/))
+    for (const words of optionsOf("scripts/README.md"))
       assert.doesNotThrow(() => parseScenario(words), words.join(" "));
   });
 });
