@@ -16,7 +16,7 @@ import { isRolledBack, type KnownFacts, type RunState } from "../../job/run-stat
 import { isStop } from "../../job/stopping";
 import { isConfirmed } from "../../job/owners/judge";
 import type { RollbackOutcome } from "../../job/owners/regressions";
-import { suspectsEarlierHop } from "./explain-failure";
+import { suspectsAllAddOns } from "./explain-failure";
 import { type FailureFacts, hasRolledBack, mayBeOfChange } from "./failure-facts";
 import { headlineOf } from "./headline";
 import { failsOnUnchangedNodes } from "./unchanged-nodes";
@@ -54,7 +54,7 @@ export async function recordDiagnosis(
   diagnosis: Diagnosis,
 ): Promise<void> {
   // The error prints how to undo these rollouts, and the next run must then not apply them again.
-  if (suspectsEarlierHop(factsOfFailure(run, error, { diagnosis, isObserved: true })))
+  if (suspectsAllAddOns(factsOfFailure(run, error, { diagnosis, isObserved: true })))
     recordSuspectRollouts(run, begunRollouts(run.hopRecord.current?.kubernetes));
   // The removal of a failed node holds its version, and autoscalers remove a node that its rollback has emptied.
   const isReleased = (node: string): boolean =>

@@ -130,15 +130,29 @@ async function explainEtcdLimit(
 }
 
 /** Whether the advice for a Talos hop may undo the Kubernetes hop before it. */
-export function suspectsEarlierHop(facts: FailureFacts): boolean {
+function suspectsEarlierHop(facts: FailureFacts): boolean {
   const { hop, diagnosis } = facts;
   if (hop?.kind !== "talos" || clusterWideChange(hop) === undefined) return false;
   if (diagnosis.failsWithoutChange) return true;
-  const kind = kindOfCode(diagnosis.code);
-  const isOfWorkload =
-    kind === "workloads" || kind === "health-check" || diagnosis.code === "CHANGED_NODE_UNHEALTHY";
-  const hasSuspectAddOn = hop.kubernetes?.rollouts.some(({ isSuspect }) => isSuspect) === true;
-  return (isOfWorkload || hasSuspectAddOn) && isTalosIrreversible(facts);
+  return (isOfWorkload(facts) || hasSuspectAddOn(hop)) && isTalosIrreversible(facts);
+}
+
+/** Whether the advice may undo every add-on, because no evidence points at one of them and no request leads back. */
+export function suspectsAllAddOns(facts: FailureFacts): boolean {
+  const { hop, snapshot } = facts;
+  const change = clusterWideChange(hop);
+  if (hop?.kind !== "kubernetes" || change === undefined) return suspectsEarlierHop(facts);
+  const hasFailedPart = hasSuspectAddOn(hop) || changedNodes(hop).some((each) => each.hasFailed);
+  return isOfWorkload(facts) && !hasFailedPart && !canReturnTo(snapshot, change.from);
+}
+
+function isOfWorkload({ diagnosis: { code } }: FailureFacts): boolean {
+  const kind = kindOfCode(code);
+  return kind === "workloads" || kind === "health-check" || code === "CHANGED_NODE_UNHEALTHY";
+}
+
+function hasSuspectAddOn({ kubernetes }: BegunHop): boolean {
+  return kubernetes?.rollouts.some(({ isSuspect }) => isSuspect) === true;
 }
 
 /** An edit of the stack where that works, and otherwise commands that change the cluster directly. */
