@@ -36,6 +36,7 @@ import {
 import { configSetCommand } from "../errors/commands";
 import type { Component, TargetVersions } from "../model/gate";
 import { runningVersions } from "../model/target-versions";
+import { canReturnTo } from "./way-back";
 
 /** The rejections, and the fallbacks that they do not cover, sorted by node name. */
 export function heldChanges(
@@ -115,7 +116,7 @@ function repeatsBoot({ node, image, from, to }: UpgradeNode, held: Rejection): b
 }
 
 interface HoldContext {
-  readonly nodes: readonly Pick<Node, "name" | "address">[];
+  readonly snapshot: ClusterSnapshot;
   readonly request: AllowFields;
   /** Settings that request only what every node runs. Default: none is known to do so. */
   readonly running?: TargetVersions;
@@ -126,8 +127,9 @@ interface HoldContext {
 /** One refusal per held change, each with the complete `allow` value that accepts all of them. */
 export function fallbackRefusals(
   blocking: readonly Rejection[],
-  { nodes, request, running = {}, missing = [] }: HoldContext,
+  { snapshot, request, running = {}, missing = [] }: HoldContext,
 ): readonly Refusal[] {
+  const nodes = [...snapshot.nodes, ...snapshot.unreadable];
   const entries = blocking.flatMap((each) => releasingEntries(each, request));
   const line = allowLine(request, [...missing, ...entries]);
   return blocking.map((rejection) => {
@@ -152,6 +154,7 @@ export function fallbackRefusals(
         version === rejection.from &&
         version && { stay: configSetCommand(`${component}Version`, version) }),
       ...(!isRetry && { retry }),
+      ...(!hasWayBack(rejection, snapshot) && { omitsWayBack: "yes" }),
       line,
       command: commandToAllow(request, [...missing, ...entries]),
       entries: own.join(" "),
@@ -162,6 +165,11 @@ export function fallbackRefusals(
       withoutWayBack: { setting: `${component}Version`, message },
     };
   });
+}
+
+/** A request for the previous minor of Kubernetes is refused once every API server has left it. */
+function hasWayBack({ part, from }: Rejection, snapshot: ClusterSnapshot): boolean {
+  return part === undefined || from === undefined || canReturnTo(snapshot, from);
 }
 
 /**

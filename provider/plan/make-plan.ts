@@ -228,10 +228,9 @@ function allowRefusals(
   if (isWayBack || areDowngradesNamed(hops, snapshot, request)) allow.push("downgrade");
   const blocking = blockingFallbacks(hops, held, request);
   const missing = missingHazards(hops, allow);
-  const nodes = [...snapshot.nodes, ...snapshot.unreadable];
   return [
     ...fallbackRefusals(blocking, {
-      nodes,
+      snapshot,
       request,
       missing,
       running: versionsToStayOn(snapshot, request),

@@ -133,9 +133,7 @@ async function requireNotUndone(
     kind: "control-plane",
   });
   run.record.note({ kind: "rejected", rejection });
-  throw refusalError(
-    fallbackRefusals([rejection], { nodes: run.snapshot.nodes, request: run.request }),
-  );
+  throw refusalError(fallbackRefusals([rejection], run));
 }
 
 async function applyAll(

@@ -11,8 +11,10 @@ import {
   unusedRetryWarnings,
   extensionsToRestore,
   expectedSchematic,
+  fallbackRefusals,
 } from "../../../../provider/plan/fallbacks";
 import { unresolvedFallbacks } from "../../../../provider/state/fallbacks";
+import { patchRejection } from "../../../../provider/state/held-kubernetes";
 import { assertLike } from "../../../support/assert-like";
 import { buildRequest, allowing } from "../../../support/request-builder";
 import {
@@ -33,6 +35,20 @@ describe("fallbacks", () => {
     const planned = makePlan(withFallbacks(buildSnapshot(), fallback), buildRequest(request));
     return planned.kind === "refused" ? planned.refusals : [];
   }
+
+  describe("a held version of Kubernetes", () => {
+    const rows = [
+      { from: "1.34.0", to: "1.34.1", hasWayBack: true },
+      { from: "1.33.4", to: "1.34.1", hasWayBack: false },
+    ];
+    for (const { from, to, hasWayBack } of rows)
+      it(`${hasWayBack ? "advises" : "does not advise"} ${from} if the API servers run 1.34`, () => {
+        const held = patchRejection(node, { kind: "kubelet", from, to });
+        const context = { snapshot: buildSnapshot(), request: buildRequest() };
+        const [refusal] = fallbackRefusals([held], context);
+        assert.equal(render(refusal?.message ?? assert.fail()).includes(from), hasWayBack);
+      });
+  });
 
   describe("a node that fell back", () => {
     it("refuses the plan, with the reason and both remedies", () => {
