@@ -62,6 +62,7 @@ export const runErrors = {
     why: ({ before = "", checks = "" }) => `The run stopped ${before}; ${checks}.`,
     next: (_: { failingChecks?: OptionalText }) =>
       msg`Fix the cause, or correct the check in healthChecks, then run: ${pulumiUp}`,
+    accept: repairOrAcceptAdvice,
   },
   APPLICATION_NOT_READY: {
     title: "An application cannot safely lose a node.",

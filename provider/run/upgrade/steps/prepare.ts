@@ -1,4 +1,4 @@
-import { quoteWithAdvice, UpgradeError } from "../../../errors/upgrade-error";
+import { hasCode, quoteWithAdvice, UpgradeError, withValues } from "../../../errors/upgrade-error";
 import type { ClusterSnapshot } from "../../../model/snapshot";
 import { highestVersion, minorDistance, minorOf, type Version } from "../../../model/version";
 import { requireBackup, requireNothing, type RunState, type Step } from "../../job/run-state";
@@ -6,6 +6,8 @@ import { recordBaseline } from "../../cluster/workloads/workload-baseline";
 import { hasClusterChanges } from "../../../model/plan";
 import { recordHooks, factsOfRun, runHooks } from "../../job/notify/hooks";
 import { requireHealthChecks } from "../../cluster/checks/checks";
+import { withRepairAdvice } from "../../../plan/declared-repair";
+import { isOfGuards } from "../../job/error-kinds";
 
 export const checkTalosctl: Step = {
   name: "check-talosctl",
@@ -88,9 +90,19 @@ export const runUserHealthChecks: Step = {
     (hasClusterChanges(planned.plan) || unresolved.isUnverified),
   precondition: () => undefined,
   deadlineMs: () => 0,
-  action: (run) => requireHealthChecks(run, "before it changed anything"),
+  action: requireChecksOrRepair,
   verify: () => Promise.resolve(),
 };
+
+/** The running release may be what fails a check, which must not keep its fix out. */
+async function requireChecksOrRepair(run: RunState): Promise<void> {
+  try {
+    await requireHealthChecks(run, "before it changed anything");
+  } catch (error) {
+    if (!hasCode(error, "HEALTH_CHECK_CLOSED") || isOfGuards(error)) throw error;
+    throw withValues(error, { repair: withRepairAdvice("", { ...run, plan: run.planned.plan }) });
+  }
+}
 
 /** After the backup, since hooks may change the cluster. */
 export const beginHooks: Step = {

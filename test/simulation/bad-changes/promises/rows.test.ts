@@ -460,6 +460,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_610_156: "a stop tests the paths of every node",
   9_610_178: "unchanged nodes do not delay the test of a new kubelet's paths",
   9_620_051: "add-ons that the operator has undone as printed are not applied again",
+  9_620_085: "a health check that has failed since a success does not block the fixed release",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {

@@ -132,8 +132,9 @@ async function takeWayOut(
     const consent = job.text.match(/pulumi config set allow .*?(?= &&|$)/gm) ?? [];
     return followRemedy(open, consent, edited);
   }
-  // A node that has failed since a success is fixed by a declared repair.
-  if (first.hasSucceeded && job.code === "HEALTH_CHECK_FAILED" && job.text.includes("repair-from:"))
+  // What has failed since a success is fixed by a declared repair.
+  const isUnhealthy = job.code === "HEALTH_CHECK_FAILED" || job.code === "HEALTH_CHECK_CLOSED";
+  if (first.hasSucceeded && isUnhealthy && job.text.includes("repair-from:"))
     job = await open.runJob(withPrintedEntry(edited, job.text, "repair-from:"));
   return (await remainingDamage(open)) ?? (job.hasSucceeded ? undefined : "the job fails");
 }
