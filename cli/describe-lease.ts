@@ -14,7 +14,7 @@ import { holderOf } from "../provider/model/holder";
 import { describeProgress } from "../provider/state/describe-run";
 import { recordOfHolder } from "../provider/state/read-lease";
 
-export const howToResume = msg`Run ${pulumiUp} to take over the Lease and continue.`;
+export const howToResume = msg`To take over the Lease and continue, run ${pulumiUp}.`;
 
 /** Describes the holder, its liveness, progress, current step and backup, one per line. */
 export function describeLease(lease: LeaseFacts, now: number, etcd: RaftIndexes = []): Message {

@@ -139,7 +139,7 @@ export function describeOutcome(frame: LastFrame, stack?: CurrentStack): Command
         ...left,
         renderScreen(
           pauseLines(frame)[0] ??
-            msg`The output of pulumi up says why. Run ${pulumiUp} to continue.`,
+            msg`The output of pulumi up says why. To continue, run ${pulumiUp}.`,
           stack,
         ),
       );

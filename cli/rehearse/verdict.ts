@@ -249,7 +249,7 @@ function windowOverrun({ summary: { upgrade }, preflight }: Simulated): DraftFin
   const windowMs = preflight?.windowMs ?? Infinity;
   if (upgrade === undefined || upgrade.longestMs <= windowMs) return [];
   const message = `The upgrade may take ${describeDuration(upgrade.longestMs - windowMs)} longer than the maintenance window is open.`;
-  const remedy = msg`Widen the window, or run ${pulumiUp} again in the next one to finish.`;
+  const remedy = msg`Widen the window, or finish in the next one with ${pulumiUp}.`;
   return [finding("warning", "window-too-short", message, remedy)];
 }
 

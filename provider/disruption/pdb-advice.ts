@@ -39,15 +39,15 @@ export function pdbRemedy(
   const orForce = (remedy: Message): Message => withForceDrain(remedy, blocking, request);
   if (pdb.hasNoLimit && outlook !== "finishing")
     return orForce(
-      msg`Set maxUnavailable in the PDB, or in the resource from which an operator creates it (see: ${inspect}).`,
+      msg`Set maxUnavailable in the PDB, or in the resource from which an operator creates it. See: ${inspect}.`,
     );
   // With `never`, the repaired pod would block too.
   if (outlook === "never" && blocksOnlyUnready(blocking)) return evictUnreadyAdvice(pdb);
   if (outlook === "degraded" && blocksOnlyUnready(blocking))
-    return msg`Repair the pods (see: ${clusterCommand`kubectl get pods --namespace ${pdb.namespace} -o wide`}). ${evictUnreadyAdvice(pdb)}`;
+    return msg`Repair the pods. See: ${clusterCommand`kubectl get pods --namespace ${pdb.namespace} -o wide`}. ${evictUnreadyAdvice(pdb)}`;
   switch (outlook) {
     case "finishing":
-      return msg`Wait until the pods have finished (see: ${inspect}).`;
+      return msg`Wait until the pods have finished. See: ${inspect}.`;
     case "recovering":
       return repairAdvice(pdb);
     case "degraded":
@@ -56,13 +56,13 @@ export function pdbRemedy(
     case "if-configured":
       return (
         addOnAdvice(blocking, request, "release") ??
-        msg`Check why the operator does not release the pods when their node is cordoned (see: ${inspect}).`
+        msg`Check why the operator does not release the pods when their node is cordoned. See: ${inspect}.`
       );
     case "operator":
       return (
         advice ??
         orForce(
-          msg`Configure the operator so that the PDB allows a disruption (see: ${inspect}). If it releases its pods on a cordon or after a recovery, declare that in addOns.`,
+          msg`Configure the operator so that the PDB allows a disruption. See: ${inspect}. If it releases its pods on a cordon or after a recovery, declare that in addOns.`,
         )
       );
     case "never":
@@ -128,15 +128,15 @@ function blocksOnlyUnready({ pdb, pods }: PdbCoverage): boolean {
 /** The policy leaves ready pods protected, unlike `force-drain` (kubernetes/kubernetes#72320). */
 function evictUnreadyAdvice({ name, namespace }: PdbFacts): Message {
   const patch = shellQuote(JSON.stringify({ spec: { unhealthyPodEvictionPolicy: "AlwaysAllow" } }));
-  return msg`To evict pods that are not ready, set unhealthyPodEvictionPolicy: AlwaysAllow in the PDB, or in the chart that creates it (${clusterCommand`kubectl patch pdb ${name} --namespace ${namespace} --type merge --patch ${patch}`}).`;
+  return msg`To evict pods that are not ready, set unhealthyPodEvictionPolicy: AlwaysAllow in the PDB, or in the chart that creates it: ${clusterCommand`kubectl patch pdb ${name} --namespace ${namespace} --type merge --patch ${patch}`}.`;
 }
 
 function repairAdvice(pdb: PdbFacts): Message {
   const { namespace } = pdb;
   const pending = unschedulable(pdb);
   return pending === undefined
-    ? msg`Make the other replicas ready (see: ${clusterCommand`kubectl get pods --namespace ${namespace} -o wide`}).`
-    : msg`Add a node that ${pending.name} can run on, or relax the PDB (see: ${clusterCommand`kubectl describe pod ${pending.name} --namespace ${namespace}`}).`;
+    ? msg`Make the other replicas ready. See: ${clusterCommand`kubectl get pods --namespace ${namespace} -o wide`}.`
+    : msg`Add a node that ${pending.name} can run on, or relax the PDB. See: ${clusterCommand`kubectl describe pod ${pending.name} --namespace ${namespace}`}.`;
 }
 
 function unschedulable(pdb: PdbFacts): PodFacts | undefined {

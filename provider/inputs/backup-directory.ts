@@ -105,7 +105,7 @@ function locationProblem(
 ): Message | undefined {
   const temporary = context.temporaryDirectories.find((root) => isWithin(directory, root));
   if (temporary !== undefined) {
-    return msg`${directory} is in ${temporary}, which the system cleans up; use a persistent directory (for example: ${configSetCommand(property, `~/${directoryName}`)})`;
+    return msg`${directory} is in ${temporary}, which the system cleans up; use a persistent directory, for example: ${configSetCommand(property, `~/${directoryName}`)}`;
   }
   if (isWithin(context.programDirectory, directory)) {
     return `${directory} contains the program itself, and git ignores every file in the backup directory; use a dedicated directory, such as "~/${directoryName}"`;

@@ -118,7 +118,7 @@ function findConflicts(known: Known, isUnknown: (name: string) => boolean): Vali
   if (!isGiven("talosconfig") && !isGiven("talosconfigPath")) {
     validationErrors.push({
       property: "talosconfig",
-      reason: msg`is required: give its content as talosconfig (${storeSecretCommand("talosconfig", "talosconfig")}), or write talosconfigPath: "…" with the path of the file`,
+      reason: msg`is required: give its content as talosconfig: ${storeSecretCommand("talosconfig", "talosconfig")}. Or write talosconfigPath: "…" with the path of the file`,
     });
   }
   for (const name of ["profileSchematic", "profileCommit"]) {

@@ -89,7 +89,7 @@ function missingVersion(
   const other = name === "talosVersion" ? "k8s" : "os";
   return {
     property: name,
-    reason: msg`is required with upgradeType "${upgradeType}": write ${name}: "${examples[name]}" (${configSetCommand(name, examples[name])}), or set upgradeType: "${other}"`,
+    reason: msg`is required with upgradeType "${upgradeType}": write ${name}: "${examples[name]}" with ${configSetCommand(name, examples[name])}. Or set upgradeType: "${other}"`,
   };
 }
 

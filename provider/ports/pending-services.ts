@@ -48,5 +48,5 @@ export function bootRemedy(nodes: readonly Pick<Node, "address" | "pendingServic
     ? "Provide what the extension needs, such as its device, its ExtensionServiceConfig or an EtcFileConfig, or install an image without that extension."
     : "Fix what the service is waiting for.";
   // v1.13.0 pkg/machinery/constants/constants.go, BootTimeout.
-  return msg`Check with: ${clusterCommand`talosctl services -n ${addresses}`}, and ${clusterCommand`talosctl logs <service> -n ${addresses}`}. ${fix} Talos reboots a node that is still booting after 70 minutes.`;
+  return msg`Check with: ${clusterCommand`talosctl services -n ${addresses}`}. Also see: ${clusterCommand`talosctl logs <service> -n ${addresses}`}. ${fix} Talos reboots a node that is still booting after 70 minutes.`;
 }

@@ -157,10 +157,10 @@ function remedies(
   ].join(", ");
   const advice = changes.map(({ object }) => {
     if (describeObject(object) === kubeProxy)
-      return msg`Set kube-proxy's image and arguments in the machine configuration, or disable it there and manage it yourself (${edit}).`;
+      return msg`Set kube-proxy's image and arguments in the machine configuration, or disable it there and manage it yourself: ${edit}.`;
     const addOn = addOnOf(object);
     if (addOn === undefined) {
-      return msg`Update the manifest to the live version, or remove it, in ${sources} of every control-plane node (${edit}).`;
+      return msg`Update the manifest to the live version, or remove it, in ${sources} of every control-plane node: ${edit}.`;
     }
     const how = documents.has(addOn.document)
       ? msg`. In the editor, ${addOn.edit} the ${addOn.document} document: ${edit}`
@@ -178,7 +178,7 @@ function pruningAdvice(facts: Facts): Message {
   const entries = allowEntries(facts.request);
   const pruning = entries.filter((entry) => splitEntry(entry).name === "prune-manifests");
   const command = configMergeCommand("allow", entries, pruning);
-  return msg`With prune-manifests the objects of a removed manifest are deleted, so turn that off first (${command}).`;
+  return msg`With prune-manifests the objects of a removed manifest are deleted, so turn that off first: ${command}.`;
 }
 
 /** Only the running Talos can be queried for its manifests, and the next release may ship newer add-ons. */
@@ -189,7 +189,7 @@ function talosFirst({ plan }: Facts, changes: readonly ManifestChange[]): readon
   if (plan.changes.indexOf(kubernetes) < plan.changes.indexOf(node)) return [];
   if (!changes.some(({ object }) => builtIn.has(describeObject(object)))) return [];
   return [
-    msg`Talos ${node.to} is installed first and may ship a newer version: to compare with that one, upgrade Talos alone (${configSetCommand("upgradeType", "os")}) and Kubernetes afterwards.`,
+    msg`Talos ${node.to} is installed first and may ship a newer version. To compare with that one, upgrade Talos alone and Kubernetes afterwards: ${configSetCommand("upgradeType", "os")}.`,
   ];
 }
 

@@ -97,7 +97,7 @@ function unknownFinding(subject: string, reason: string, isOfTalos: boolean): Fi
 
 function remedyFor(isOfTalos: boolean): Message {
   return isOfTalos
-    ? msg`Request a Talos release that ships another image, and upgrade Talos alone first (${configSetCommand("upgradeType", "os")}). If the machine configuration sets this image, correct it there.`
+    ? msg`Request a Talos release that ships another image, and upgrade Talos alone first: ${configSetCommand("upgradeType", "os")}. If the machine configuration sets this image, correct it there.`
     : "Change the image in its manifest, or give the workload a nodeSelector for kubernetes.io/arch.";
 }
 

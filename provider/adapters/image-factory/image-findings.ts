@@ -70,7 +70,7 @@ export function patchNewer(version: Version, newest: Version): Finding {
     recommendedTalos: newest,
     severity: "note",
     message: `Talos ${minorOf(version)} has a newer patch release than ${version}: ${newest}.`,
-    remedy: msg`Set talosVersion: "${newest}" to get its fixes (${configSetCommand("talosVersion", newest)}).`,
+    remedy: msg`Set talosVersion: "${newest}" to get its fixes: ${configSetCommand("talosVersion", newest)}.`,
   };
 }
 

@@ -64,13 +64,13 @@ export const commandLineErrors = {
     title: "The backup belongs to another cluster.",
     why: ({ place = "", reason = "" }) => `${place}: ${reason}.`,
     next: () =>
-      msg`Nothing was changed. Find a backup of this cluster with ${cliCommand("list-backups")}, or pass the other cluster's talosconfig. If the backup does belong to this cluster and the CA has been rotated since, add --other-cluster.`,
+      msg`Nothing was changed. Find a backup of this cluster with ${cliCommand("list-backups")}. Or pass the other cluster's talosconfig. If the backup does belong to this cluster and the CA has been rotated since, add --other-cluster.`,
   },
   BACKUP_BAD: {
     title: "The backup failed verification.",
     why: ({ place = "", problems = "" }) => `${place}: ${problems}.`,
     next: () =>
-      msg`Do not rely on it. Take another one with ${cliCommand("backup")}, and list the others with ${cliCommand("list-backups")}.`,
+      msg`Do not rely on it. Take another one with ${cliCommand("backup")}. List the others with ${cliCommand("list-backups")}.`,
   },
   COMMAND_BROKE: {
     title: "The command crashed.",

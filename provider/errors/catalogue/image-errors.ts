@@ -26,11 +26,11 @@ export const imageErrors = {
     why: ({ image = "", problem = "" }) => `${image}: ${problem}.`,
     next: ({ cause = optional(), right = optional("<registry>/<path>:v<talosVersion>") }) => {
       if (cause === "digest-alone") {
-        return msg`Add its tag: installerImage: "${right}" (${configSetCommand("installerImage", right)}). Or omit the digest.`;
+        return msg`Add its tag: installerImage: "${right}" with ${configSetCommand("installerImage", right)}. Or omit the digest.`;
       }
       return cause === "digest"
         ? `Set installerImage: "${right}", followed by the digest of that image.`
-        : msg`Set installerImage: "${right}" (${configSetCommand("installerImage", right)}).`;
+        : msg`Set installerImage: "${right}" with ${configSetCommand("installerImage", right)}.`;
     },
   },
   INSTALLER_UNKNOWN: {
@@ -45,19 +45,19 @@ export const imageErrors = {
     why: ({ node = "", image = "" }) =>
       `${node} boots with Secure Boot, but ${image} is not signed: the node would not boot again.`,
     next: () =>
-      msg`Set installerImage to the signed image (in the Image Factory: <platform>-installer-secureboot/<schematic>). Or remove it (${configRemoveCommand("installerImage")}), so that each node keeps its own image.`,
+      msg`Set installerImage to the signed image (in the Image Factory: <platform>-installer-secureboot/<schematic>). Or remove it, so that each node keeps its own image: ${configRemoveCommand("installerImage")}.`,
   },
   SCHEMATIC_NOT_POSTED: {
     title: "The Image Factory did not accept the schematic.",
     why: ({ factory = "", reason = "" }) => `${factory}: ${reason}.`,
     next: ({ factory = "<factory>" }) =>
-      msg`Try: curl -i https://${factory}/versions. Make the factory reachable from this machine, or upload the schematic manually, then run ${pulumiUp} again.`,
+      msg`Try: curl -i https://${factory}/versions. Make the factory reachable from this machine, or upload the schematic manually, then run ${pulumiUp}.`,
   },
   SCHEMATIC_ID_DIFFERS: {
     title: "The Image Factory computed a different schematic ID.",
     why: ({ factory = "", theirs = "", ours = "" }) =>
       `${factory} returned ${theirs}, but the preview showed ${ours}. The images would differ.`,
     next: ({ theirs = "<id>" }) =>
-      msg`Set schematicId: "${theirs}" instead of schematic (${chain([configRemoveCommand("schematic"), configSetCommand("schematicId", theirs)])}), and report this: the factory has changed how it serializes schematics.`,
+      msg`Set schematicId: "${theirs}" instead of schematic: ${chain([configRemoveCommand("schematic"), configSetCommand("schematicId", theirs)])}. Also report this: the factory has changed how it serializes schematics.`,
   },
 };

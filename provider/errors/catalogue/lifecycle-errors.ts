@@ -24,7 +24,7 @@ export const lifecycleErrors = {
   INPUTS_UNKNOWN: {
     title: "An argument has no value.",
     why: () => "Pulumi started the upgrade before every argument was known.",
-    next: () => msg`Run ${pulumiPreview}: it shows which argument is unknown.`,
+    next: () => msg`To see which argument is unknown, run ${pulumiPreview}.`,
   },
   GATE_UNREADABLE: {
     title: "Cannot determine whether the stacks in after.stacks have run the new versions.",
@@ -37,7 +37,7 @@ export const lifecycleErrors = {
     why: ({ stacks = "" }) => `The upgrade waits for ${stacks}.`,
     next: ({ begun = "" }) =>
       begun === ""
-        ? msg`Run ${pulumiUp} again later. For an urgent upgrade, remove after.`
+        ? msg`Try again later: ${pulumiUp}. For an urgent upgrade, remove after.`
         : msg`To finish the upgrade that has begun, request ${begun} again and run ${pulumiUp}. For an urgent upgrade to the new versions, remove after.`,
   },
   STATE_TOO_NEW: {
@@ -54,28 +54,28 @@ export const leaseErrors = {
     why: ({ lease = "", holder = "", age = "", renewed = "", inFlight = "" }) =>
       `${lease} has been held by ${holder} for ${age} and was renewed ${renewed}${inFlight === "" ? "" : `; in progress: ${inFlight}`}.`,
     next: ({ remaining = "its duration" }) =>
-      msg`Wait until that run ends, or let pulumi up wait: ${configSetCommand("lease.waitSeconds", 3600)}. Or stop it: ${cliCommand("stop", { needsAccess: true })}. If it has crashed, run ${pulumiUp} again in ${remaining}: it watches the Lease for the same time, then takes it over. If you are sure that it is no longer running, release its Lease: ${cliCommand("unlock", { needsAccess: true })}`,
+      msg`Wait until that run ends, or let pulumi up wait: ${configSetCommand("lease.waitSeconds", 3600)}. Or stop it: ${cliCommand("stop", { needsAccess: true })}. If it has crashed, try again in ${remaining}: ${pulumiUp}. It watches the Lease for the same time, then takes it over. If you are sure that it is no longer running, release its Lease: ${cliCommand("unlock", { needsAccess: true })}`,
   },
   LEASE_LOST: {
     title: "The run stopped because it lost the cluster's Lease.",
     why: ({ reason = "", where = optional("before its next change") }) =>
       `${reason}. The run stopped ${where}.`,
     next: () =>
-      msg`To see who holds it, run ${cliCommand("unlock", { needsAccess: true })} and answer n. When no other upgrade is running, run ${pulumiUp} again: it skips what is done.`,
+      msg`To see who holds it, run this and answer n: ${cliCommand("unlock", { needsAccess: true })}. When no other upgrade is running, run the update again, which skips what is done: ${pulumiUp}.`,
   },
   CONNECTION_LOST: {
     title: "The run lost its connection to the cluster.",
     why: ({ silence = "", after = "", reboot = optional() }) =>
       `For ${after}, ${silence}.${reboot === "" ? "" : ` That began during ${reboot}, whose outcome is unknown.`} The run has blamed no release, and has started no rollback for it.`,
     next: ({ node = optional(), cause = optional() }) =>
-      msg`${cause === "quorum" ? "Check the power, the network and the consoles of the control-plane nodes." : "Restore the network between this machine and the cluster."}${node === "" ? "" : ` If this machine reaches the cluster only through ${node}, check its console.`} Then run ${pulumiUp} again: it first verifies what this run has changed.`,
+      msg`${cause === "quorum" ? "Check the power, the network and the consoles of the control-plane nodes." : "Restore the network between this machine and the cluster."}${node === "" ? "" : ` If this machine reaches the cluster only through ${node}, check its console.`} Then run the update again, which first verifies what this run has changed: ${pulumiUp}.`,
   },
   LEASE_UNPROVEN: {
     title: "Cannot rule out that another run is upgrading this cluster.",
     why: ({ lease = optional("The Lease"), reason = "" }) =>
       `${lease} has expired and cannot be renewed: ${reason}.`,
     next: () =>
-      msg`Restore access to the Kubernetes API, then run ${pulumiUp} again: it skips what is done.`,
+      msg`Restore access to the Kubernetes API, then run the update again, which skips what is done: ${pulumiUp}.`,
   },
   LEASE_FORBIDDEN: {
     title: "The kubeconfig does not grant access to the cluster's Lease.",
@@ -88,13 +88,13 @@ export const leaseErrors = {
     why: ({ holder = "", reason = "" }) =>
       `${holder} did not release the Lease, and the cluster is still changing: ${reason}.`,
     next: () =>
-      msg`Check the nodes with: ${clusterCommand`talosctl get machinestatus -n <node>`}. Repair any node that stays down, or remove it from the cluster. When no node is changing, run ${pulumiUp} again.`,
+      msg`Check the nodes with: ${clusterCommand`talosctl get machinestatus -n <node>`}. Repair any node that stays down, or remove it from the cluster. When no node is changing, run ${pulumiUp}.`,
   },
   RUN_RECORD_UNSUPPORTED: {
     title: "This release of pulumi-talos-upgrade cannot read the cluster's run record.",
     why: ({ namespace = "", name = "", version = "" }) =>
       `The record on the Lease ${namespace}/${name} has version ${version}, so a newer release has probably written it. It may describe an unfinished upgrade, or hold back a version that has failed. Neither the record nor the cluster was changed.`,
     next: ({ namespace = "", name = "" }) =>
-      msg`Update the package to the release that the cluster's other stacks use (in a project from the template: npm run update-package -- <checkout>), then run ${pulumiUp} again. Only if you must stay on this release and no upgrade is running, delete the record, which ends its holds: ${clusterCommand`kubectl annotate lease ${name} -n ${namespace} talos-upgrade.pulumi.com/run-`}`,
+      msg`Update the package to the release that the cluster's other stacks use (in a project from the template: npm run update-package -- <checkout>), then run ${pulumiUp}. Only if you must stay on this release and no upgrade is running, delete the record, which ends its holds: ${clusterCommand`kubectl annotate lease ${name} -n ${namespace} talos-upgrade.pulumi.com/run-`}`,
   },
 };

@@ -12,7 +12,7 @@ import { joinMessages, type Message, msg } from "../message";
 import { optional, optionalMessage } from "../error-entry";
 import { acceptAdvice } from "./accept-advice";
 
-const again = msg`run ${pulumiUp} again: it skips what is done.`;
+const again = msg`run the update again, which skips what is done: ${pulumiUp}.`;
 
 // A node that fell back is not upgraded again automatically: it has only one working boot slot left.
 const retryAdvice = (node: string, image: string): Message =>
@@ -63,7 +63,7 @@ export const rebootErrors = {
     next: ({ change = optional(), read = optionalMessage() }) =>
       change === "discarded"
         ? msg`If you still want it, stage it again with the running Kubernetes versions. To print it: ${read}. The next pulumi up continues the upgrade.`
-        : msg`Check it with ${pulumiPreview}, then ${again}`,
+        : msg`Check it with ${pulumiPreview}. Then ${again}`,
   },
   INSTALLATION_PENDING: {
     title: "A node has not booted the image of an earlier installation.",
@@ -78,7 +78,7 @@ export const rebootErrors = {
     }) => {
       const request =
         plan === "finishes" ? "" : `request that image of Talos ${version} for ${node} again, and `;
-      const finish = msg`To finish it, ${request}run ${pulumiUp}, which reboots the node.`;
+      const finish = msg`To finish it, ${request}run an update, which reboots the node: ${pulumiUp}.`;
       const cancel = clusterCommand`talosctl rollback -n ${address}`;
       if (state === "complete")
         return msg`${finish} To cancel it, drain ${node}, and reboot it into the running system: ${cancel}`;
@@ -100,7 +100,7 @@ export const rebootErrors = {
     why: ({ node = "", outcome = "", tries = 0 }) =>
       `${node} refused the upgrade ${tries === 1 ? "once" : `${tries} times`}; ${outcome}.`,
     next: ({ node = "<node>" }) =>
-      msg`Find the operation with: ${clusterCommand`talosctl events ${nodeFlag(node)}`}, and ${clusterCommand`talosctl etcd members -n <control-plane node>`}. When it has finished, ${again}`,
+      msg`Find the operation with: ${clusterCommand`talosctl events ${nodeFlag(node)}`}. Also see: ${clusterCommand`talosctl etcd members -n <control-plane node>`}. When it has finished, ${again}`,
   },
   NODE_FELL_BACK: {
     title: "A node fell back to its previous Talos installation.",
@@ -185,20 +185,20 @@ const notRecovered = {
     ignoreResources = optionalMessage(),
   }) => {
     if (cordoned !== "") {
-      return msg`${cordoned} was already cordoned before the run, so no pod can be scheduled there. If these pods can run nowhere else, run ${clusterCommand`kubectl uncordon ${cordoned}`}, then ${again}`;
+      return msg`${cordoned} was already cordoned before the run, so no pod can be scheduled there. If these pods can run nowhere else, run ${clusterCommand`kubectl uncordon ${cordoned}`}. Then ${again}`;
     }
     return joinMessages(
       [
         action === ""
           ? msg`Find the cause with kubectl describe and fix it, then ${again}`
           : msg`${action} Then ${again}`,
-        longer !== "" && msg`If it is still recovering, wait longer (${longer}).`,
+        longer !== "" && msg`If it is still recovering, wait longer: ${longer}.`,
         ignorePods !== "" &&
-          msg`If those pods fail regardless of the upgrade, ignore them in every upgrade (${ignorePods}).`,
+          msg`If those pods fail regardless of the upgrade, ignore them in every upgrade: ${ignorePods}.`,
         ignoreHealth !== "" &&
-          msg`If that status is harmless, exempt the resource from all later checks (${ignoreHealth}).`,
+          msg`If that status is harmless, exempt the resource from all later checks: ${ignoreHealth}.`,
         ignoreResources !== "" &&
-          msg`If those quantities vary on their own, ignore them on all nodes (${ignoreResources}).`,
+          msg`If those quantities vary on their own, ignore them on all nodes: ${ignoreResources}.`,
         // What is still recovering is not gone, and without the baseline its siblings would be taken down next.
         node !== "" &&
           recovering === "" &&
@@ -289,7 +289,7 @@ export const rollErrors = {
     }) =>
       `${node && `${node}: `}${workload && `${workload}: `}${symptom}. It is not known whether the change is the cause${reason && `, because ${reason}`}.${others && ` Also failing: ${others}.`}`,
     next: ({ namespace = optional("<namespace>") }) =>
-      msg`Fix the pod, and run ${pulumiUp} again. If it is known to be unreliable, select it in brokenPods, which exempts it in every upgrade. To see why it fails:\n  ${clusterCommand`kubectl get events --namespace ${namespace}`}`,
+      msg`Fix the pod, and run ${pulumiUp}. If it is known to be unreliable, select it in brokenPods, which exempts it in every upgrade. To see why it fails:\n  ${clusterCommand`kubectl get events --namespace ${namespace}`}`,
   },
   CHANGED_NODE_REBOOTED: {
     title: "A node that was changed earlier in this upgrade has rebooted again.",
@@ -304,6 +304,6 @@ export const rollErrors = {
     why: ({ times = 0, nodes = "" }) =>
       `The plan grew ${times} times during this run, most recently by ${nodes}.`,
     next: () =>
-      msg`Create new nodes with the requested Talos version and image, or pause adding nodes, then run ${pulumiUp} again.`,
+      msg`Create new nodes with the requested Talos version and image, or stop adding nodes, then run ${pulumiUp}.`,
   },
 };

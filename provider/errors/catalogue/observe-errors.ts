@@ -32,7 +32,7 @@ export const observeErrors = {
       if (namesProxy(reason))
         return "Start the proxy or correct its address. If this machine can reach the cluster without it, add the cluster's addresses to NO_PROXY.";
       if (api !== "Kubernetes API")
-        return msg`If the only control-plane node is being upgraded, wait until it has booted. Otherwise try: ${clusterCommand`talosctl version -n <node>`}. Check the talosconfig's endpoints and the network from this machine, then run ${pulumiUp} again.`;
+        return msg`If the only control-plane node is being upgraded, wait until it has booted. Otherwise try: ${clusterCommand`talosctl version -n <node>`}. Check the talosconfig's endpoints and the network from this machine, then run ${pulumiUp}.`;
       // How Node.js reports a failed DNS lookup.
       if (/getaddrinfo|ENOTFOUND|EAI_AGAIN/.test(reason))
         return "This machine cannot resolve the name of the Kubernetes API; perhaps only the nodes can. Add the name to the hosts file of this machine, or set kubeconfigPath to a kubeconfig whose server is an address of the control plane.";
@@ -43,7 +43,7 @@ export const observeErrors = {
     title: "The cluster is reachable, but rejected the credentials.",
     why: ({ api = "", reason = "" }) => `The ${api}: ${reason}.`,
     next: ({ api = "", reason = "" }) =>
-      msg`Retrying will not help. ${accessAdvice(reason, api === "Kubernetes API")} Then run ${pulumiUp} again.`,
+      msg`Retrying will not help. ${accessAdvice(reason, api === "Kubernetes API")} Then run ${pulumiUp}.`,
   },
   INSTALLER_CUSTOM_BUILD: {
     title: "A node runs a custom build of Talos and would get an official image.",
@@ -67,7 +67,7 @@ export const observeErrors = {
     title: "Cannot read any node of the cluster.",
     why: ({ reasons = "", run = optional() }) => `${reasons}.${run === "" ? "" : ` ${run}`}`,
     next: () =>
-      msg`If an upgrade is rebooting the only node, wait for it. Otherwise try: ${clusterCommand`talosctl get members -n <control-plane node>`}, and ${clusterCommand`kubectl get nodes -o wide`}.`,
+      msg`If an upgrade is rebooting the only node, wait for it. Otherwise try: ${clusterCommand`talosctl get members -n <control-plane node>`}. Also see: ${clusterCommand`kubectl get nodes -o wide`}.`,
   },
   NODE_UNKNOWN: {
     title: "The nodes argument lists a node that is not in the cluster.",

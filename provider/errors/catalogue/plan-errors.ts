@@ -65,7 +65,7 @@ export const inputsErrors = {
         case "schematic":
           return msg`Set the schematic in the stack instead: ${chain([configRemoveCommand("profileSchematic"), configSetCommand("schematicId", placeholder("id"))])}`;
         default:
-          return msg`Set both full versions in ${path}, such as ${talosKey}: v1.14.8 and ${kubernetesKey}: v1.36.8, or remove the profile argument (${configRemoveCommand("profile")}).`;
+          return msg`Set both full versions in ${path}, such as ${talosKey}: v1.14.8 and ${kubernetesKey}: v1.36.8, or remove the profile argument: ${configRemoveCommand("profile")}.`;
       }
     },
   },
@@ -84,7 +84,7 @@ const supportErrors = {
       instead = optionalMessage(),
     }) =>
       instead ||
-      msg`${setInstead(keep, "upgrade and reboot the other nodes")} talosVersion: "${running}" or a newer version (${configSetCommand("talosVersion", running || "<version>")}). ${sentence(advice)}`,
+      msg`${setInstead(keep, "upgrade and reboot the other nodes")} talosVersion: "${running}" or a newer version: ${configSetCommand("talosVersion", running || "<version>")}. ${sentence(advice)}`,
   },
   KUBERNETES_DOWNGRADE: {
     title: "The requested Kubernetes version is older than the running one.",
@@ -97,7 +97,7 @@ const supportErrors = {
       instead = optionalMessage(),
     }) =>
       instead ||
-      msg`${setInstead(keep, "upgrade the whole cluster, which cannot return to an earlier minor")} kubernetesVersion: "${running}" or a newer version (${configSetCommand("kubernetesVersion", running || "<version>")}). ${sentence(advice)}`,
+      msg`${setInstead(keep, "upgrade the whole cluster, which cannot return to an earlier minor")} kubernetesVersion: "${running}" or a newer version: ${configSetCommand("kubernetesVersion", running || "<version>")}. ${sentence(advice)}`,
   },
   TALOS_UNKNOWN: {
     title: "This release of pulumi-talos-upgrade does not know that Talos version.",
@@ -187,7 +187,7 @@ export const planErrors = {
     next: ({ address = "<address>", cause = optional() }) => {
       switch (cause) {
         case "unconfigured":
-          return msg`The node lost its machine configuration. Apply it again: ${shellCommand`talosctl apply-config --insecure -n ${address} -f <its configuration>`}, then run ${pulumiPreview}.`;
+          return msg`The node lost its machine configuration. Apply it again: ${shellCommand`talosctl apply-config --insecure -n ${address} -f <its configuration>`}. Then run ${pulumiPreview}.`;
         case "another-machine":
           return msg`Check which node has that address: ${clusterCommand`kubectl get nodes -o wide`}. After an address change, the kubelet reports the new address within minutes. Otherwise give each machine its own address, then run ${pulumiPreview}.`;
         default:
@@ -203,12 +203,10 @@ export const planErrors = {
       joinMessages(
         [
           ...(cause === "skipped"
-            ? [
-                msg`Upgrade only Talos with upgradeType: os (${onlyTalos}), and Kubernetes when the node is back.`,
-              ]
+            ? [msg`Upgrade only Talos: ${onlyTalos}. Upgrade Kubernetes when the node is back.`]
             : [
                 msg`If it is booting, wait a few minutes. Otherwise check with: ${clusterCommand`talosctl version -n ${address}`}.`,
-                msg`To upgrade Talos on the other nodes without it, set upgradeType: os (${onlyTalos}) and run: ${clusterCommand`kubectl annotate node ${node} talos-upgrade.pulumi.com/locked="switched off"`}. Undo both when it is back, or it and Kubernetes are never upgraded.`,
+                msg`To upgrade Talos on the other nodes without it, run: ${onlyTalos}. Then lock it: ${clusterCommand`kubectl annotate node ${node} talos-upgrade.pulumi.com/locked="switched off"`}. Undo both when it is back, or it and Kubernetes are never upgraded.`,
               ]),
           msg`If its machine is gone permanently, run: ${clusterCommand`kubectl delete node ${node}`}`,
         ],
@@ -236,14 +234,14 @@ export const planErrors = {
     why: ({ node = "", address = "", system = "" }) =>
       `${node} runs ${system}: talosctl upgrade-k8s expects Talos on every node and fails at ${address}.`,
     next: () =>
-      msg`Upgrade only Talos with upgradeType: os (${onlyTalos}), which skips such nodes. Upgrade Kubernetes manually (before talosctl 1.13, without the last flag): ${clusterCommand`talosctl upgrade-k8s --upgrade-kubelet=false --manifests-no-prune`}. Then upgrade each kubelet, using the other operating system's tools where needed.`,
+      msg`Upgrade only Talos, which skips such nodes: ${onlyTalos}. Upgrade Kubernetes manually (before talosctl 1.13, without the last flag): ${clusterCommand`talosctl upgrade-k8s --upgrade-kubelet=false --manifests-no-prune`}. Then upgrade each kubelet, using the other operating system's tools where needed.`,
   },
   NODE_IN_CONTAINER: {
     title: "Talos in a container cannot be upgraded.",
     why: ({ nodes = "" }) =>
       `${nodes} run in containers (as created by talosctl cluster create docker) and reject Talos upgrades.`,
     next: () =>
-      msg`Upgrade only Kubernetes with upgradeType: k8s (${configSetCommand("upgradeType", "k8s")}). To change the Talos version, recreate the cluster with that version's image.`,
+      msg`Upgrade only Kubernetes: ${configSetCommand("upgradeType", "k8s")}. To change the Talos version, recreate the cluster with that version's image.`,
   },
   CONTROL_PLANE_DOWNTIME: {
     title: "Upgrading Talos would take the control plane down.",
@@ -265,7 +263,7 @@ export const planErrors = {
     why: ({ node = "", lock = "" }) =>
       `${node} is locked (${lock.trim() === "" ? "no reason given" : lock}), and the upgrade would replace its kubelet.`,
     next: ({ node = "<node>", mark = "<annotation>" }) =>
-      msg`When the lock is no longer needed, remove it: ${clusterCommand`kubectl annotate node ${node} ${mark}-`}. Or leave Kubernetes unmanaged until you remove upgradeType: os (${onlyTalos}).`,
+      msg`When the lock is no longer needed, remove it: ${clusterCommand`kubectl annotate node ${node} ${mark}-`}. Or leave Kubernetes unmanaged until you remove this setting: ${onlyTalos}.`,
   },
   NODE_FELL_BACK_BEFORE: {
     title: "This change was rolled back or has failed, so it is not retried.",
@@ -339,7 +337,7 @@ export const planErrors = {
     why: ({ problems = "", voters = 0, quorum = 0 }) =>
       `${problems}. It has ${voters} voting ${voters === 1 ? "member" : "members"} and needs ${quorum}. All must be healthy before one goes down.`,
     next: ({
-      remedy = msg`Check with: ${clusterCommand`talosctl etcd status -n <control-plane node>`}, and ${clusterCommand`talosctl etcd members -n <control-plane node>`}, and ${clusterCommand`talosctl etcd alarm list -n <control-plane node>`}.`,
+      remedy = msg`Check with: ${clusterCommand`talosctl etcd status -n <control-plane node>`}. Also see: ${clusterCommand`talosctl etcd members -n <control-plane node>`}. Also see: ${clusterCommand`talosctl etcd alarm list -n <control-plane node>`}.`,
     }) => msg`${remedy} Then run ${pulumiPreview}.`,
   },
   ...supportErrors,

@@ -29,7 +29,7 @@ export const rollbackErrors = {
     },
     next: ({ released = optional(), remaining = optional() }) => {
       if (!released)
-        return msg`The change may not be the cause. Fix what still fails, then run ${pulumiUp}, which prints how to retry the change.`;
+        return msg`The change may not be the cause. Fix what still fails, then run an update, which prints how to retry the change: ${pulumiUp}.`;
       return remaining
         ? msg`Fix what still fails. pulumi up continues the upgrade only once that works again.`
         : msg`The version is not held back. Fix what still fails. The next pulumi up then continues the upgrade.`;
@@ -40,7 +40,7 @@ export const rollbackErrors = {
     title: "An unfinished rollback was cancelled, because its reason is gone.",
     why: ({ nodes = "", codes = "" }) =>
       `An earlier run failed with ${codes}, and could not roll back ${nodes}. The pods and the health checks now pass with the change, so it stays.`,
-    next: () => msg`Run ${pulumiUp} again to continue the upgrade.`,
+    next: () => msg`To continue the upgrade, run ${pulumiUp}.`,
   },
   ROLLBACK_UNFINISHED: {
     title: "A change failed, and its rollback did not finish.",

@@ -12,13 +12,13 @@ import { type Message, msg, withoutFullStop } from "../message";
 import { optional, type OptionalText, optionalMessage } from "../error-entry";
 import { repairOrAcceptAdvice, acceptAdvice } from "./accept-advice";
 
-const again = msg`run ${pulumiUp} again: it skips what is done.`;
+const again = msg`run the update again, which skips what is done: ${pulumiUp}.`;
 
 /** Advice for a request that the API server rejected because an admission webhook is down; else undefined. */
 function webhookAdvice(reason: string): Message | undefined {
   const name = /failed calling webhook "([^"]+)"/.exec(reason)?.[1];
   if (name === undefined) return undefined;
-  return msg`Admission webhook ${name} is down and has failurePolicy: Fail. Make its pods ready, or set failurePolicy: Ignore, which admits requests unchecked while it is down, until you set it back (find it with: ${clusterCommand`kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations`}). Then ${again}`;
+  return msg`Admission webhook ${name} is down and has failurePolicy: Fail. Make its pods ready, or set failurePolicy: Ignore, which admits requests unchecked while it is down, until you set it back. Find it with: ${clusterCommand`kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations`}. Then ${again}`;
 }
 
 function migrationAdvice(advice: Message, longer: Message): Message | undefined {
@@ -71,7 +71,7 @@ export const runErrors = {
       longer = msg`raise drain.waitSeconds`,
       ignoreHealth = optionalMessage("see docs/workloads.md"),
     }) =>
-      msg`Repair the application. If it is still recovering, wait longer (${longer}). If that status is harmless, exempt the resource from all later checks (${ignoreHealth}). Then ${again}`,
+      msg`Repair the application. If it is still recovering, wait longer: ${longer}. If that status is harmless, exempt the resource from all later checks: ${ignoreHealth}. Then ${again}`,
   },
   STORAGE_NOT_READY: {
     title: "The storage did not recover in time.",
@@ -80,7 +80,7 @@ export const runErrors = {
       command = clusterCommand`kubectl get pods -A`,
       longer = msg`raise drain.waitSeconds`,
     }) =>
-      msg`Repair the storage (see: ${command}). If it is still rebuilding, wait longer: ${longer}. Then ${again}`,
+      msg`Repair the storage. See: ${command}. If it is still rebuilding, wait longer: ${longer}. Then ${again}`,
   },
   HOOK_FAILED: {
     title: "One of your hooks failed.",
@@ -163,7 +163,7 @@ export const runErrors = {
     why: ({ node = "", obstacles = "" }) => `${node}: ${obstacles}.`,
     next: ({ remedy = optionalMessage() }) =>
       remedy === ""
-        ? msg`Repair etcd (check with: ${clusterCommand`talosctl etcd status -n <control-plane node>`}), then ${again}`
+        ? msg`Check etcd with: ${clusterCommand`talosctl etcd status -n <control-plane node>`}. Repair it, then ${again}`
         : msg`${remedy} Then ${again}`,
   },
   DRAIN_REFUSED: {
@@ -213,7 +213,7 @@ export const runErrors = {
     }) =>
       webhookAdvice(pods) ??
       migrationAdvice(advice, longer) ??
-      msg`Check ${cause === "refused" ? msg`what blocks their eviction, an admission webhook or a PDB (${clusterCommand`kubectl get pdb -A`})` : msg`why they do not terminate (${clusterCommand`kubectl describe pod <pod> --namespace <namespace>`})`}, or wait longer: ${longer}. Then ${again}`,
+      msg`Check ${cause === "refused" ? msg`what blocks their eviction, an admission webhook or a PDB: ${clusterCommand`kubectl get pdb -A`}` : msg`why they do not terminate: ${clusterCommand`kubectl describe pod <pod> --namespace <namespace>`}`}. Or wait longer: ${longer}. Then ${again}`,
   },
   REPLACEMENT_NOT_READY: {
     title: "The replacement of a pod did not become ready.",
@@ -227,7 +227,7 @@ export const runErrors = {
       if (cause === "denied")
         return msg`Do not delete the old pod, because nothing would replace it. Make its template meet the policy, or exempt it from the policy. Then ${again}`;
       if (cause === "image-pull") return msg`${pullAdvice} Then ${again}`;
-      return msg`Check why a new pod does not start (${clusterCommand`kubectl get events --namespace ${namespace}`}), or wait longer: ${longer}. To accept downtime instead, set drain.surge to a label selector that excludes these pods, or turn it off for all Deployments: ${configSetCommand("drain.surge", false)}. Then ${again}`;
+      return msg`Check why a new pod does not start: ${clusterCommand`kubectl get events --namespace ${namespace}`}. Or wait longer: ${longer}. To accept downtime instead, set drain.surge to a label selector that excludes these pods, or turn it off for all Deployments: ${configSetCommand("drain.surge", false)}. Then ${again}`;
     },
   },
   GUARDED_POD_LEFT: {
@@ -241,7 +241,7 @@ export const runErrors = {
     why: ({ node = "", reason = "" }) => `${node}: ${reason}.`,
     next: ({ reason = optional() }) =>
       webhookAdvice(reason) ??
-      msg`Restore access to the Kubernetes API, then run ${pulumiUp} again. For the commands that restore the node by hand, run: ${cliCommand("status")}`,
+      msg`Restore access to the Kubernetes API, then run ${pulumiUp}. For the commands that restore the node by hand, run: ${cliCommand("status")}`,
   },
   IMAGE_NOT_PULLED: {
     title: "A node cannot pull an image that the upgrade needs.",
@@ -259,7 +259,7 @@ export const runErrors = {
   STILL_PENDING: {
     title: "Changes are still pending after all steps.",
     why: ({ lines = "" }) => `Pending: ${lines}.`,
-    next: () => msg`Run ${pulumiUp} again: someone else may have changed the cluster.`,
+    next: () => msg`Someone else may have changed the cluster. Run ${pulumiUp}.`,
   },
   VERSIONS_CHANGED: {
     title: "Someone else changed the Kubernetes version.",
@@ -277,7 +277,7 @@ export const runErrors = {
   STEP_WITHOUT_EFFECT: {
     title: "A step ended without an error but changed nothing.",
     why: ({ step = "", lines = "" }) => `After ${step} still pending: ${lines}.`,
-    next: () => msg`Run ${pulumiUp} again: someone else may have changed the cluster.`,
+    next: () => msg`Someone else may have changed the cluster. Run ${pulumiUp}.`,
   },
   PROFILE_NOT_UPDATED: {
     title: "The cluster profile does not contain the new versions.",
@@ -290,15 +290,15 @@ export const runErrors = {
     why: ({ reason = "", where = "" }) => `${reason}. The run stopped ${where}.`,
     next: ({ cause = "" }) => {
       if (cause === "deadline") {
-        return msg`Run ${pulumiUp} again: it skips what is done. To finish in one run, raise timeouts.runSeconds.`;
+        return msg`Run the update again, which skips what is done: ${pulumiUp}. To finish in one run, raise timeouts.runSeconds.`;
       }
       if (cause === "window-closed") {
-        return msg`Run ${pulumiUp} again in the next window: it skips what is done. For an urgent upgrade, remove maintenanceWindows.`;
+        return msg`In the next window, ${again} For an urgent upgrade, remove maintenanceWindows.`;
       }
       if (cause === "paused") {
         return msg`To continue, run ${chain([cliCommand("resume"), pulumiUp])}`;
       }
-      return msg`Run ${pulumiUp} again: it skips what is done.`;
+      return msg`Run the update again, which skips what is done: ${pulumiUp}.`;
     },
   },
   FILE_UNUSABLE: {
@@ -306,12 +306,13 @@ export const runErrors = {
     why: ({ reason = "" }) => `The run ${reason}.`,
     next: ({ folder = "its directory", cause = "" }) =>
       cause === "full"
-        ? msg`Free some space (check with: ${shellCommand`df -h ${folder}`}), then ${again}`
-        : msg`Give the user that runs Pulumi read and write access to ${folder} (check with: ${shellCommand`ls -la ${folder}`}), then ${again}`,
+        ? msg`Check the disk with: ${shellCommand`df -h ${folder}`}. Free some space, then ${again}`
+        : msg`Check the permissions with: ${shellCommand`ls -la ${folder}`}. Give the user that runs Pulumi read and write access to ${folder}, then ${again}`,
   },
   RUN_BROKE: {
     title: "The run crashed.",
     why: ({ reason = "" }) => reason,
-    next: () => msg`Run ${pulumiUp} again: it skips what is done. If it crashes again, report it.`,
+    next: () =>
+      msg`Run the update again, which skips what is done: ${pulumiUp}. If it crashes again, report it.`,
   },
 };

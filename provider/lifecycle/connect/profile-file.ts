@@ -119,7 +119,7 @@ export async function checkProfileSchematic(
   );
   if (others.length === 0) return [];
   const names = namesOrCount(others.map(({ name }) => name));
-  const remedy = msg`To install the profile's schematic on all nodes, set profileSchematic: true (${configSetCommand("profileSchematic", true)}).`;
+  const remedy = msg`To install the profile's schematic on all nodes, run ${configSetCommand("profileSchematic", true)}.`;
   return [{ ...found, message: `${message}: ${names} keep their own.`, remedy }];
 }
 

@@ -88,7 +88,7 @@ export function keepTalosAdvice(request: PathRequest, matrix: SupportMatrix): Me
       commands.push(configSetCommand(`${path}.nodes[${at}]`, name));
     commands.push(configSetCommand(`${path}.talosVersion`, version));
   }
-  return msg`To leave ${describeNodes(ahead, request)} unchanged, add an override until talosVersion catches up (${chain(commands)}).`;
+  return msg`To leave ${describeNodes(ahead, request)} unchanged, add an override until talosVersion catches up: ${chain(commands)}.`;
 }
 
 /** The remedies that leave the control plane as it is, if only workers have a newer Kubernetes. Otherwise empty. */
@@ -99,7 +99,7 @@ export function keepKubernetesAdvice(request: PathRequest): Message {
   const sentences: Message[] = [];
   if (request.talos !== undefined)
     sentences.push(
-      msg`To leave Kubernetes unchanged for now, manage only Talos (${configSetCommand("upgradeType", "os")}).`,
+      msg`To leave Kubernetes unchanged for now, manage only Talos: ${configSetCommand("upgradeType", "os")}.`,
     );
   const kubelets = ahead.filter(({ kubernetes: [kubelet = requested] }) =>
     isOlder(requested, kubelet),
@@ -109,7 +109,7 @@ export function keepKubernetesAdvice(request: PathRequest): Message {
     const versions = kubelets.map(({ talos }) => talos);
     const target = nodeFlag(second === undefined ? first : "<node>");
     sentences.push(
-      msg`To change only ${describeNodes(kubelets, request)}, drain the node and give its kubelet image the control plane's version (${machineConfigCommand("edit", versions, target)}).`,
+      msg`To change only ${describeNodes(kubelets, request)}, drain the node and give its kubelet image the control plane's version: ${machineConfigCommand("edit", versions, target)}.`,
     );
   }
   return joinMessages(sentences, " ");

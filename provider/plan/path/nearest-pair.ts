@@ -31,7 +31,7 @@ export function adviceFor(request: PathRequest, matrix: SupportMatrix, otherwise
   const commands = setCommands(nearest, request);
   const qualifier = isRunning ? "which the cluster already runs" : "the nearest that works";
   return {
-    text: msg`Set ${formatPair(nearest, request)}, ${qualifier}${commands === "" ? "" : msg` (${commands})`}`,
+    text: msg`Set ${formatPair(nearest, request)}, ${qualifier}${commands === "" ? "" : msg`: ${commands}`}`,
     nearest,
   };
 }

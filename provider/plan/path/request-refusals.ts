@@ -188,13 +188,13 @@ function withAlternative(advice: Message, alternative: Alternative | undefined):
       configSetCommand("upgradeType", "both"),
       configSetCommand(`${added}Version`, pair[added]),
     ];
-    return msg`${advice}, or set upgradeType: "both" and ${setting} (${chain(commands)})`;
+    return msg`${advice}. Or set upgradeType: "both" and ${setting} with ${chain(commands)}`;
   }
   const { kubernetesMinor, talosMinor, stable } = alternative;
   const needs = msg`${advice}. Kubernetes ${kubernetesMinor} needs Talos ${talosMinor}`;
   if (stable === undefined) return msg`${needs}, which has no stable release`;
   return stable.hasPath
-    ? msg`${needs} (${configSetCommand("talosVersion", stable.version)})`
+    ? msg`${needs}: ${configSetCommand("talosVersion", stable.version)}`
     : needs;
 }
 

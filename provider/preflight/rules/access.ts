@@ -1,7 +1,7 @@
 import { shellCommand } from "../../errors/shell-commands";
 import { knownAddOns } from "../../add-ons/catalogue";
 import { findAddOn, findPodRule } from "../../add-ons/match";
-import { configSetCommand, pulumiUp } from "../../errors/commands";
+import { configSetCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import type { Finding } from "../../model/plan";
 import type { ApiCall } from "../../ports/inspection";
@@ -84,7 +84,7 @@ export function ownNode(facts: Facts): readonly Finding[] {
       severity: "blocker",
       node: pod.node,
       message: `This run is in the pod ${nameOf(pod)} on this node. The drain of the node would evict it during the upgrade, with all files in the pod.`,
-      remedy: msg`Run ${pulumiUp} from outside this cluster, such as a workstation or a CI runner elsewhere. If you cannot, list only the other nodes in the argument nodes, move the pod to an upgraded node, and upgrade ${pod.node} last.`,
+      remedy: `Run pulumi up from outside this cluster, such as a workstation or a CI runner elsewhere. If you cannot, list only the other nodes in the argument nodes, move the pod to an upgraded node, and upgrade ${pod.node} last.`,
     }));
 }
 
@@ -93,7 +93,8 @@ function unconfirmedFinding(pod: string, why: string): Finding {
     code: "run-maybe-on-own-node",
     severity: "warning",
     message: `This run is in ${pod}, which may be on this cluster: ${why}.`,
-    remedy: msg`If it is, run ${pulumiUp} from outside this cluster: the drain of its node would end the run.`,
+    remedy:
+      "If it is, run pulumi up from outside this cluster: the drain of its node would end the run.",
   };
 }
 

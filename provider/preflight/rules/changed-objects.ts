@@ -79,7 +79,7 @@ function keptFinding({ request }: Facts, { manifest, edits }: EditedObject): Fin
 function unsafeFinding(facts: Facts, object: EditedObject & { readonly kind: "unsafe" }): Finding {
   const accept = offerToAllow(facts.request, [resetEntry(object.manifest)]);
   const talosFirst = object.edits.every(({ shipped }) => shipped === undefined)
-    ? msg`Added fields are kept once every node runs Talos 1.13, so you can upgrade Talos alone first (${configSetCommand("upgradeType", "os")}). `
+    ? msg`Added fields are kept once every node runs Talos 1.13, so you can upgrade Talos alone first: ${configSetCommand("upgradeType", "os")}. `
     : "";
   return {
     code: "manifest-overwritten",
@@ -137,7 +137,7 @@ function refusedFinding(pair: ManifestPair, refusal: string): Finding {
   // Recreating the object would install the older version.
   const recreate =
     isIdleJob(pair) && !changedVersions(pair).some(isDowngrade)
-      ? msg` Or, if the Job may run again, run: ${clusterCommand`kubectl delete job ${name}${namespaceFlag}`}, and upgrade-k8s recreates it.`
+      ? msg` Or, if the Job may run again, delete it, so that upgrade-k8s recreates it: ${clusterCommand`kubectl delete job ${name}${namespaceFlag}`}.`
       : "";
   return {
     code: "manifest-refused",
@@ -201,7 +201,7 @@ function tuppr({ customResources, pods, upgraders }: Facts): Finding[] {
         code: "managed-by-tuppr",
         severity: "blocker",
         message: "tuppr runs in this cluster and upgrades it too.",
-        remedy: msg`Suspend it until you remove the annotation again (${clusterCommand`kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend=true`}), or scale its controller to 0.`,
+        remedy: msg`Suspend it until you remove the annotation again: ${clusterCommand`kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend=true`}. Or scale its controller to 0.`,
       },
     ];
   }

@@ -1,5 +1,3 @@
-import { pulumiUp } from "../../errors/commands";
-import { msg } from "../../errors/message";
 import { type EtcdFact, findEtcdProblems, findOtherEtcdProblems } from "../../model/etcd-health";
 import { type Finding, isRebootOnly, type Refusal } from "../../model/plan";
 import { stageEtcdChange } from "../../model/etcd";
@@ -115,7 +113,7 @@ function refusesFlags(etcd: Version | undefined, talos: Version, matrix: Support
 
 function refusal({ name }: Node, image: string, to: Version): Finding {
   const remedy = isAtLeastMinor(to, 14)
-    ? msg`First upgrade to Talos 1.13 only, with etcd 3.5.26 or later on every member. Then stage machine configurations without cluster.etcd.image, and run ${pulumiUp} with rebootIfStaged: true, so that all run etcd 3.6. Then continue.`
+    ? "First upgrade to Talos 1.13 only, with etcd 3.5.26 or later on every member. Then stage machine configurations without cluster.etcd.image, and run pulumi up with rebootIfStaged: true, so that all run etcd 3.6. Then continue."
     : `Set cluster.etcd.image to an image of etcd 3.6, or remove it. ${stageEtcdChange}.`;
   return {
     code: "etcd-image-too-far",

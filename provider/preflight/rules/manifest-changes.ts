@@ -103,7 +103,7 @@ export function unknownManifests(facts: Facts): readonly Finding[] {
       code: "manifest-changes-unknown",
       severity: "note",
       message: `What the bootstrap manifests change, such as CoreDNS, is not known until Talos is upgraded: ${hops.join(", ")}.`,
-      remedy: msg`The run checks and logs the changes before each hop. To review them first, upgrade Talos alone (${configSetCommand("upgradeType", "os")}) and Kubernetes afterwards.`,
+      remedy: msg`The run checks and logs the changes before each hop. To review them first, upgrade Talos alone and Kubernetes afterwards: ${configSetCommand("upgradeType", "os")}.`,
     },
   ];
 }

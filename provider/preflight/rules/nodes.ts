@@ -196,7 +196,7 @@ export function skippedWorkers({ snapshot }: Facts): readonly Finding[] {
       severity: "note",
       node: name,
       message: `It cannot be read (${address}: ${skipped.reason}) and is excluded from this upgrade, so it stays at Talos ${skipped.talosVersion}.`,
-      remedy: msg`When it is back, unlock it or add it to nodes, and run ${pulumiUp} again.`,
+      remedy: msg`When it is back, unlock it or add it to nodes, and run ${pulumiUp}.`,
     };
   });
 }
@@ -222,7 +222,7 @@ export function closedWindows({
       code: windowsClosed,
       severity: "note",
       message: `No maintenance window is open until ${next}. pulumi up would change nothing now.`,
-      remedy: msg`Run ${pulumiUp} then. For an urgent upgrade, remove maintenanceWindows.`,
+      remedy: msg`Once a window is open, run ${pulumiUp}. For an urgent upgrade, remove maintenanceWindows.`,
     },
   ];
 }

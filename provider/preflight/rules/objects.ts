@@ -39,7 +39,7 @@ function refusedFinding({ apiVersion, resource }: DeprecatedCalls, minor: string
     code: "removed-api-in-use",
     severity: "blocker",
     message: `The cluster has ${resource} of ${apiVersion}. talosctl upgrade-k8s refuses Kubernetes ${minor} while one exists.`,
-    remedy: msg`Save them (${clusterCommand`kubectl get ${resource} -A -o yaml`}), and move what uses them to a newer API before you remove them. The request metric resets when kube-apiserver restarts.`,
+    remedy: msg`Save them: ${clusterCommand`kubectl get ${resource} -A -o yaml`}. Move what uses them to a newer API before you remove them. The request metric resets when kube-apiserver restarts.`,
   };
 }
 

@@ -34,7 +34,7 @@ function activePlan(plan: UpgradePlan, nodes: number): Finding {
     code: "managed-by-upgrade-plan",
     severity: "blocker",
     message: `Plan ${nameOf(plan)} of system-upgrade-controller can install its own version on ${counted(nodes, "node")}, during or after this upgrade.`,
-    remedy: msg`Disable the Plan until you remove the label again (${clusterCommand`kubectl label nodes --all --overwrite ${shellQuote(`${planLabel(plan)}=disabled`)}`}), or scale its controller to 0.`,
+    remedy: msg`Disable the Plan until you remove the label again: ${clusterCommand`kubectl label nodes --all --overwrite ${shellQuote(`${planLabel(plan)}=disabled`)}`}. Or scale its controller to 0.`,
   };
 }
 

@@ -29,10 +29,8 @@ describe("a screen", () => {
   const line = "  pulumi config set a 'b. && c'";
   for (const [message, expected] of [
     [msg`Do: ${set}. Then wait. (code)`, `Do:\n${line}\nThen wait. (code)`],
-    [msg`Set it (${set}), or wait.`, `Set it:\n${line}\nor wait.`],
     [msg`Do:\n  ${set}\n`, `Do:\n${line}\n`],
     [msg`Run ${chain([set, pulumiUp])}.`, `Run:\n${line} &&\n  pulumi up`],
-    [msg`Run ${pulumiUp} again. Wait.`, "Run pulumi up again.\n  pulumi up\nWait."],
     ["Do: kubectl get pod a. Then wait.", "Do: kubectl get pod a. Then wait."],
     [
       msg`Do: ${clusterCommand`kubectl get Pod a.`} Then wait.`,
@@ -43,8 +41,8 @@ describe("a screen", () => {
       "Do:\n  pulumi config set --secret a < a.yaml",
     ],
     [
-      msg`Fix it (see: ${clusterCommand`talosctl dmesg ${nodeFlag("fd00::")}`}).`,
-      "Fix it; see:\n  talosctl dmesg -n fd00::",
+      msg`See: ${clusterCommand`talosctl dmesg ${nodeFlag("fd00::")}`}.`,
+      "See:\n  talosctl dmesg -n fd00::",
     ],
     [
       msg`Do: ${clusterCommand`kubectl patch -p '{"a": "b && c"}'`}. Wait.`,
@@ -86,6 +84,7 @@ describe("a screen", () => {
     for (const code of Object.keys(catalogue) as ErrorCode[]) {
       const screen = renderScreen(adviceOf(code, values), stack);
       assert.doesNotMatch(screen, /^ *[A-Z].*(?:pulumi config|npx --no-install)/m, code);
+      assert.doesNotMatch(screen, /^ {2}.*\n[a-z.,;:)]/m, `${code} continues after a command`);
       const filledIn = commandLines(screen)
         .join("\n")
         .replace(/<\w[^>]*>/g, "x")

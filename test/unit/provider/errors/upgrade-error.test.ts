@@ -12,7 +12,7 @@ describe("UpgradeError", () => {
       "Cannot write to the backup directory.",
       "Why: /srv/backups: permission denied.",
       "Changed so far: nothing.",
-      "Do next: Make /srv/backups writable for the user that runs Pulumi, or set backup.directory to another directory (pulumi config set --path backup.directory <directory>), then run pulumi up again.",
+      "Do next: Make /srv/backups writable for the user that runs Pulumi, or set backup.directory to another directory: pulumi config set --path backup.directory <directory>. Then run pulumi up.",
       "Code: BACKUP_FOLDER_UNWRITABLE",
     ]);
     assert.equal(error.name, "UpgradeError");

@@ -64,7 +64,7 @@ describe("required versions", () => {
       versionErrors({ upgradeType }, () => false, undefined).map(({ reason }) => render(reason));
     assert.match(
       render(reasonsFor("both")[0] ?? ""),
-      /write talosVersion: "1\.\d+\.\d+" .*config set talosVersion.*, or set upgradeType: "k8s"/,
+      /write talosVersion: "1\.\d+\.\d+" .*config set talosVersion.* set upgradeType: "k8s"/,
     );
     assert.match(render(reasonsFor("k8s")[0] ?? ""), /set upgradeType: "os"/);
   });

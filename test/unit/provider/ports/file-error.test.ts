@@ -82,11 +82,11 @@ describe("unusableFile", () => {
     const { code, message } = unusableFile(failure("ENOSPC"));
     assert.equal(code, "FILE_UNUSABLE");
     assert.match(message, /Why: .*write \/srv\/a\/b\.yaml: .*full/);
-    assert.match(message, /Do next: Free .*df -h \/srv\/a\).*pulumi up/);
+    assert.match(message, /Do next: .*df -h \/srv\/a\..*pulumi up/);
   });
 
   it("names the given directory, and advises on permissions", () => {
-    assert.match(unusableFile(failure("EDQUOT", "/srv")).message, /df -h \/srv\)/);
-    assert.match(unusableFile(failure("EACCES")).message, /permission denied.*ls -la \/srv\/a\)/s);
+    assert.match(unusableFile(failure("EDQUOT", "/srv")).message, /df -h \/srv\./);
+    assert.match(unusableFile(failure("EACCES")).message, /permission denied.*ls -la \/srv\/a\./s);
   });
 });

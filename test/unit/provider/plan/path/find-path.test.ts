@@ -386,7 +386,7 @@ describe("paths of mixed clusters", function () {
 describe("unknownRefusals", () => {
   const nearest = { talos: "1.14.4", kubernetes: "1.37.2" };
   const write =
-    'Set talosVersion: "1.14.4" and kubernetesVersion: "1.37.2", the nearest that works (pulumi config set ';
+    'Set talosVersion: "1.14.4" and kubernetesVersion: "1.37.2", the nearest that works: pulumi config set ';
   const runs = "The cluster runs this version, so no upgrade path is known.";
   const cases = [
     [

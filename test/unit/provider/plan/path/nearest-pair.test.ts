@@ -12,13 +12,13 @@ const clusters: Readonly<Record<string, readonly PathNode[]>> = {
 };
 
 const rows = rowsOf(`
-  as far as it goes          | 1.12.0/1.34.1 | 1.13.4/1.37.1 | | 1.13.4/1.36.4  | Set talosVersion: "1.13.4" and kubernetesVersion: "1.36.4", the nearest … (pulumi config set kubernetesVersion 1.36.4)
-  one side stays             | 1.12.0/1.34.1 | -/1.36.1      | | 1.12.0/1.35.9  | Set kubernetesVersion: "1.35.9", the nearest … (pulumi config set kubernetesVersion 1.35.9)
-  what runs                  | 1.11.4/1.33.4 | 1.10.9/1.33.4 | | 1.11.4/1.33.4  | Set talosVersion: "1.11.4" and kubernetesVersion: "1.33.4", … already runs (pulumi config set talosVersion 1.11.4)
+  as far as it goes          | 1.12.0/1.34.1 | 1.13.4/1.37.1 | | 1.13.4/1.36.4  | Set talosVersion: "1.13.4" and kubernetesVersion: "1.36.4", the nearest …: pulumi config set kubernetesVersion 1.36.4
+  one side stays             | 1.12.0/1.34.1 | -/1.36.1      | | 1.12.0/1.35.9  | Set kubernetesVersion: "1.35.9", the nearest …: pulumi config set kubernetesVersion 1.35.9
+  what runs                  | 1.11.4/1.33.4 | 1.10.9/1.33.4 | | 1.11.4/1.33.4  | Set talosVersion: "1.11.4" and kubernetesVersion: "1.33.4", … already runs: pulumi config set talosVersion 1.11.4
   none from an unknown minor | unknown minor | 1.13.0/1.36.1 | |                | else
   none without any path       | 1.11.5/1.28.3 | 1.13.0/1.36.1 | |                | else
-  without a missing hazard   | one etcd      | 1.16.0/1.36.1 | | 1.13.10/1.36.1 | Set talosVersion: "1.13.10" and kubernetesVersion: "1.36.1", the nearest … (pulumi config set talosVersion 1.13.10)
-  with an allowed one        | one etcd      | 1.16.0/1.36.1 | etcd-minor-crossing | 1.14.4/1.36.1 | Set talosVersion: "1.14.4" and kubernetesVersion: "1.36.1", the nearest … (pulumi config set talosVersion 1.14.4)
+  without a missing hazard   | one etcd      | 1.16.0/1.36.1 | | 1.13.10/1.36.1 | Set talosVersion: "1.13.10" and kubernetesVersion: "1.36.1", the nearest …: pulumi config set talosVersion 1.13.10
+  with an allowed one        | one etcd      | 1.16.0/1.36.1 | etcd-minor-crossing | 1.14.4/1.36.1 | Set talosVersion: "1.14.4" and kubernetesVersion: "1.36.1", the nearest …: pulumi config set talosVersion 1.14.4
 `);
 
 describe("the nearest pair of versions", () => {
