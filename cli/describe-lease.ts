@@ -29,15 +29,15 @@ export function describeLease(lease: LeaseFacts, now: number, etcd: RaftIndexes 
   const inFlight = activities.length > 0 ? activities : [inFlightOn(lease) || "nothing reported"];
   const details = [
     acquiredAt === undefined
-      ? "Held since: unknown."
-      : `Held for ${describeDuration(Math.max(0, now - acquiredAt))}.`,
+      ? "Acquired at an unknown time."
+      : `Acquired ${describeDuration(Math.max(0, now - acquiredAt))} ago.`,
     describeRenewal(lease, now),
     ...(isRunning && overview !== "" ? [`Progress: ${overview}.`] : []),
     ...inFlight.map((text) => `${isRunning ? "In flight" : "Last reported"}: ${text}.`),
     ...(record === undefined ? [] : describeProgress(withStepTitle(record), lease)),
     ...(stop === undefined ? [] : [`${stop.by} has asked it to stop.`]),
   ];
-  const title = `The Lease ${leaseName(lease)} is held by ${holderOf(lease)}.`;
+  const title = `The Lease ${leaseName(lease)} is owned by ${holderOf(lease)}.`;
   return msg`${joinMessages([title, ...details], "\n  ")}\n`;
 }
 

@@ -55,7 +55,7 @@ export function isHeld(lease: LeaseFacts | undefined): lease is LeaseFacts {
 }
 
 export function describeFree(key: LeaseKey): string {
-  return `The Lease ${leaseName(key)} is not held.\n`;
+  return `The Lease ${leaseName(key)} is free.\n`;
 }
 
 const { talosconfig, context, kubeconfig } = argumentFlags;

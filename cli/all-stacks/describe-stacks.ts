@@ -40,7 +40,7 @@ function cellsOf(row: StackRow): readonly string[] {
   const cells = [
     talosVersion,
     kubernetesVersion,
-    pending ?? (heldCount === 0 ? null : `${counted(heldCount, "node")} held`),
+    pending ?? (heldCount === 0 ? null : `${counted(heldCount, "node")} kept back`),
     pause === null ? gate && describeWait(gate) : "resume (paused)",
   ];
   return [...cells.map((cell) => cell ?? "-"), describeResult(row)];

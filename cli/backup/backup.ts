@@ -48,7 +48,7 @@ export const backupCommand: Command = {
     ["backup", "with the settings of the selected stack"],
     ["backup --talosconfig talosconfig --directory /mnt/backups", "into a directory"],
     ["backup --stack prod --level restore", "verify it by restoring it"],
-    ["backup --config backup.yaml", "in an unattended job"],
+    ["backup --config backup.yaml", "in an unattended run"],
   ],
   exitCodes: "0 if the backup was taken and verified, 1 if not.",
   prepare,

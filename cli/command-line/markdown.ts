@@ -151,6 +151,6 @@ export function failureDocument(
 ): string {
   return fitDocument(
     (limit) => blocks(heading(gfm`❌ ${title}`, stack), meaning, gfm`> ${codeLines(error, limit)}`),
-    gfm`The job's log has the whole error.`,
+    gfm`The CI job's log has the whole error.`,
   );
 }

@@ -105,12 +105,12 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
       list(reasons.slice(0, unfoldedItems), limit, (reason) => reason),
       section(gfm`More reasons`, reasons.slice(unfoldedItems), (reason) => reason),
       describeGateState(view, few),
-      list(view.held, few, (hold) => gfm`**Held:** ${code(describeHold(hold))}`),
+      list(view.held, few, (hold) => gfm`**Kept back:** ${code(describeHold(hold))}`),
       hopTable(view.plan.hops, context.pace),
       view.plan.hops.length > 0 &&
         joined(
           [
-            gfm`- **Workloads that pause:** ${describePauses(view, context, pauses, few)}`,
+            gfm`- **Workloads with downtime:** ${describePauses(view, context, pauses, few)}`,
             ...(overrides.length > 0
               ? [gfm`- **Overrides:** ${firstOf(overrides, few, code)}`]
               : []),
@@ -130,7 +130,7 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
         ),
       section(gfm`Advisories and remedies`, advisories, describeFinding),
       section(gfm`Warnings`, warnings, describeFinding),
-      pauses.length > few && section(gfm`Workloads that pause`, pauses, code),
+      pauses.length > few && section(gfm`Workloads with downtime`, pauses, code),
       section(gfm`Affected objects`, affected, describeObject),
       section(gfm`Steps`, view.plan.lines.slice(view.plan.hops.length > 0 ? 1 : 0), code),
       section(gfm`Drift`, drift, ({ name, text }) => code(`${name} ${text}`)),
@@ -163,7 +163,7 @@ function verdict(view: PlanView, context: ReviewContext, findings: readonly Find
     );
   if (verdictOf(view) === "nothing" && view.held.length > 0)
     return outcome(
-      gfm`📌 No upgrade planned, because nodes are held`,
+      gfm`📌 No upgrade planned, because nodes are kept back`,
       gfm`${code("pulumi up")} would **change nothing**, although not every node runs the requested versions.`,
     );
   if (verdictOf(view) === "nothing")
@@ -217,7 +217,7 @@ function describeGateState({ gate, plan }: PlanView, limit: number): Markdown {
 }
 
 function gateTitle({ state, opensAt }: Gate): Markdown {
-  if (state === "blocked") return gfm`🛑 Upgrade held, because an earlier ring failed`;
+  if (state === "blocked") return gfm`🛑 Upgrade blocked, because an earlier ring failed`;
   const until = opensAt === null ? gfm`` : gfm` until ${utcTime(Date.parse(opensAt))}`;
   return gfm`⏳ Upgrade waits for an earlier ring${until}`;
 }

@@ -133,9 +133,9 @@ function describePauses(count: number, findings: readonly RehearsalFinding[]): s
   if (count > 0)
     return `Downtime for ${counted(count, "workload")}${isPredicted ? "; see also the warnings above" : ""}.`;
   if (isPredicted)
-    return "Expect the pauses in the warnings above; the simulation found no others.";
+    return "Expect the downtime in the warnings above; the simulation found no more.";
   const hasGaps = findings.some(({ code }) => code === "not-simulated");
-  return hasGaps ? "No simulated workload pauses." : "No workload pauses.";
+  return hasGaps ? "No simulated workload has downtime." : "No workload has downtime.";
 }
 
 export function describePause({ workload, ms, reason }: Pause): string {

@@ -54,7 +54,7 @@ export function rehearsalPage(rehearsal: Rehearsal, { releaseNotes, now }: PageC
         "If a node fails",
         failures.map((outcome) => withRemedy(describeFailure(outcome), outcome.remedy)),
       )}
-      ${listSection("Paused workloads", upgrade?.pauses.map(describePause) ?? [])}
+      ${listSection("Workloads with downtime", upgrade?.pauses.map(describePause) ?? [])}
       ${listSection("What the simulation assumes", upgrade === null ? [] : assumptions)}
       ${listSection(
         "Release notes to read first",
@@ -97,7 +97,7 @@ function upgradeSection({ upgrade, findings, runs }: Rehearsal): Html | undefine
       rows.length === picture.rows.length
         ? ""
         : html`<p>
-            The timeline shows the ${maxWorkloadRows} longest pauses. All are listed below.
+            The timeline shows the ${maxWorkloadRows} longest outages. All are listed below.
           </p>`
     }`;
 }

@@ -148,7 +148,7 @@ function sectionOf(
           gfm`- **Nodes:** ${
             result === "incomplete" ? gfm`versions not recorded yet` : changedNodes(report)
           }`,
-          gfm`- **Workloads that paused:** ${
+          gfm`- **Workloads with downtime:** ${
             pauses[0] === undefined
               ? gfm`none recorded`
               : gfm`${pauses.length}, the longest ${describePause(pauses[0])}`
@@ -160,7 +160,7 @@ function sectionOf(
         "\n",
       ),
       folded(gfm`Nodes (${report.nodes.length})`, nodeTable(report, chart, limit)),
-      folded(gfm`Workloads that paused (${pauses.length})`, list(pauses, limit, describePause)),
+      folded(gfm`Workloads with downtime (${pauses.length})`, list(pauses, limit, describePause)),
       folded(
         gfm`Waits, evictions, backups, checks and warnings`,
         blocks(

@@ -63,7 +63,7 @@ export function optionToWrite({ rows, isComplete }: Survey, level: Level): Optio
   if (hold !== undefined) throw refuse(hold.message);
   if (row.isHeld)
     throw refuse(
-      `No node would get Talos ${row.talos}. First remove what holds them: nodes, nodeSelector, overrides or locks.`,
+      `No node would get Talos ${row.talos}. First remove what keeps them back: nodes, nodeSelector, overrides or locks.`,
     );
   return row;
 }

@@ -68,7 +68,7 @@ function mayBeBlocked({ advisories }: Option): boolean {
 function summary(option: Option): readonly string[] {
   const { failed, held } = option;
   const clauses = failed.map((component) => `${option[component]} failed or was rolled back`);
-  if (held.length > 0) clauses.push(`Talos held on ${counted(held.length, "node")}`);
+  if (held.length > 0) clauses.push(`Talos kept back on ${counted(held.length, "node")}`);
   clauses.push(...describeEffort(option));
   const count = option.advisories.length;
   if (count > 0) clauses.push(`${count} ${count === 1 ? "advisory" : "advisories"}`);

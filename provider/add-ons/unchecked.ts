@@ -88,7 +88,7 @@ export function uncheckedAdvice(
 }
 
 function waitAdvice({ remedy, query }: UncheckedSystem, { healthChecks }: Settings): Message {
-  const pause = msg`upgrade one node at a time from now on, and pause after each for longer than a resynchronization takes: ${configSetCommand("drain.pauseSeconds", 1800)}.`;
+  const pause = msg`upgrade one node at a time from now on, and wait after each for longer than a resynchronization takes: ${configSetCommand("drain.pauseSeconds", 1800)}.`;
   if (remedy !== undefined) return msg`${remedy} Or ${pause}`;
   if (query === undefined)
     return msg`Add a health check that passes only while all replicas are in sync, or ${pause}`;

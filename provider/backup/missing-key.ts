@@ -20,7 +20,7 @@ export async function clusterKeyFindings(
   const hasUserKey = keyPath !== undefined && (await hasKeyFile(keyPath, machine));
   const effect = hasUserKey
     ? `Only ${keyPath} could decrypt the backup.`
-    : "This job has no other key, so the backup could not be encrypted.";
+    : "This run has no other key, so the backup could not be encrypted.";
   const setRecipient = configSetCommand(
     "backup.encryption.recipients[0]",
     placeholder("public key"),

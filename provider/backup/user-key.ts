@@ -49,7 +49,7 @@ export async function userKeyFindings(
     {
       code: "backup-key-needed",
       severity: "blocker",
-      message: `Backups in a directory need a key of your own, and this job cannot keep one in ${dirname(keyPath)}. Without it, they could not be decrypted after the loss of all nodes and secrets.`,
+      message: `Backups in a directory need a key of your own, and this CI job cannot keep one in ${dirname(keyPath)}. Without it, they could not be decrypted after the loss of all nodes and secrets.`,
       remedy: msg`Create a key with age-keygen on your own machine, and keep a copy of it. Then set its public key: ${setRecipient}`,
     },
   ];

@@ -236,7 +236,7 @@ export async function verifyLeaseOrWait(
   heldLease: HeldLease,
 ): Promise<void> {
   await withRetry(ports, {
-    what: "confirmation that this run still holds the cluster's Lease",
+    what: "confirmation that this run still owns the cluster's Lease",
     deadlineMs: apiTimeoutMs,
     request: () => heldLease.verify(0),
     error: (reason) => new UpgradeError("LEASE_UNPROVEN", { values: { reason } }),

@@ -22,7 +22,7 @@ export function isLeaseFromBackup(lease: LeaseFacts, etcd: RaftIndexes): boolean
 }
 
 export function describeRestore(lease: LeaseFacts): string {
-  return `This cluster's etcd was restored from a backup, and no upgrade is running. The Lease still names ${holderOf(lease)}, because a run holds it during its backup.`;
+  return `This cluster's etcd was restored from a backup, and no upgrade is running. The Lease still names ${holderOf(lease)}, because a run owns it during its backup.`;
 }
 
 export const restoreAdvice =

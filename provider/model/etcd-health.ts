@@ -107,7 +107,7 @@ function alarms(observed: ObservedEtcd): readonly EtcdProblem[] {
       });
     return problem("alarm", node, {
       what: alarm.startsWith("CORRUPT")
-        ? `etcd holds different data on its members (${where})`
+        ? `etcd has different data on its members (${where})`
         : `etcd has an active alarm (${alarm})`,
       remedy: msg`Find the member that differs and replace it before anything else, then run ${clusterCommand`talosctl etcd alarm disarm -n <control-plane node>`}.`,
     });

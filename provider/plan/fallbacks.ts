@@ -259,7 +259,7 @@ export function unusedRetryWarnings(
     .filter((name) => !cleared.has(name))
     .map((name) => {
       if (parseVersion(name) !== undefined)
-        return `allow has "retry-fallback:${name}", but that version is not held back. Remove it, or a failure of that version is retried at once.`;
+        return `allow has "retry-fallback:${name}", but that version is not held. Remove it, or a failure of that version is retried at once.`;
       const why = known.has(name) ? "that node did not fall back" : "no node has that name";
       return `allow has "retry-fallback:${name}", but ${why}. Remove it, or the next failure of that node is retried at once.`;
     });

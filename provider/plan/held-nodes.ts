@@ -92,11 +92,11 @@ export function groupHolds(held: readonly HeldNode[]): readonly Hold[] {
   });
 }
 
-/** `2 nodes are held at Talos 1.12.0 by the setting nodes: w-1, w-2`, without a full stop. */
+/** `2 nodes are kept at Talos 1.12.0 by the setting nodes: w-1, w-2`, without a full stop. */
 export function describeHold({ component, version, setting, nodes }: Hold): string {
   const subject = `${counted(nodes.length, "node")} ${nodes.length === 1 ? "is" : "are"}`;
   const cause = setting === lockSetting ? setting : `the setting ${setting}`;
-  return `${subject} held at ${component} ${version} by ${cause}: ${listed(nodes, 5)}`;
+  return `${subject} kept at ${component} ${version} by ${cause}: ${listed(nodes, 5)}`;
 }
 
 /** Code of the finding for a hold. `ci/up.mjs` of the template looks for it in the log. */

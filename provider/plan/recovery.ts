@@ -32,7 +32,7 @@ export function withRecoveryFirst(planned: Planned, facts: RecoveryFacts): Plann
   )
     changes = planReleases(planned.plan, facts.snapshot);
   if (changes.length === 0) return planned;
-  const ending = "then fail, because the change that failed is still held back";
+  const ending = "then fail, because the change that failed is still held";
   return replacePlan(planned.plan, changes, { ...facts, ending });
 }
 

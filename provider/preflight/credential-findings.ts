@@ -121,5 +121,5 @@ function kubeconfigRenewal(kubeconfig: Credential): Message {
 function sourceRenewal(source: CredentialSource): string {
   if (source.kind === "stack")
     return `Renew it in the stack ${source.stack}, and update that stack, so that its output "${source.output}" has the new one.`;
-  return "Renew the client certificate that the program passes as clientConfiguration. Do not replace the machine secrets, which hold the cluster's certificate authorities.";
+  return "Renew the client certificate that the program passes as clientConfiguration. Do not replace the machine secrets, which contain the cluster's certificate authorities.";
 }

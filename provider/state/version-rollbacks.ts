@@ -99,7 +99,7 @@ export function listHeldBack(
       component: "talos",
       from: record.version,
       to: talosVersion,
-      reason: `${name} is held at Talos ${talosVersion}`,
+      reason: `${name} is kept at Talos ${talosVersion}`,
     }));
 }
 

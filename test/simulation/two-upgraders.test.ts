@@ -91,7 +91,7 @@ describe("two upgraders of one cluster", () => {
       assert.deepEqual(codesOf(refused), ["LEASE_HELD"]);
       const preview = refused.lines.filter((line) => line.includes("(upgrade-under-way)"));
       assert.equal(preview.length, 1);
-      assert.match(preview[0] ?? "", /process 1 has held its Lease .* in progress: .*demo-/);
+      assert.match(preview[0] ?? "", /process 1 has owned its Lease .* in progress: .*demo-/);
       assert.ok(!refused.lines.some((line) => line.includes("remove it from the cluster")));
       await upgraders.until(() => first.isOver() && waiting.isOver());
       assert.deepEqual([first.outcome?.kind, waiting.outcome?.kind], ["done", "done"]);

@@ -33,7 +33,7 @@ export const stepTitles = {
   guard: "Check that etcd is lost on every control-plane node.",
   clear: "Remove etcd's old data from every control-plane node, and reboot them.",
   bootstrap: "Restore etcd on one node. The others then join it.",
-  pause: "Pause upgrades, so that a scheduled job does not repeat what the restore has undone.",
+  pause: "Pause upgrades, so that a scheduled run does not repeat what the restore has undone.",
   workers:
     "Restart the kubelet and the containers of kube-system on each worker, whose caches are newer than the snapshot.",
   health: `Wait up to ${describeDuration(waitMs)} for the cluster to become healthy.`,

@@ -162,7 +162,7 @@ export type SavedCluster =
 export function parseSavedCluster(text: string): SavedCluster {
   const json = parseJson(text);
   if (typeof json !== "object" || json === null || !("version" in json))
-    return { kind: "invalid", problem: "it holds no saved cluster" };
+    return { kind: "invalid", problem: "it contains no saved cluster" };
   const { data: copy, error } = schema.safeParse(json);
   if (copy === undefined) {
     const { path = [], message = "" } = error.issues[0] ?? {};

@@ -41,7 +41,7 @@ interface FailurePattern {
 const failurePatterns: readonly FailurePattern[] = [
   {
     pattern: /failed to acquire upgrade mutex/i,
-    message: "another node of the cluster holds the etcd upgrade mutex",
+    message: "another node of the cluster has locked the etcd upgrade mutex",
   },
   {
     pattern: /error validating etcd for upgrade: (?<reason>[^\n]+)/i,

@@ -52,7 +52,7 @@ export const leaseErrors = {
   LEASE_HELD: {
     title: "Another run is upgrading this cluster.",
     why: ({ lease = "", holder = "", age = "", renewed = "", inFlight = "" }) =>
-      `${lease} has been held by ${holder} for ${age} and was renewed ${renewed}${inFlight === "" ? "" : `; in progress: ${inFlight}`}.`,
+      `${lease} has been owned by ${holder} for ${age} and was renewed ${renewed}${inFlight === "" ? "" : `; in progress: ${inFlight}`}.`,
     next: ({ remaining = "its duration" }) =>
       msg`Wait until that run ends, or let pulumi up wait: ${configSetCommand("lease.waitSeconds", 3600)}. Or stop it: ${cliCommand("stop", { needsAccess: true })}. If it has crashed, try again in ${remaining}: ${pulumiUp}. It watches the Lease for the same time, then takes it over. If you are sure that it is no longer running, release its Lease: ${cliCommand("unlock", { needsAccess: true })}`,
   },
@@ -61,7 +61,7 @@ export const leaseErrors = {
     why: ({ reason = "", where = optional("before its next change") }) =>
       `${reason}. The run stopped ${where}.`,
     next: () =>
-      msg`To see who holds it, run this and answer n: ${cliCommand("unlock", { needsAccess: true })}. When no other upgrade is running, run the update again, which skips what is done: ${pulumiUp}.`,
+      msg`To see who owns it, run this and answer n: ${cliCommand("unlock", { needsAccess: true })}. When no other upgrade is running, run the update again, which skips what is done: ${pulumiUp}.`,
   },
   CONNECTION_LOST: {
     title: "The run lost its connection to the cluster.",
@@ -93,8 +93,8 @@ export const leaseErrors = {
   RUN_RECORD_UNSUPPORTED: {
     title: "This release of pulumi-talos-upgrade cannot read the cluster's run record.",
     why: ({ namespace = "", name = "", version = "" }) =>
-      `The record on the Lease ${namespace}/${name} has version ${version}, so a newer release has probably written it. It may describe an unfinished upgrade, or hold back a version that has failed. Neither the record nor the cluster was changed.`,
+      `The record on the Lease ${namespace}/${name} has version ${version}, so a newer release has probably written it. It may describe an unfinished upgrade, or list a version that is held. Neither the record nor the cluster was changed.`,
     next: ({ namespace = "", name = "" }) =>
-      msg`Update the package to the release that the cluster's other stacks use (in a project from the template: npm run update-package -- <checkout>), then run ${pulumiUp}. Only if you must stay on this release and no upgrade is running, delete the record, which ends its holds: ${clusterCommand`kubectl annotate lease ${name} -n ${namespace} talos-upgrade.pulumi.com/run-`}`,
+      msg`Update the package to the release that the cluster's other stacks use (in a project from the template: npm run update-package -- <checkout>), then run ${pulumiUp}. Only if you must stay on this release and no upgrade is running, delete the record, so that no version is held any longer: ${clusterCommand`kubectl annotate lease ${name} -n ${namespace} talos-upgrade.pulumi.com/run-`}`,
   },
 };

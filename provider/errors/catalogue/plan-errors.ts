@@ -148,7 +148,7 @@ const supportErrors = {
       msg`Narrow the nodes or nodeSelector of one of them, or remove the setting from it, then run ${pulumiPreview}.`,
   },
   OVERRIDE_NODE_UNKNOWN: {
-    title: "An override has a misspelt node name, so it does not hold that node back.",
+    title: "An override has a misspelt node name, so it does not apply to that node.",
     why: ({ path = "", unknown = "", intended = "" }) =>
       `${path} is ${unknown}, which is not in the cluster, and ${intended} would be upgraded.`,
     next: ({ command = configSetCommand("overrides[0].nodes[0]", placeholder("name")) }) =>

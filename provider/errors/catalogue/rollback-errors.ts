@@ -32,7 +32,7 @@ export const rollbackErrors = {
         return msg`The change may not be the cause. Fix what still fails, then run an update, which prints how to retry the change: ${pulumiUp}.`;
       return remaining
         ? msg`Fix what still fails. pulumi up continues the upgrade only once that works again.`
-        : msg`The version is not held back. Fix what still fails. The next pulumi up then continues the upgrade.`;
+        : msg`The version is not held. Fix what still fails. The next pulumi up then continues the upgrade.`;
     },
     accept: acceptAdvice,
   },

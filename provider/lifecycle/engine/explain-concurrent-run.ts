@@ -117,7 +117,7 @@ function describeHolder(lease: LeaseFacts, context: Omit<LeaseContext, "leases">
   const now = context.clock.now();
   const inFlight = inFlightOn(lease);
   const what = inFlight === "" ? "" : `; in progress: ${inFlight}`;
-  const whose = `${holderOf(lease)} has held its Lease for ${heldSince(lease, now)}, renewed ${renewedWhen(lease, now)}${what}`;
+  const whose = `${holderOf(lease)} has owned its Lease for ${heldSince(lease, now)}, renewed ${renewedWhen(lease, now)}${what}`;
   return {
     code: leaseHeldCode,
     severity: "warning",

@@ -39,7 +39,7 @@ export function describeSuccess({
     return [
       `Done in ${took}: ${running}.`,
       ...caveats,
-      "To continue later, request a fixed release, and remove any setting that holds nodes back.",
+      "To continue later, request a fixed release, and remove any setting that keeps nodes back.",
       `Rolled back: ${listed(rolledBack, 10)}.`,
     ].join("\n");
   }

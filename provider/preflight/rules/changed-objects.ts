@@ -236,7 +236,7 @@ function clusterApi(facts: Facts): Finding[] {
       code: "manages-other-clusters",
       severity: "note",
       message: "Cluster API runs in this cluster but does not own its nodes.",
-      remedy: "Expect it to pause its work on other clusters during this upgrade.",
+      remedy: "Expect it to interrupt its work on other clusters during this upgrade.",
     },
   ];
 }

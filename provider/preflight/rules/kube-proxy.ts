@@ -29,7 +29,7 @@ export function tooNewKubeProxy({
           code: "kube-proxy-too-new",
           severity: "blocker",
           message: `The upgrade to Kubernetes ${to} would install the kube-proxy of Talos ${newer}, which cannot start on ${listed(older.map(([name]) => name))}: Talos 1.9 and older lack /usr/lib/modules.`,
-          remedy: msg`Upgrade Talos on those nodes first. Remove what holds them back, such as nodes, nodeSelector or overrides, and upgrade only Talos for now: ${configSetCommand("upgradeType", "os")}`,
+          remedy: msg`Upgrade Talos on those nodes first. Remove what keeps them back, such as nodes, nodeSelector or overrides, and upgrade only Talos for now: ${configSetCommand("upgradeType", "os")}`,
         },
       ];
   }

@@ -110,7 +110,7 @@ function announcement(losses: Losses): Finding {
   return {
     code: "emptydir-deleted",
     severity: "note",
-    message: `These workloads lose local volumes that may hold data: ${listSorted(pods.map(workloadName))}.`,
+    message: `These workloads lose local volumes that may contain data: ${listSorted(pods.map(workloadName))}.`,
     remedy: `${keepDataAdvice(pods.flatMap(lossesOf))} To refuse upgrades until then, set drain.localData to a label selector for these pods.`,
     objects: workloadObjects(pods, (pod) => ({
       effect: "loses-data",

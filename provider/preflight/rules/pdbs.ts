@@ -128,7 +128,7 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
     code: "drain-blocked-by-budget",
     node,
     message: `${describeBlockingPdb(blocking)}.`,
-    summary: "A PodDisruptionBudget allows no eviction, which holds up a drain.",
+    summary: "A PodDisruptionBudget allows no eviction, which blocks a drain.",
     objects: [pdbObject(blocking, node)],
   };
   if (outlook === "degraded" && opensAfterRepair(blocking, node, facts)) {

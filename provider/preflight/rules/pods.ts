@@ -199,7 +199,7 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
     const helped = helpedBySurge(facts, node, lost);
     const scalable = [...new Set(replicas.filter(isScalable).map(workloadName))];
     const advice = [
-      "Expect these services to pause.",
+      "Expect downtime for these services.",
       ...(scalable.length === 0
         ? []
         : [`Run a second replica of ${listed(scalable)} to avoid that.`]),

@@ -14,8 +14,8 @@ export function severalJobs(facts: Facts): readonly Finding[] {
     {
       code: "several-jobs",
       severity: "note",
-      message: `The upgrade takes about ${jobs} jobs, because timeouts.runSeconds stops each after ${describeDuration(runMs)}.`,
-      remedy: "Each job continues where the last one stopped.",
+      message: `The upgrade takes about ${jobs} runs, because timeouts.runSeconds stops each after ${describeDuration(runMs)}.`,
+      remedy: "Each run continues where the last one stopped.",
     },
   ];
 }

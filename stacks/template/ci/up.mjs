@@ -154,7 +154,7 @@ function describeSuccess({ isReportKnown }) {
   if (state === "blocked") return ["Not yet: the upgrade failed in an earlier ring.", details];
   if (state !== "open")
     return [`Not yet: waiting for an earlier ring${opensAt ? ` until ${opensAt}` : ""}.`, details];
-  if (held.length > 0) return ["Held: not every node runs the requested versions.", details];
+  if (held.length > 0) return ["Kept back: not every node runs the requested versions.", details];
   return [isReportKnown ? "Up to date." : "Succeeded, but its report cannot be read.", details];
 }
 

@@ -44,7 +44,7 @@ describe("engine: the cluster's Lease", () => {
       annotations: {},
     });
     const output = await fixture.fails("up");
-    assert.match(output, /held by alice@laptop, stack prod, process 1/);
+    assert.match(output, /owned by alice@laptop, stack prod, process 1/);
     assert.match(output, /pulumi-talos-upgrade stop[^]*pulumi-talos-upgrade unlock/);
     assert.match(output, /Code: LEASE_HELD/);
     assert.deepEqual(runningOn(fixture), [

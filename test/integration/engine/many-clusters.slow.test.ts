@@ -163,7 +163,7 @@ describe("engine: a project from the template upgrades a canary and three produc
     assert.equal(exitCode, 1, log);
     await up(stack, /^\*\*Failed.*production-ap[^]*canray[^]*GATE_UNREADABLE/, 1);
     configure(file, { upgradeType: "os", nodeSelector: "pool=gpu" });
-    await up(stack, /^\*\*Held[^]*1\.12\.0 .*nodeSelector/);
+    await up(stack, /^\*\*Kept back[^]*1\.12\.0 .*nodeSelector/);
     const { stdout } = await pulumi("preview", "--expect-no-changes", "--stack", stack);
     assert.doesNotMatch(stdout, /Outputs:/);
     fs.writeFileSync(join(cwd, file), original);

@@ -61,7 +61,7 @@ describe("the template's ci/up.mjs on the provider's output", () => {
   });
 
   const cases = [
-    ["held", 0, /^\*\*Held[^]*4 nodes are held.*\(nodes-held\)\n$/],
+    ["held", 0, /^\*\*Kept back[^]*4 nodes are kept.*\(nodes-held\)\n$/],
     ["stopped", 0, /^\*\*Not yet[^]*Code: RUN_STOPPED\n$/],
     ["rolledBack", 1, /^\*\*Failed[^]*talosVersion 1\.13\.4[^]*Code: ROLLED_BACK\n$/],
     ["nextJob", 1, /^\*\*Failed[^]*talosVersion 1\.13\.4[^]*\(NODE_FELL_BACK_BEFORE\)\n$/],

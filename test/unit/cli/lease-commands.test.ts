@@ -40,7 +40,7 @@ describe("the commands that change the Lease, on a cluster", function () {
       const { exitCode, stdout, stderr } = await run(...args);
       assert.deepEqual(
         [exitCode, stdout, stderr],
-        [0, "The Lease kube-system/pulumi-talos-upgrade is not held.", ""],
+        [0, "The Lease kube-system/pulumi-talos-upgrade is free.", ""],
       );
     }
   });
@@ -62,7 +62,7 @@ describe("the commands that change the Lease, on a cluster", function () {
 
     const shown = await run("unlock");
     assert.equal(shown.exitCode, 1);
-    assert.match(shown.stdout, /held by alice@laptop, stack dev[^]*has asked it to stop/);
+    assert.match(shown.stdout, /owned by alice@laptop, stack dev[^]*has asked it to stop/);
     assert.match(shown.stderr, /add --yes/);
     assert.ok((await leases.read(key)) !== undefined);
 

@@ -32,7 +32,7 @@ describe("breakLease", () => {
       const access = await heldLease(how);
       const { exitCode, stdout } = await breakLease(access, yes);
       assert.equal(exitCode, 0);
-      assert.match(stdout, /is not held/);
+      assert.match(stdout, /is free/);
       assert.deepEqual(access.leases.writes, []);
     }
   });
@@ -45,7 +45,7 @@ describe("breakLease", () => {
       prompt = question;
       return yes();
     });
-    assert.match(prompt, /held by alice@laptop[^]*In flight: demo-worker-1[^]*Break the lease\?$/);
+    assert.match(prompt, /owned by alice@laptop[^]*In flight: demo-worker-1[^]*Break the lease\?$/);
     assert.equal(result.exitCode, 0);
     const left = await access.leases.read(access.request);
     assert.deepEqual([left?.holder, left?.annotations], ["", { [recordAnnotation]: "kept" }]);
@@ -57,7 +57,7 @@ describe("breakLease", () => {
     assert.deepEqual(no, { exitCode: 1, stdout: "", stderr: "Nothing was changed.\n" });
     const { exitCode, stdout, stderr } = await breakLease(access, undefined);
     assert.equal(exitCode, 1);
-    assert.match(stdout, /held by alice/);
+    assert.match(stdout, /owned by alice/);
     assert.match(stderr, /add --yes/);
     assert.deepEqual(access.leases.writes, []);
   });
@@ -100,8 +100,8 @@ describe("describeLease", () => {
   it("matches the golden output: holder, age, last renewal and operations in flight", async () => {
     assert.equal(
       describeLease(await leaseOf({}), 600_000),
-      `The Lease kube-system/pulumi-talos-upgrade is held by ${holder.replace(", run 8f2a", "")}.
-  Held for 10 min.
+      `The Lease kube-system/pulumi-talos-upgrade is owned by ${holder.replace(", run 8f2a", "")}.
+  Acquired 10 min ago.
   Renewed 30 s ago; without a renewal it counts as abandoned after 2 min.
   In flight: demo-worker-1.
 `,
@@ -112,7 +112,7 @@ describe("describeLease", () => {
     const bare = { acquiredAt: undefined, renewedAt: undefined, durationMs: undefined };
     const lease = await leaseOf({ ...bare, holder: "x\u001b[2J", annotations: {} });
     const text = describeLease(withStopRequest(lease, { by: "bob", at: 5 }), 0);
-    assert.match(render(text), /held by "x \[2J"\.\n {2}Held since: unknown\.\n/);
+    assert.match(render(text), /owned by "x \[2J"\.\n {2}Acquired at an unknown time\.\n/);
     assert.match(render(text), /nothing reported\.\n {2}bob .*stop\.\n$/);
   });
 
@@ -137,7 +137,7 @@ describe("describeLease", () => {
     assert.equal(isHeld(undefined), false);
     assert.equal(isHeld(await leaseOf({ holder: "" })), false);
     assert.equal(isHeld(await leaseOf({})), true);
-    assert.equal(describeFree({ namespace: "a", name: "b" }), "The Lease a/b is not held.\n");
+    assert.equal(describeFree({ namespace: "a", name: "b" }), "The Lease a/b is free.\n");
   });
 });
 
@@ -183,7 +183,7 @@ describe("requestStop", () => {
     const access = await heldLease(undefined);
     const { exitCode, stdout } = await requestStop(access, "bob@desk");
     assert.equal(exitCode, 0);
-    assert.match(stdout, /is not held/);
+    assert.match(stdout, /is free/);
   });
 
   it("adds the stop request and leaves the rest of the Lease unchanged", async () => {

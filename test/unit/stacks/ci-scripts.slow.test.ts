@@ -206,7 +206,7 @@ describe("the CI scripts of the template", () => {
       reason: "w-1 is not Ready",
     };
     const pause = { by: "bob@desk", reason: "freeze\n# @all" };
-    const held = "    1 node is held by the setting nodes: w-1. (nodes-held)";
+    const held = "    1 node is kept at Talos 1.13.0 by the setting nodes: w-1. (nodes-held)";
     const unreadable =
       "    error: A stack is unreadable.\n    Why: canray\n    Code: GATE_UNREADABLE\n    private";
     const outcomes = [
@@ -232,7 +232,7 @@ describe("the CI scripts of the template", () => {
         title: "held nodes",
         log: held,
         exitCode: 0,
-        expected: /^\*\*Held[^]*nodes: w-1/,
+        expected: /^\*\*Kept back[^]*nodes: w-1/,
       },
       {
         title: "a blocker with a command",

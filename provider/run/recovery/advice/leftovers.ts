@@ -148,7 +148,7 @@ function pausedRollout(daemonSet: Fields): Finding {
   const { namespace, name } = kubeProxyWorkload;
   const { images } = revisionOf(templateOf(daemonSet));
   return leftover(
-    `A run has paused the rollout of ${name} (OnDelete). Resuming it installs ${listed(images)} on all nodes, so first check that this image works.`,
+    `A run has suspended the rollout of ${name} (OnDelete). Resuming it installs ${listed(images)} on all nodes, so first check that this image works.`,
     [
       clusterCommand`kubectl patch daemonset ${name} --namespace ${namespace} --type merge --patch ${shellQuote(JSON.stringify(resumePatch))}`,
     ],

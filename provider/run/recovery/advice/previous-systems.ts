@@ -81,7 +81,7 @@ function overrideAdvice(rollbacks: readonly Rollback[], facts: FailureFacts): Me
     ...held,
     ...(hazards.length === 0 ? [] : [allowCommand(allowEntries(facts.request), ...hazards)]),
   ]);
-  const note = held.length === 0 ? "" : "These commands also hold back the rest of the upgrade. ";
+  const note = held.length === 0 ? "" : "These commands also suspend the rest of the upgrade. ";
   return msg`${note}Run: ${chain([...commands, pulumiUp])}`;
 }
 

@@ -5,7 +5,7 @@ import { type Fields, fieldsOf } from "../../../model/fields";
 const annotation = "talos-upgrade.pulumi.com/paused-rollout";
 
 /** Listed under "Changed so far" for as long as the pause lasts. */
-export const pauseNote = "the rollout of kube-proxy is paused (OnDelete) until the next run";
+export const pauseNote = "the rollout of kube-proxy is suspended (OnDelete) until the next run";
 
 export function isPausedByRun({ metadata }: Fields): boolean {
   return annotation in fieldsOf(fieldsOf(metadata)["annotations"]);

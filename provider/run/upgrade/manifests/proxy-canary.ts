@@ -108,7 +108,7 @@ async function startTrial(
     const isPaused = node !== undefined && (await pauseWithNewTemplate(run, template));
     return { kind: "passed", value: isPaused ? node : undefined };
   };
-  const what = "the rollout of kube-proxy to be paused";
+  const what = "the rollout of kube-proxy to be suspended";
   const result = await waitFor(run.ports, {
     what,
     deadlineMs: retryMs,

@@ -129,7 +129,7 @@ const reasons: Readonly<Record<NotBooted["kind"], string>> = {
   busy: "refused the upgrade",
   disconnected: "closed talosctl's connection (too_many_pings) while it downloaded the installer",
   dropped: "did not receive the request to reboot",
-  "held-back": "was held back from rebooting",
+  "held-back": "was kept from rebooting",
 };
 
 function notBootedError({ node: { name }, change }: NodeTurn, reboot: NotBooted): UpgradeError {

@@ -27,7 +27,7 @@ export async function copyEntriesToNodes(run: RunState): Promise<void> {
       if (["unreachable", "conflict", "not-found"].includes(error.kind)) continue;
       if (denied.size === 0)
         run.ports.reporter.warn(
-          `${node}: its Node does not accept the annotation ${changeAnnotation} (${error.message}). If the run record has no room for what the nodes had before, a later job cannot roll them back. Exempt this annotation from the admission policy.`,
+          `${node}: its Node does not accept the annotation ${changeAnnotation} (${error.message}). If the run record has no room for what the nodes had before, a later run cannot roll them back. Exempt this annotation from the admission policy.`,
         );
       denied.add(node);
     }

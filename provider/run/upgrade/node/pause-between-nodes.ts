@@ -25,7 +25,7 @@ export async function pauseBefore(run: RunState, node: string): Promise<void> {
   const until = ports.clock.now() + leftMs;
   await waitFor(ports, {
     node,
-    what: "the pause after the previous node to end",
+    what: "drain.pauseSeconds to pass after the previous node",
     deadlineMs: leftMs,
     intervalMs,
     interruption: () => stopError(run, `before ${node} went down`),

@@ -154,7 +154,7 @@ describe("planAsMarkdown", () => {
   });
 
   it("says that everything pauses on a single node", () => {
-    assert.match(visible(view, { nodes: [node] }), /pause:\*\* all/);
+    assert.match(visible(view, { nodes: [node] }), /downtime:\*\* all/);
   });
 
   it("keeps cluster text inert", async () => {
@@ -193,7 +193,7 @@ describe("planAsMarkdown", () => {
       }));
       const text = planAsMarkdown({ ...view, findings }, context);
       assert.ok(Buffer.byteLength(text) <= maxDocumentBytes);
-      const section = text.split("Workloads that pause (5000)")[1]?.split("</details>")[0] ?? "";
+      const section = text.split("Workloads with downtime (5000)")[1]?.split("</details>")[0] ?? "";
       const omitted = Number(/(\d+) more/.exec(section)?.[1]);
       assert.equal(section.split("Deployment").length - 1 + omitted, 5_000);
       assert.match(text, /pulumi-talos-upgrade plan.*\n$/);

@@ -94,7 +94,7 @@ describe("the command rehearse", () => {
       assert.equal(exitCode, 1);
       for (const output of [stdout, page()]) {
         assert.match(output, /Blocked[^]*shop\/web[^]*DRAIN_BLOCKED[^]*force-drain/);
-        assert.doesNotMatch(output, /Duration|workload pauses/);
+        assert.doesNotMatch(output, /Duration|workload has downtime/);
       }
     });
 

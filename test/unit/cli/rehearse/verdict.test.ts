@@ -128,7 +128,7 @@ describe("the verdict of a rehearsal", () => {
       "Simulated upgrade (6 runs)",
       "  Duration:  ~… min.",
       "  API:       The Kubernetes API stays available.",
-      "  Workloads: No workload pauses.",
+      "  Workloads: No workload has downtime.",
       "",
       "If a node fails",
       "  - cp-a does not come back: the upgrade stops, etcd keeps quorum",
@@ -149,14 +149,14 @@ describe("the verdict of a rehearsal", () => {
     ]) {
       const rehearsal = rehearse({ ...input, preflight: { windowMs: 36_000_000 } });
       assert.deepEqual([rehearsal.upgrade, rehearsal.failures], [null, []]);
-      assert.doesNotMatch(textOf(rehearsal), /\d min|pauses|window/);
+      assert.doesNotMatch(textOf(rehearsal), /\d min|Workloads|window/);
     }
   });
 
   it("does not deny a pause that the preflight checks predict", () => {
-    assert.match(proseOf(rehearse({})), /No workload pauses/);
+    assert.match(proseOf(rehearse({})), /No workload has downtime/);
     const findings = [found("warning", "last-replica")];
-    assert.doesNotMatch(proseOf(rehearse({ preflight: { findings } })), /No workload pauses/);
+    assert.doesNotMatch(proseOf(rehearse({ preflight: { findings } })), /No workload has downtime/);
   });
 
   it("gives the plan's estimate as the only duration, and compares the window with it", () => {

@@ -180,7 +180,7 @@ describe("status", () => {
     const annotations = { [inFlightAnnotation]: "demo-worker-1", [recordAnnotation]: record };
     const { leases } = await heldLease({ annotations, renewedAt: sim.now });
     const text = await render(true, buildRequest(), leases);
-    assert.match(text, /held by alice@laptop[^]*In flight: demo-worker-1/);
+    assert.match(text, /owned by alice@laptop[^]*In flight: demo-worker-1/);
     assert.match(text, /At step "Upgrade the workers"/);
   });
 

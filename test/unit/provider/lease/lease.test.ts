@@ -154,7 +154,7 @@ describe("heldError", () => {
 
   it("reports the holder, age and remaining time", () => {
     const { message } = heldError(lease, { now: 1_130_000, remainingMs: 90_000 });
-    assert.match(message, /held by "kubectl of bob" for 2 min 10 s and was renewed 30 s ago\.\n/);
+    assert.match(message, /owned by "kubectl of bob" for 2 min 10 s and was renewed 30 s ago\.\n/);
     assert.match(message, /in 1 min 30 s:/);
     assert.equal(leaseName(lease), "kube-system/pulumi-talos-upgrade");
   });

@@ -388,7 +388,7 @@ describe("diff", () => {
     await seizeLease(sim, { holder: "bob" });
     const { failures } = await lifecycle.check(olds, sim.inputs);
     assert.deepEqual(failures, []);
-    assert.match(sim.logs.join("\n"), /warning: .*"bob" has held its Lease/);
+    assert.match(sim.logs.join("\n"), /warning: .*"bob" has owned its Lease/);
     assert.deepEqual(await diff(), { changes: true });
   });
 

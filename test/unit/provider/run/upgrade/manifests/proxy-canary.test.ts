@@ -43,7 +43,7 @@ function trackNewProxies(stack: KubeletStack, onFirst?: () => void): ReadonlySet
 }
 
 function onRefusedUpdate(stack: KubeletStack, act: () => void): void {
-  if (stack.lines.some((line) => line.includes("to be paused"))) act();
+  if (stack.lines.some((line) => line.includes("to be suspended"))) act();
   else stack.sim.clock.after(5_000, () => onRefusedUpdate(stack, act));
 }
 
