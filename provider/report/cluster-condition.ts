@@ -14,7 +14,9 @@ export function describeCondition(snapshot: ClusterSnapshot): string {
   };
   const clauses = [`${ready.length} of ${counted(nodes.length + unread.length, "node")} Ready`];
   for (const [state, affected] of Object.entries(exceptions)) {
-    if (affected.length > 0) clauses.push(`${state}: ${listed(affected.map(({ name }) => name))}`);
+    const names = affected.map(({ name }) => name);
+    // The advice names the nodes that a run keeps cordoned.
+    if (names.length > 0) clauses.push(`${state}: ${listed(names, state === "cordoned" ? 1 : 3)}`);
   }
   const problems = findEtcdProblems(snapshot);
   const worst = problems.find(({ severity }) => severity === "blocker") ?? problems[0];

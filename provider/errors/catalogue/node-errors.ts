@@ -273,7 +273,7 @@ export const rollErrors = {
   CHANGED_NODE_DEGRADED: {
     title: "A changed node has lost a part of its network, a service, or its ability to keep pods.",
     why: ({ node = "", change = "", component = "", from = "", symptom = "" }) =>
-      `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. It is not known whether the change is the cause.`,
+      `${node} worked on ${component} ${from}, and fails with ${change}: ${symptom}. The cause is not confirmed.`,
     next: () => msg`To continue, repair the node or its network, and then run: ${pulumiUp}`,
     accept: ({ accept = allowCommand([], "overrule:<signal>@<version>") }) =>
       acceptAdvice({ accept }),

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { wrapDiagnostic } from "../../../provider/adapters/system/wrap-diagnostic";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { commandLines } from "../../support/paste";
 import { adoptedStack } from "./adopted-stack";
@@ -24,7 +25,7 @@ async function failWave(request: Record<string, unknown>) {
 
 /** Below Pulumi's indentation on a terminal of 100 columns, with the commands. */
 function allRowsOf(text: string): number {
-  const lines = text.trimEnd().split("\n");
+  const lines = wrapDiagnostic(text.trimEnd(), { width: 100 }).split("\n");
   return lines.reduce((rows, { length }) => rows + Math.ceil((4 + length) / 100), 0);
 }
 
@@ -40,9 +41,9 @@ describe("the error of a failed wave", () => {
     }
   });
 
-  it("takes two more rows with both versions, and has one way back", async () => {
+  it("fits with both versions too, and has one way back", async () => {
     const { error, status } = await failWave({ talosVersion, kubernetesVersion: "1.35.12" });
-    assert.ok(allRowsOf(error) <= 27, error);
+    assert.ok(allRowsOf(error) <= 25, error);
     const commands = (screen: string, word: string) =>
       commandLines(screen).filter((line) => line.includes(word));
     assert.equal(commands(error, "read-backup").length, 1, error);

@@ -11,7 +11,6 @@ import { joinMessages, type Message, msg } from "../../../errors/message";
 import { reasonOf, type UpgradeError } from "../../../errors/upgrade-error";
 import { getOrCreate } from "../../../model/memoize";
 import type { Node } from "../../../model/node";
-import { listed } from "../../../model/text";
 import { timeOfDay } from "../../../ports";
 import { withinDeadline } from "../../../ports/waiting";
 import { jobCache, type RunState } from "../../job/run-state";
@@ -45,11 +44,10 @@ export function withEvidence(run: Pick<RunState, "summary">, error: UpgradeError
   const { savedLogs } = run.summary;
   const shown = savedLogs.find(({ node }) => node === error.values["node"]) ?? savedLogs[0];
   if (shown === undefined) return error;
-  const others = [...new Set(savedLogs.filter((each) => each !== shown).map(({ node }) => node))];
+  const nodes = new Set(savedLogs.map(({ node }) => node)).size;
   const lines = [
     msg`${error.values["moreAdvice"] ?? ""}`,
-    shown.advice,
-    others.length === 0 ? "" : `More logs are stored next to that file: ${listed(others)}.`,
+    nodes === 1 ? shown.advice : msg`Logs of ${nodes} nodes were saved. ${shown.advice}`,
   ];
   return error.withAdvice(
     joinMessages(
@@ -82,7 +80,7 @@ async function save(
   const location = locations.find(isInBucket) ?? locations.find(isAbsolute) ?? locations[0];
   if (location === undefined) return;
   const what = boot === "unreachable" ? "pods and events" : "logs";
-  const advice = msg`To see the saved ${what} of ${node.name}, which may contain secrets, ${readAdvice(run, location)}`;
+  const advice = msg`To see the ${what} of ${node.name}, which may contain secrets, ${readAdvice(run, location)}`;
   run.summary.noteSavedLogs({ node: node.name, advice });
   // The run may be killed before it reports its error.
   ports.reporter.info(advice, "progress");

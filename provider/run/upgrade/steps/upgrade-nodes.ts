@@ -152,7 +152,7 @@ function mergeFailures(same: readonly [RollFailure, ...RollFailure[]]): RollFail
   const errors = same.flatMap(({ error }) => (error instanceof UpgradeError ? error : []));
   if (!(first.error instanceof UpgradeError) || errors.length === 1) return first;
   const [, ...others] = new Set(same.flatMap((each) => failedNode(each) ?? []));
-  const also = others.length === 0 ? "" : `The same kind of failure is on ${listed(others, 5)}.`;
+  const also = others.length === 0 ? "" : `Also affected: ${listed(others, 5)}.`;
   return { ...first, error: first.error.withOtherCauses(also, errors) };
 }
 
