@@ -119,7 +119,7 @@ function connectedLog(address: string, urn: string, print: (line: string) => voi
   ): void => {
     const text = engineText(line, { multiline: kind !== "status" });
     const request = new LogRequest()
-      .setMessage(kind === "status" ? text : wrapDiagnostic(text))
+      .setMessage(kind === "status" ? text : wrapDiagnostic(text, { hasPrefix: kind === "warn" }))
       .setUrn(row)
       .setSeverity(kind === "warn" ? LogSeverity.WARNING : LogSeverity.INFO)
       .setStreamid(0)

@@ -13,6 +13,8 @@ interface DiagnosticLayout {
   readonly width?: number | undefined;
   /** For a check failure, whose prefix fills most of a row. */
   readonly startsOnOwnLine?: boolean;
+  /** False for information, which Pulumi prints without a severity. */
+  readonly hasPrefix?: boolean;
 }
 
 /** The width of the terminal, if this process is a provider and Pulumi draws its table there. */
@@ -26,7 +28,7 @@ export function widthUnderPulumi(): number | undefined {
  */
 export function wrapDiagnostic(
   text: string,
-  { width = widthUnderPulumi(), startsOnOwnLine = false }: DiagnosticLayout = {},
+  { width = widthUnderPulumi(), startsOnOwnLine = false, hasPrefix = true }: DiagnosticLayout = {},
 ): string {
   if (width === undefined) return text;
   const wrap = (lines: string): string =>
@@ -34,5 +36,6 @@ export function wrapDiagnostic(
       .split("\n")
       .flatMap((line) => (line.startsWith(" ") ? line : wrapLine(line, width - indent)))
       .join("\n");
-  return startsOnOwnLine ? `\n${wrap(text)}` : wrap(prefix + text).slice(prefix.length);
+  if (startsOnOwnLine) return `\n${wrap(text)}`;
+  return hasPrefix ? wrap(prefix + text).slice(prefix.length) : wrap(text);
 }

@@ -46,14 +46,17 @@ describe("a diagnostic on a terminal is broken between words", () => {
     sim.remove();
   });
 
-  it("in a warning", async () => {
+  it("in a warning, but not in information that fits without a prefix", async () => {
     const server = await startEngine();
     const log = engineLog({ urn: "", address: server.address });
+    const summary = "control plane 3/3, kube-proxy 6/6, kubelets 2/6, Talos";
     log.warn("The pod is not ready. ".repeat(10));
+    log.info(summary);
     await log.flush();
     log.close();
     server.stop();
     assertFits(server.received[0]?.message ?? "");
+    assert.equal(server.received[1]?.message, summary);
   });
 
   it("in a check failure", async () => {
