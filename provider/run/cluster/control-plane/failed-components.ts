@@ -1,6 +1,7 @@
 // A wait for a slow node takes as long as its timeout allows. One for a component that keeps exiting does not.
 import { UpgradeError } from "../../../errors/upgrade-error";
 import { controlPlaneNames, type Node } from "../../../model/node";
+import type { SignalName } from "../../../model/regression";
 import { describeDuration } from "../../../model/text";
 import { type ServiceFacts, unlessPortError } from "../../../ports";
 import { openRollbacks } from "../../../state/rollbacks";
@@ -74,18 +75,19 @@ export function hasFailedOn(
 
 /**
  * After a rollback, requires that the components which have ended a wait of this run keep running on these nodes. One
- * that exits a minute after each start passes every other check.
+ * that exits a minute after each start passes every other check. A regression of one of `signals` counts as such a failure.
  *
  * @throws UpgradeError CHECKS_FAILED, CLUSTER_CALL_FAILED, RUN_STOPPED.
  */
 export async function requireSteadyComponents(
   run: RunState,
   names: readonly string[],
+  signals: readonly SignalName[] = ["kubelet"],
 ): Promise<void> {
-  // The wait for a new kubelet may time out before its exits count as a crash loop.
+  // A wait may time out before the exits count as a crash loop, and it probes only the nodes that were changed last.
   const kubelets = run.regressions
     .concluded()
-    .flatMap(({ signal, nodes }) => (signal === "kubelet" ? nodes : []));
+    .flatMap(({ signal, nodes }) => (signals.includes(signal) ? nodes : []));
   const hasFailed = (name: string): boolean =>
     kubelets.includes(name) || hasFailedOn(run, name, ["kubelet", ...controlPlaneNames]);
   const nodes = run.snapshot.nodes.filter(({ name }) => names.includes(name) && hasFailed(name));

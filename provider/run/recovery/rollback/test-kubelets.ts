@@ -86,7 +86,8 @@ async function requireWorking(run: RunState, test: KubeletTest, trials: Trials):
   for (const pod of suspects.filter(needsEviction)) await requirePod(run, pod, test, trials);
   await requireRecovery(run, nodes);
   await requireEnded(run, regressions);
-  await requireSteadyComponents(run, nodes);
+  // The restart of its kubelet makes a node Ready for a while, also if Talos is the cause.
+  await requireSteadyComponents(run, nodes, ["kubelet", "node"]);
   if (regressions.some(({ signal }) => signal === "health-check"))
     await requireHealthChecks(run, "after the rollback of the kubelet");
 }

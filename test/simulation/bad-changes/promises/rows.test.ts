@@ -405,12 +405,16 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   // A CoreDNS fails after the run. The Talos that ships its fix is installed, but only a Kubernetes hop applies manifests.
   9_600_047: ["way out"],
   9_600_253: ["way out", "true culprit"],
-  // The same with a CNI. The workload that it has broken was failing before the upgrade of Talos, which therefore succeeds.
+  // The same with a CNI. What it has broken was failing before the upgrade of Talos, which succeeds with a warning.
   9_610_180: ["way out", "true success"],
+  9_620_143: ["way out", "true success"],
+  // A CoreDNS loses DNS after the run. The way back of Kubernetes keeps it, and names the path as not checked.
+  9_620_204: ["way out", "true success"],
   // A fault shows once the control plane runs a Talos minor whose etcd cannot go back.
   9_600_058: ["rolled back"],
   9_600_160: ["rolled back"],
   9_600_217: ["rolled back"],
+  9_620_136: ["rolled back"],
   // A user's manifest first fails in the Talos hop, and the corrected manifest counts as no repair.
   9_600_074: ["way out"],
   // A user's manifest reboots every member every 90 s, so no job passes its health check.
@@ -461,6 +465,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_610_178: "unchanged nodes do not delay the test of a new kubelet's paths",
   9_620_051: "add-ons that the operator has undone as printed are not applied again",
   9_620_085: "a health check that has failed since a success does not block the fixed release",
+  9_620_136: "a kubelet that also exits in its previous version is not blamed in place of Talos",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
