@@ -84,7 +84,7 @@ export function ownNode(facts: Facts): readonly Finding[] {
       severity: "blocker",
       node: pod.node,
       message: `This run is in the pod ${nameOf(pod)} on this node. The drain of the node would evict it during the upgrade, with all files in the pod.`,
-      remedy: `Run pulumi up from outside this cluster, such as a workstation or a CI runner elsewhere. If you cannot, list only the other nodes in the argument nodes, move the pod to an upgraded node, and upgrade ${pod.node} last.`,
+      remedy: `Run the update from outside this cluster, such as a workstation or a CI runner elsewhere. If you cannot, list only the other nodes in the argument nodes, move the pod to an upgraded node, and upgrade ${pod.node} last.`,
     }));
 }
 
@@ -94,7 +94,7 @@ function unconfirmedFinding(pod: string, why: string): Finding {
     severity: "warning",
     message: `This run is in ${pod}, which may be on this cluster: ${why}.`,
     remedy:
-      "If it is, run pulumi up from outside this cluster: the drain of its node would end the run.",
+      "If it is, run the update from outside this cluster: the drain of its node would end the run.",
   };
 }
 

@@ -113,7 +113,7 @@ function refusesFlags(etcd: Version | undefined, talos: Version, matrix: Support
 
 function refusal({ name }: Node, image: string, to: Version): Finding {
   const remedy = isAtLeastMinor(to, 14)
-    ? "First upgrade to Talos 1.13 only, with etcd 3.5.26 or later on every member. Then stage machine configurations without cluster.etcd.image, and run pulumi up with rebootIfStaged: true, so that all run etcd 3.6. Then continue."
+    ? "First upgrade to Talos 1.13 only, with etcd 3.5.26 or later on every member. Then stage machine configurations without cluster.etcd.image, and run an update with rebootIfStaged: true, so that all run etcd 3.6. Then continue."
     : `Set cluster.etcd.image to an image of etcd 3.6, or remove it. ${stageEtcdChange}.`;
   return {
     code: "etcd-image-too-far",
