@@ -200,3 +200,6 @@ export function metadataOf({ metadata }: Fields, field: "namespace" | "name" | "
 export function isDeleted({ metadata }: Fields): boolean {
   return fieldsOf(metadata)["deletionTimestamp"] !== undefined;
 }
+
+/** The workloads that replace their pods when their template changes. */
+export const rolloutKinds = ["DaemonSet", "Deployment", "StatefulSet"] as const;

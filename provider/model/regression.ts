@@ -98,6 +98,9 @@ export function withoutEvidence(regression: Regression): Regression {
   return { ...regression, evidence: { withChange: "unknown", withoutChange: "untested" } };
 }
 
+/** A second try is watched for no longer, however late the change had failed. */
+export const maxSecondTryMs = 30 * 60_000;
+
 /** What has failed. Only a failure of the `system` is evidence against a release by itself. */
 export const origins = ["system", "workload", "health-check"] as const;
 

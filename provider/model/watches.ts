@@ -1,9 +1,8 @@
 // How long a change must work before its upgrade goes on or ends.
 import type { Hop } from "./plan";
+import { maxSecondTryMs } from "./regression";
 import type { Request } from "./request";
 import type { BegunHop, SecondTry } from "./unresolved";
-
-export const maxSecondTryMs = 30 * 60_000;
 
 /** A workload that has run on a change for this long has shown that it starts and stays up there. */
 export const provenMs = 120_000;

@@ -1,4 +1,4 @@
-import type { EndpointName } from "../model/unresolved";
+import type { EndpointName } from "../model/path-names";
 
 /** A URL at which clients reach the Kubernetes API. Our own client hides its outage by changing to a node's API server. */
 export interface KubernetesEndpoint {

@@ -3,6 +3,15 @@ import { z } from "zod";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { type Fields, fieldsOf } from "../model/fields";
 import { components, type TargetVersions } from "../model/gate";
+import { patchEntriesSchema } from "../model/record/entry-schema";
+import {
+  flag,
+  orAbsent,
+  template,
+  validItems,
+  version,
+  word,
+} from "../model/record/lenient-schemas";
 import { type Evidence, lossSignals, type Regression } from "../model/regression";
 import {
   type BackupPoint,
@@ -12,8 +21,6 @@ import {
 } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import { unpackHop } from "./fit-hop";
-import { flag, orAbsent, template, validItems, version, word } from "./lenient-schemas";
-import { patchedNodeSchema } from "./recorded-nodes";
 
 const maxNodes = 1_000;
 
@@ -21,7 +28,7 @@ const maxNodes = 1_000;
 interface Migrated {
   readonly hop?: BegunHop | undefined;
   readonly failure?: string | undefined;
-  readonly step: { readonly name: string } | undefined;
+  readonly step?: { readonly name: string } | undefined;
   readonly backupPoint?: BackupPoint | undefined;
   readonly target?: TargetVersions | undefined;
   readonly isTargetUnknown?: true | undefined;
@@ -91,7 +98,7 @@ const checksSchema = validItems(
 const oldHopSchema = z.object({
   nodes: validItems(verdictsSchema),
   /** Held the entries in place of `nodes`, if they were patches. */
-  patchedNodes: validItems(patchedNodeSchema).optional(),
+  patchedNodes: patchEntriesSchema.optional(),
   tolerated: checksSchema,
   /** Null if there was none. If it is absent, the release recorded only that the run failed. */
   failure: orAbsent(z.object({ checks: checksSchema.optional() }).nullable()),

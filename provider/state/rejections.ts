@@ -4,6 +4,14 @@ import { acceptingEntryPattern } from "../model/allow";
 import { fallbackKinds, patchKinds, type Rejection } from "../model/fallback";
 import { installerContents } from "../model/images";
 import { isSameMachine } from "../model/node";
+import { heldTemplatesSchema } from "../model/record/kubernetes-schema";
+import {
+  optionalFlag,
+  orAbsent,
+  type ShapeOf,
+  validItems,
+  version,
+} from "../model/record/lenient-schemas";
 import { type ClusterSnapshot, hasNode, type NodesOf } from "../model/snapshot";
 import type { BegunHop, ChangedNode } from "../model/unresolved";
 import { isOlder } from "../model/version";
@@ -14,13 +22,11 @@ import {
   type UnresolvedFallback,
 } from "./fallbacks";
 import { findOperatorRejection, isKubernetesStillHeld } from "./held-kubernetes";
-import { orAbsent, validItems, version } from "./lenient-schemas";
-import { heldTemplatesSchema } from "./recorded-rollouts";
 
 /** An eighth of the run record. */
 const maxLength = 8_192;
 
-export const rejectionsSchema = validItems(
+export const rejectionsSchema: z.ZodType<Rejection[]> = validItems(
   z.object({
     node: z.string().regex(/^[\w.-]{1,253}$/),
     kind: z.enum([...fallbackKinds, "removed"]),
@@ -28,13 +34,13 @@ export const rejectionsSchema = validItems(
     bootId: z.string().max(64),
     from: orAbsent(version),
     extensions: orAbsent(validItems(z.string())),
-    needsOwnName: orAbsent(z.literal(true)),
+    needsOwnName: optionalFlag,
     acceptedBy: orAbsent(z.array(z.string().regex(acceptingEntryPattern)).min(1)),
     part: orAbsent(z.enum(patchKinds)),
-    isRetried: orAbsent(z.literal(true)),
+    isRetried: optionalFlag,
     templates: heldTemplatesSchema.optional(),
     request: orAbsent(z.object({ talosVersion: orAbsent(version) })),
-  }),
+  } satisfies ShapeOf<Rejection>),
 );
 
 interface RejectionSources {

@@ -7,8 +7,8 @@ import {
   shortDigest,
   stagedDigests,
 } from "../model/configuration-rollout";
+import { flag, validItems } from "../model/record/lenient-schemas";
 import type { NodesOf } from "../model/snapshot";
-import { flag, validItems } from "./lenient-schemas";
 
 const maxActivations = 16;
 const maxDigests = 1_000;

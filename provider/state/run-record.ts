@@ -1,19 +1,23 @@
 import { z } from "zod";
 import { withoutSecretValues } from "../errors/redact";
-import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { type Diagnosis, maxCauseLength } from "../model/diagnosis";
-import type { Rejection } from "../model/fallback";
 import { fieldsOf, parseJson } from "../model/fields";
-import type { TargetVersions } from "../model/gate";
 import type { Holder } from "../model/holder";
+import { hopSchema, targetSchema } from "../model/record/hop-schema";
+import {
+  flag,
+  optionalFlag,
+  orAbsent,
+  type Parsed,
+  type ShapeOf,
+  validItems,
+  version,
+} from "../model/record/lenient-schemas";
 import { boundedLine } from "../model/text";
-import type { BackupPoint, BegunHop, Restaging, WorkWait } from "../model/unresolved";
-import type { Version } from "../model/version";
+import type { BackupPoint, Restaging, WorkWait } from "../model/unresolved";
 import type { AnnotatedNode } from "./fallbacks";
-import { fitHop } from "./fit-hop";
-import { flag, orAbsent, type ShapeOf, validItems, version } from "./lenient-schemas";
+import { fitHop, unpackHop } from "./fit-hop";
 import { migrateFromVersion1 } from "./migrate-record";
-import { hopSchema, targetSchema } from "./recorded-hop";
 import { fitRejections, rejectionsSchema } from "./rejections";
 import { fitRollouts, rolloutsSchema } from "./rollouts";
 import { currentVersion, knownVersions } from "./record-version";
@@ -40,54 +44,13 @@ const maxIdLength = 64;
  * stored on the Lease. Its only effects on a later plan are to block it, to pin its patch versions, to order a
  * rollback, and to let a hop that has begun pass the gate of `after`.
  */
-export interface LeaseRecord {
-  /** UID of the cluster's namespace `kube-system`. */
-  readonly clusterUid: string;
-  readonly run: Holder;
-  /** Milliseconds since 1970, by the clock of the run's machine. */
-  readonly startedAt: number;
+export interface LeaseRecord extends Omit<
+  Parsed<typeof recordSchema>,
+  "version" | "ended" | "nodes"
+> {
   /** If true, only `nodes`, `rejected` and `rollouts` are relevant. */
   readonly hasSucceeded: boolean;
-  /** The current step and its start time; undefined before the first recorded step. */
-  readonly step: { readonly name: string; readonly since: number } | undefined;
-  /**
-   * The beforeRun hooks have started and the afterRun hooks have not finished, so their effects, such as Ceph's noout,
-   * may still be in place.
-   */
-  readonly areHooksOpen: boolean;
-  /** Location of the run's etcd backup: a path on its machine, or a location in a store. */
-  readonly backup: string | undefined;
-  /** Present while a retry renews the backup that it reused. The new backup contains this record. */
-  readonly isBackingUp?: true | undefined;
-  /** Name prefixes of the backups that earlier unfinished runs may need, newest first. At most 16 are stored. */
-  readonly neededBackups: readonly string[];
-  /** One clause for each earlier record that was unreadable and has been overwritten. At most 4 are stored. */
-  readonly unread: readonly string[];
   readonly nodes: readonly AnnotatedNode[];
-  /** The versions and images that are held back. */
-  readonly rejected?: readonly Rejection[] | undefined;
-  readonly rollouts?: readonly ConfigurationRollout[] | undefined;
-  /** Present while nodes may have the run's taint. They are not listed, since a hop taints nearly all. */
-  readonly hasTaints?: true | undefined;
-  /** The Talos patches of its intermediate hops, which a resumed run keeps. Absent if there are none. */
-  readonly patches?: readonly Version[] | undefined;
-  /** The versions that it, or a run that it resumed, has begun to install. */
-  readonly target?: TargetVersions | undefined;
-  /** The last hop in which it, or a run that it resumed, changed the cluster. */
-  readonly hop?: BegunHop | undefined;
-  /** It has begun to install versions, and only the cluster shows which. `target` is absent then. */
-  readonly isTargetUnknown?: true | undefined;
-  /** The error code with which it, or a retry, failed. Absent after a stop or a kill. */
-  readonly failure?: string | undefined;
-  /** Of the last failure. */
-  readonly diagnosis?: Diagnosis | undefined;
-  /** The names of the health checks that were failing at the last failure. At most 8 are stored. */
-  readonly failedChecks?: readonly string[] | undefined;
-  readonly backupPoint?: BackupPoint | undefined;
-  /** The first 64 are stored. */
-  readonly workWaits?: readonly WorkWait[] | undefined;
-  /** The first 64 are stored. */
-  readonly restaging?: readonly Restaging[] | undefined;
 }
 
 /** Serializes a record to at most `maxRecordLength` characters. Nodes that do not fit are dropped, fallbacks last. */
@@ -110,7 +73,7 @@ const holder = z.object({
   stack: word,
   processId: z.int().catch(0),
   runId: word,
-});
+} satisfies ShapeOf<Holder>);
 
 const sentences = z.string().transform((text) => boundedLine(text, maxCauseLength));
 
@@ -118,10 +81,10 @@ const diagnosis = z.object({
   code: z.string().regex(/^\w{1,64}$/),
   headline: orAbsent(sentences),
   cause: sentences,
-  failsWithoutChange: orAbsent(z.literal(true)),
-  isOfKubelets: orAbsent(z.literal(true)),
-  isOfGuards: orAbsent(z.literal(true)),
-  isOfPulls: orAbsent(z.literal(true)),
+  failsWithoutChange: optionalFlag,
+  isOfKubelets: optionalFlag,
+  isOfGuards: optionalFlag,
+  isOfPulls: optionalFlag,
 } satisfies ShapeOf<Diagnosis>);
 
 function upTo<Item>(max: number, item: z.ZodType<Item>): z.ZodType<Item[]> {
@@ -130,15 +93,26 @@ function upTo<Item>(max: number, item: z.ZodType<Item>): z.ZodType<Item[]> {
 
 const recordSchema = z.object({
   version: z.literal(knownVersions),
+  /** UID of the cluster's namespace `kube-system`. */
   clusterUid: name,
   run: holder.catch(holder.parse({})),
+  /** Milliseconds since 1970, by the clock of the run's machine. */
   startedAt: time,
   ended: orAbsent(name),
+  /**
+   * The beforeRun hooks have started and the afterRun hooks have not finished, so their effects, such as Ceph's noout,
+   * may still be in place.
+   */
   areHooksOpen: flag,
+  /** The current step and its start time; undefined before the first recorded step. */
   step: orAbsent(z.object({ name, since: time })),
+  /** Location of the run's etcd backup: a path on its machine, or a location in a store. */
   backup: orAbsent(z.string().min(1).max(maxPathLength)),
-  isBackingUp: orAbsent(z.literal(true)),
+  /** Present while a retry renews the backup that it reused. The new backup contains this record. */
+  isBackingUp: optionalFlag,
+  /** Name prefixes of the backups that earlier unfinished runs may need, newest first. At most 16 are stored. */
   neededBackups: upTo(maxBackups, name),
+  /** One clause for each earlier record that was unreadable and has been overwritten. At most 4 are stored. */
   unread: upTo(maxUnread, name),
   nodes: upTo(
     maxNodes,
@@ -150,21 +124,39 @@ const recordSchema = z.object({
       fallback: annotation,
     }),
   ),
+  /** The versions and images that are held back. */
   rejected: rejectionsSchema.optional(),
   rollouts: rolloutsSchema.optional(),
-  hasTaints: orAbsent(z.literal(true)),
+  /** Present while nodes may have the run's taint. They are not listed, since a hop taints nearly all. */
+  hasTaints: optionalFlag,
+  /** The Talos patches of its intermediate hops, which a resumed run keeps. Absent if there are none. */
   patches: upTo(maxPatches, version).optional(),
+  /** The versions that it, or a run that it resumed, has begun to install. */
   target: orAbsent(targetSchema),
-  hop: orAbsent(hopSchema),
-  isTargetUnknown: orAbsent(z.literal(true)),
+  /** The last hop in which it, or a run that it resumed, changed the cluster. */
+  hop: orAbsent(z.preprocess(unpackHop, hopSchema)),
+  /** It has begun to install versions, and only the cluster shows which. `target` is absent then. */
+  isTargetUnknown: optionalFlag,
+  /** The error code with which it, or a retry, failed. Absent after a stop or a kill. */
   failure: orAbsent(name),
+  /** Of the last failure. */
   diagnosis: orAbsent(diagnosis),
+  /** The names of the health checks that were failing at the last failure. At most 8 are stored. */
   failedChecks: upTo(maxChecks, name).optional(),
-  backupPoint: orAbsent(z.object({ at: time, versions: name })),
-  workWaits: upTo(maxWorkWaits, z.object({ id: name, spentMs: z.number().min(0) })).optional(),
+  backupPoint: orAbsent(z.object({ at: time, versions: name } satisfies ShapeOf<BackupPoint>)),
+  /** The first 64 are stored. */
+  workWaits: upTo(
+    maxWorkWaits,
+    z.object({ id: name, spentMs: z.number().min(0) } satisfies ShapeOf<WorkWait>),
+  ).optional(),
+  /** The first 64 are stored. */
   restaging: upTo(
     maxNodes,
-    z.object({ node: name, digest: name, backup: z.string().max(maxPathLength) }),
+    z.object({
+      node: name,
+      digest: name,
+      backup: z.string().max(maxPathLength),
+    } satisfies ShapeOf<Restaging>),
   ).optional(),
 });
 
@@ -223,7 +215,7 @@ function render(record: LeaseRecord): string {
       ?.filter(({ id }) => id.length <= maxIdLength)
       .slice(0, maxWorkWaits),
     restaging: withoutSecretValues(record.restaging)?.slice(0, maxNodes),
-  };
+  } satisfies Record<keyof typeof recordSchema.shape, unknown>;
   return JSON.stringify(fields);
 }
 

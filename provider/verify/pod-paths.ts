@@ -1,5 +1,5 @@
+import type { PathName } from "../model/path-names";
 // The network as the pods of one node use it.
-import type { PathName } from "../model/unresolved";
 
 /** A path that has failed. */
 export interface PathFailure {

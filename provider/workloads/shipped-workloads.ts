@@ -1,6 +1,7 @@
 import { isSameWorkload } from "../model/changes/kubernetes-change";
 import type { Fields } from "../model/fields";
-import { rolloutKinds, type WorkloadRollout } from "../model/unresolved";
+import { rolloutKinds } from "../model/kubernetes-objects";
+import type { WorkloadRollout } from "../model/unresolved";
 import { revisionOf, templateOf } from "./templates";
 
 /** A workload of Talos' bootstrap manifests, with the digest of its pod template there. */

@@ -14,12 +14,12 @@ import {
   withNodeFailover,
 } from "../../adapters/kubernetes/node-failover";
 import { fieldsOf, textIn } from "../../model/fields";
+import type { EndpointName } from "../../model/path-names";
 import { discoverControlPlane } from "../../observe/discovered-members";
 import type { Clock, TalosApi } from "../../ports";
 import { requestLimiter } from "../../ports/requests";
 import { unreachableAfter } from "../../ports/waiting";
 import { isServerFailure } from "../../adapters/kubernetes/failover";
-import type { EndpointName } from "../../model/unresolved";
 import type { KubernetesEndpoint } from "../../ports/endpoints";
 
 /** Maximum concurrent requests for the whole cluster. */

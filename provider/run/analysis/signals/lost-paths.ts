@@ -1,7 +1,8 @@
 // The part of a node's comparison that a temporary pod on it makes.
 import { clusterWideChange } from "../../../model/changes/kubernetes-change";
+import { pathNames } from "../../../model/path-names";
 import { probeWorkload } from "../../../model/probe-pod";
-import { type ChangedNode, type PathBaseline, pathNames } from "../../../model/unresolved";
+import type { ChangedNode, PathBaseline } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { evaluatePath, type FailedPath, type PathVerdict } from "../../../verify/pod-paths";
 import { withRetry } from "../../../verify/wait-for";

@@ -1,5 +1,6 @@
 // Tests a node's network from inside a temporary pod: DNS, a Service, and the pods of other nodes.
 import { isKubeProxy } from "../../../model/changes/kubernetes-change";
+import { ipFamilies, type PathName } from "../../../model/path-names";
 import { probeNamespace, probeWorkload } from "../../../model/probe-pod";
 import {
   type CheckOutcome,
@@ -10,7 +11,7 @@ import {
 } from "../../../model/probe-script";
 import { controlPlaneOf } from "../../../model/snapshot";
 import { groupBy, listed } from "../../../model/text";
-import { ipFamilies, type PathBaseline, type PathName } from "../../../model/unresolved";
+import type { PathBaseline } from "../../../model/unresolved";
 import type { PathResult, PathResults, UntestedPath } from "../../../verify/pod-paths";
 import { isServing, type PodFacts } from "../../../workloads/pod";
 import { workloadName, workloadOf } from "../../../workloads/workload";

@@ -1,5 +1,5 @@
 import { fieldsOf, parseJson } from "../../../model/fields";
-import { type IpFamily, ipFamilies } from "../../../model/unresolved";
+import { ipFamilies, type IpFamily } from "../../../model/path-names";
 import { unlessPortError } from "../../../ports";
 import type { PodResponse } from "../../../ports/pod-proxy";
 import type { PodFacts } from "../../../workloads/pod";

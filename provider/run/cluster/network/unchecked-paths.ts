@@ -1,8 +1,8 @@
 import { render } from "../../../errors/render";
 import { type Message, msg } from "../../../errors/message";
+import { podPaths } from "../../../model/path-names";
 import { deployProbeCommand, isProbeDaemon, probeNamespace } from "../../../model/probe-pod";
 import { groupBy, listed } from "../../../model/text";
-import { podPaths } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { isServing } from "../../../workloads/pod";
 import { isLossAllowed } from "../../job/allow/overruling";

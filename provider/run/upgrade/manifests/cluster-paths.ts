@@ -1,11 +1,7 @@
 // The tests from inside pods in a Kubernetes hop, whose kube-proxy and add-ons reach every node.
+import { podPaths } from "../../../model/path-names";
 import { groupBy } from "../../../model/text";
-import {
-  changedKubelets,
-  type ClusterPaths,
-  type PathBaseline,
-  podPaths,
-} from "../../../model/unresolved";
+import { changedKubelets, type ClusterPaths, type PathBaseline } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { requestLimiter } from "../../../ports/requests";
 import { type FailedPath, failedPaths } from "../../../verify/pod-paths";

@@ -103,7 +103,7 @@ export async function recordEarlierProblems(
 function recordDeclaredRepair(run: RunState, pods: readonly PodFacts[]): void {
   const { planned, before } = run;
   const { kind } = planned.plan.hops.find(({ repairs }) => repairs !== undefined) ?? {};
-  if (kind === undefined) return;
+  if (kind === undefined || kind === "reboot") return;
   const failing = pods.filter(
     (pod) => isActive(pod) && (!pod.ready || isCrashLooping(pod, clusterNow(run))),
   );

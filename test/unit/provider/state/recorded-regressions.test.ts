@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
+import { regressionsSchema } from "../../../../provider/model/record/regression-schema";
 import { type Regression, withoutEvidence } from "../../../../provider/model/regression";
 import {
   fitRegressions,
-  regressionsSchema,
   storableRegression,
 } from "../../../../provider/state/recorded-regressions";
 

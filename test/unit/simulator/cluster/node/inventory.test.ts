@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { talosApi } from "../../../../../provider/adapters/talos/talos-api";
 import type { Inventory } from "../../../../../provider/model/inventory";
-import { inventorySchema } from "../../../../../provider/state/inventory-schema";
+import { inventorySchema } from "../../../../../provider/model/record/inventory-schema";
 import { compareInventory } from "../../../../../provider/verify/compare-inventory";
 import { harmfulLosses, harmlessLosses } from "../../../../../simulator/cluster/defects/defect";
 import { injectDefect } from "../../../../../simulator/cluster/defects/inject-defect";

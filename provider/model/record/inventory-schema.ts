@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Inventory } from "../model/inventory";
-import { orAbsent } from "./lenient-schemas";
+import type { Inventory } from "../inventory";
+import { orAbsent, type ShapeOf } from "./lenient-schemas";
 
 const name = z.string().max(253);
 
@@ -24,7 +24,7 @@ const service = z.object({ id: name, state: z.enum(["running", "finished", "rest
 const device = z.object({ busPath: name, driver: name });
 
 /** A stored inventory. An invalid part counts as one that could not be read. */
-export const inventorySchema = z.object({
+export const inventorySchema: z.ZodType<Inventory> = z.object({
   links: orAbsent(z.array(link)),
   defaultRoutes: orAbsent(z.array(defaultRoute)),
   resolvers: orAbsent(z.array(name)),
@@ -33,4 +33,4 @@ export const inventorySchema = z.object({
   extensions: orAbsent(z.array(name)),
   devices: orAbsent(z.array(device)),
   settings: orAbsent(name),
-}) satisfies z.ZodType<Inventory>;
+} satisfies ShapeOf<Inventory>);

@@ -1,7 +1,14 @@
 import { z } from "zod";
-import { parseVersion } from "../model/version";
+import { parseVersion } from "../version";
 
-/** A schema drops the fields that it does not list, so one that is missing must not compile. */
+type Immutable<Value> = Value extends object
+  ? { readonly [Key in keyof Value]: Immutable<Value[Key]> }
+  : Value;
+
+/** The type of what a schema reads. */
+export type Parsed<Schema extends z.ZodType> = Immutable<z.output<Schema>>;
+
+/** For a type that is also used outside the record. A schema drops unlisted fields, so a missing one must not compile. */
 export type ShapeOf<Stored> = { readonly [Key in keyof NonNullable<Stored>]-?: z.ZodType };
 
 /** A malformed value counts as absent: any client may have written the record. */
@@ -18,6 +25,8 @@ export function validItems<Item>(item: z.ZodType<Item>): z.ZodType<Item[]> {
 }
 
 export const version = z.string().transform(parseVersion).pipe(z.string());
+/** Stored only if it is true. */
+export const optionalFlag = orAbsent(z.literal(true));
 export const flag = z.boolean().catch(false);
 /** For text that becomes part of a printed command. */
 export const word = z.string().regex(/^[\w.-]{1,253}$/);
