@@ -93,57 +93,8 @@ export type PathBaseline = Parsed<typeof pathBaselineSchema>;
 /** The same for all nodes, grouped by their paths. */
 export type ClusterPaths = Parsed<typeof clusterPathsSchema>;
 
-/** The change of one node, as the run record stores it: a boot, or a patch. */
+/** The change of one node, as the run record stores it: a boot, or a patch. `changes/hop-changes.ts` reads and writes those of a hop. */
 export type ChangedNode = Parsed<typeof entrySchema>;
-
-/** The kubelet of a node in a Talos hop. Its version is that of `BegunHop.kubernetes`. */
-export type RecordedKubelet = NonNullable<ChangedNode["kubelet"]>;
-
-/** The patches of the control plane, the kubelets of a Talos hop, and then the hop's nodes. A node can be in each. */
-export function changedNodes(hop: BegunHop | undefined): readonly ChangedNode[] {
-  const { controlPlane = [] } = hop?.kubernetes ?? {};
-  return [...controlPlane, ...kubeletsOfTalosHop(hop), ...(hop?.nodes ?? [])];
-}
-
-/** The kubelets that the hop has changed, or that the hop before has left to it, oldest first. */
-export function changedKubelets(hop: BegunHop | undefined): readonly ChangedNode[] {
-  return changedNodes(hop).filter(({ patched }) => patched?.kind === "kubelet");
-}
-
-/** The kubelets that a Talos hop has changed or has found changed, oldest first, each as the entry of a Kubernetes hop. */
-export function kubeletsOfTalosHop(hop: BegunHop | undefined): readonly ChangedNode[] {
-  if (hop?.kind !== "talos") return [];
-  const own = hop.nodes.flatMap(({ node, isControlPlane, systemUuid, nodeId, kubelet }) =>
-    kubelet === undefined
-      ? []
-      : { node, isControlPlane, systemUuid, nodeId, image: "", ...kubelet },
-  );
-  return [...(hop.kubernetes?.kubelets ?? []), ...own];
-}
-
-/** Whether a Talos hop has failed on a node whose new kubelet may be the cause, and no test has decided that. */
-export function hasSuspectKubelets(hop: BegunHop | undefined): boolean {
-  return kubeletsOfTalosHop(hop).some(({ hasFailed }) => hasFailed);
-}
-
-/** The hop with other facts about a node's kubelet, or with undefined, without that kubelet. */
-export function withKubelet(
-  hop: BegunHop,
-  name: string,
-  facts: Partial<RecordedKubelet> | undefined,
-): BegunHop {
-  const { kubernetes } = hop;
-  const kubelets = kubernetes?.kubelets?.flatMap((each) => {
-    if (each.node !== name) return each;
-    return facts === undefined ? [] : { ...each, ...facts };
-  });
-  const nodes = hop.nodes.map((each) =>
-    each.node === name && each.kubelet !== undefined
-      ? { ...each, kubelet: facts && { ...each.kubelet, ...facts } }
-      : each,
-  );
-  return { ...hop, nodes, kubernetes: kubernetes && { ...kubernetes, kubelets } };
-}
 
 /** The cluster's time at which the node's change began, if known. */
 export function changedAt({ before, verified }: ChangedNode): number | undefined {

@@ -1,15 +1,14 @@
+import {
+  hasSuspectKubelets,
+  kubeletsOfTalosHop,
+  type PatchChange,
+} from "../model/changes/hop-changes";
 import type { Component } from "../model/gate";
 import type { Finding, Hop, Plan } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import { apiServerVersionsOf, type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
-import {
-  type BegunHop,
-  type ChangedNode,
-  hasSuspectKubelets,
-  kubeletsOfTalosHop,
-  type WayBack,
-} from "../model/unresolved";
+import type { BegunHop, WayBack } from "../model/unresolved";
 import { highestVersion, isOlder, minorDistance, type Version } from "../model/version";
 import type { Downgrade } from "../model/allow";
 import { kubernetesDowngrades, takesOnlyRequestedBack, talosDowngrades } from "./path/downgrades";
@@ -75,11 +74,11 @@ export function findKeptKubernetes(
 export function kubeletsToRevertFirst(
   [next]: readonly Hop[],
   last: BegunHop | undefined,
-): readonly ChangedNode[] {
+): readonly PatchChange[] {
   const revertsTalos =
     next?.kind === "talos" && next.changes.some(({ from, to }) => isOlder(to, from));
   if (!revertsTalos || !hasSuspectKubelets(last)) return [];
-  const rank = ({ hasFailed }: ChangedNode): number => (hasFailed ? 0 : 1);
+  const rank = ({ hasFailed }: PatchChange): number => (hasFailed ? 0 : 1);
   return kubeletsOfTalosHop(last)
     .toReversed()
     .toSorted((left, right) => rank(left) - rank(right));

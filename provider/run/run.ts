@@ -163,7 +163,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
   const state = newJobState(upgrade);
   const { progress } = state;
   const kubernetes = inClusterTime(upgrade.ports.kubernetes, () => progress.nodeClocks);
-  const observe = sharedObservations(watchOtherWriters(upgrade, progress));
+  const observe = sharedObservations(watchOtherWriters(upgrade, state));
   const before = await observe();
   const planned = await upgrade.plan(before);
   for (const { name } of before.nodes.filter(isContained)) progress.nodes.contain(name);
@@ -181,7 +181,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     plan: (snapshot) =>
       upgrade.plan(
         withStaleReadings(
-          withoutOwnProtection(withoutOwnTaints(snapshot, state), progress),
+          withoutOwnProtection(withoutOwnTaints(snapshot, state), state.changes),
           progress,
         ),
       ),
@@ -220,7 +220,7 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   if (completed === 0) await finishEarlierHop(run);
   if (completed === 0 && hop.kind !== "kubernetes") await requireEarlierDataPath(run);
   run.plannedHop = hop;
-  run.progress.patched.startHop();
+  run.changes.startHop();
   run.comparisons.startHop(run.snapshot.nodes);
   forgetTriedWorkloads(run);
   reportHop(run, hop, completed);
@@ -406,7 +406,7 @@ function factsOf(run: RunState, started: number): RunFacts {
     durations: meanDurations(progress.timings.all),
     checks: progress.checks,
     overruled: overruledIn(run),
-    fallbacks: [...progress.fallbacks.values()],
+    fallbacks: [...progress.fallbacks.found.values()],
     cleared: [...progress.fallbacks.cleared],
     hop: hopRecord.current,
   };

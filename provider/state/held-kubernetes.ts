@@ -1,13 +1,12 @@
+import { allChanges, hasSuspectKubelets } from "../model/changes/hop-changes";
 import { configuredVersion, patchStateOn, imageEntries } from "../model/changes/kubernetes-images";
-import { type PatchPart, recordedPatch } from "../model/changes/parts";
+import type { PatchPart } from "../model/changes/parts";
 import type { Rejection } from "../model/fallback";
 import { defaultRepositories, installerContents } from "../model/images";
 import { type Node, disables } from "../model/node";
 import {
   type BegunHop,
   findMachine,
-  changedNodes,
-  hasSuspectKubelets,
   type KubernetesChange,
   type WorkloadRollout,
 } from "../model/unresolved";
@@ -41,10 +40,10 @@ export function findOperatorRejection(
   isPresent: (name: string) => boolean,
 ): Rejection | undefined {
   if (hop === undefined) return undefined;
-  for (const changed of changedNodes(hop)) {
-    const part = recordedPatch(changed, (hop.kubernetes ?? hop).to);
-    if (part === undefined || !isOlder(part.from, part.to)) continue;
-    if (!changed.patched?.isApplied) continue;
+  for (const changed of allChanges(hop)) {
+    if (changed.kind === "boot" || !changed.patched.isApplied) continue;
+    const [part] = changed.parts;
+    if (!isOlder(part.from, part.to)) continue;
     const rejection = patchRejection(changed.node, part);
     if (changed.hasFailed && !isPresent(changed.node)) return { ...rejection, kind: "removed" };
     const node = findMachine(changed, nodes);

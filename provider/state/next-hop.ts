@@ -1,3 +1,4 @@
+import { kubeletsOfTalosHop } from "../model/changes/hop-changes";
 import { isSameMachine } from "../model/node";
 import { type Regression, withoutEvidence } from "../model/regression";
 import type { Request } from "../model/request";
@@ -8,7 +9,6 @@ import {
   type ChangeFacts,
   type HopFacts,
   ifSameHop,
-  kubeletsOfTalosHop,
   type UpgradeFacts,
 } from "../model/unresolved";
 import { isOlder, type Version } from "../model/version";

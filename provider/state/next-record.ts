@@ -1,3 +1,4 @@
+import { withFailedNodes } from "../model/changes/hop-changes";
 import type { Diagnosis } from "../model/diagnosis";
 import type { Rejection } from "../model/fallback";
 import { hasLapsed } from "../model/fallback";
@@ -215,11 +216,11 @@ function withFailure(record: LeaseRecord, event: Failed): LeaseRecord {
     workWaits: undefined,
   };
   if (hop === undefined) return failed;
-  const nodes = hop.nodes.map((each) =>
-    event.nodes.includes(each.node) ? { ...each, hasFailed: true as const } : each,
-  );
   const soak = hop.soak && { node: hop.soak.node };
-  return { ...failed, hop: { ...hop, nodes, soak, failure: event.ofHop ?? hop.failure } };
+  return {
+    ...failed,
+    hop: { ...withFailedNodes(hop, event.nodes), soak, failure: event.ofHop ?? hop.failure },
+  };
 }
 
 /** Keeps only what must still hold back a node: fallbacks that nothing else shows, installations, rejections and rollouts. */

@@ -42,7 +42,8 @@ export function isOnNode(entry: ChangedNode): boolean {
 }
 
 /** What must be written to Nodes, so that the run record need not hold it. Empty in a small cluster. */
-export function dueCopies(entries: readonly ChangedNode[]): readonly NodeCopy[] {
+export function dueCopies(hop: Pick<BegunHop, "nodes"> | undefined): readonly NodeCopy[] {
+  const entries = hop?.nodes ?? [];
   const isLarge =
     entries.some(({ copy }) => copy !== undefined) ||
     JSON.stringify(entries).length > maxRecordedLength;

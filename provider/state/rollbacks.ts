@@ -1,15 +1,14 @@
+import { allChanges, type Change } from "../model/changes/hop-changes";
 import { runsImage } from "../model/images";
 import type { Node } from "../model/node";
-import { type BegunHop, type OpenRollback, changedNodes } from "../model/unresolved";
+import type { BegunHop, OpenRollback } from "../model/unresolved";
 import { findPart, hasPart, type NodeChange, recordedParts } from "../model/changes/parts";
 
 /** The rollbacks that a run has begun and not ended. */
-export function openRollbacks(hop: BegunHop | undefined): readonly OpenRollback[] {
-  const open: OpenRollback[] = [];
-  for (const { rollback, ...changed } of changedNodes(hop)) {
-    if (rollback !== undefined) open.push({ ...changed, rollback });
-  }
-  return open;
+export function openRollbacks(hop: BegunHop | undefined): readonly (Change & OpenRollback)[] {
+  return allChanges(hop).flatMap(({ rollback, ...change }) =>
+    rollback ? { ...change, rollback } : [],
+  );
 }
 
 /** What the rollback undoes. */

@@ -1,3 +1,4 @@
+import { patchChanges } from "../model/changes/hop-changes";
 import { type Fallback, isLostInUpgrade } from "../model/fallback";
 import {
   type Component,
@@ -12,7 +13,7 @@ import {
 import { installerContents } from "../model/images";
 import { type ClusterSnapshot, unreadNodes } from "../model/snapshot";
 import { runningVersions } from "../model/target-versions";
-import { type BegunHop, changedKubelets, type Unresolved } from "../model/unresolved";
+import type { BegunHop, Unresolved } from "../model/unresolved";
 import {
   compareVersions,
   isOlder,
@@ -161,7 +162,9 @@ function hasFinishedEarlier({ component, version }: ComponentVersion, seen: Obse
   const running = runningVersions(seen.snapshot, component);
   // Its other kubelets are parts of the Talos hop, and none of them is a suspect.
   if (component === "kubernetes" && hop.kubernetes?.isVerified && hop.kubernetes.to === version)
-    return running.includes(version) && !changedKubelets(hop).some(({ hasFailed }) => hasFailed);
+    return (
+      running.includes(version) && !patchChanges(hop, "kubelet").some(({ hasFailed }) => hasFailed)
+    );
   return running.every((each) => !isOlder(each, version));
 }
 

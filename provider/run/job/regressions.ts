@@ -8,7 +8,7 @@ import {
 import { announceEnd, announceRegression } from "./notify/announce-regression";
 import { isCleared, type ObservedRegression, originOf } from "./owners/judge";
 import { idOf } from "./owners/regressions";
-import { isRolledBack, type RunState } from "./run-state";
+import type { RunState } from "./run-state";
 
 /** Leaves time for a poll before and after it, within two minutes of the failure. */
 const announceAfterMs = 75_000;
@@ -26,7 +26,7 @@ export function reportRegression(
   run.regressions.report(regression, since);
   // After a rollback, the upgrade no longer waits, and the run's error reports the result.
   const { nodes } = regression;
-  const isUndone = nodes.length > 0 && nodes.every((node) => isRolledBack(run, node));
+  const isUndone = nodes.length > 0 && nodes.every((node) => run.changes.isRolledBack(node));
   if (isCleared(regression)) {
     if (!isUndone) announceEnd(run, id);
     return;

@@ -83,10 +83,10 @@ function warnOfRemovedNodes({ ports, snapshot: before }: RunState, now: ClusterS
 }
 
 /** Forgets the upgrade of a machine that was removed or replaced by another with the same name. */
-function forgetReplaced({ progress, snapshot: before }: RunState, now: ClusterSnapshot): void {
+function forgetReplaced({ changes, snapshot: before }: RunState, now: ClusterSnapshot): void {
   for (const node of before.nodes) {
     const other = now.nodes.find(({ name }) => name === node.name);
-    if (other === undefined || !isSameMachine(node, other)) progress.upgraded.forget(node.name);
+    if (other === undefined || !isSameMachine(node, other)) changes.forgetBoot(node.name);
   }
 }
 

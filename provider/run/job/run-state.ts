@@ -5,15 +5,7 @@ import type { Rejection, WorkloadBaseline } from "../../model/fallback";
 import type { Fields } from "../../model/fields";
 import { getOrCreate } from "../../model/memoize";
 import type { Node } from "../../model/node";
-import type {
-  Finding,
-  Hop,
-  Plan,
-  Planned,
-  ProfileVersions,
-  UpgradeKubernetes,
-  UpgradeNode,
-} from "../../model/plan";
+import type { Finding, Hop, Plan, Planned, ProfileVersions, UpgradeNode } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../../model/state";
@@ -34,9 +26,7 @@ import { HopVerification } from "./owners/hop-verification";
 import { NewFallbacks } from "./owners/new-fallbacks";
 import { NodeStatuses } from "./owners/node-status";
 import { createOwners, type Owners } from "./owners/owners";
-import { PatchedNodes } from "./owners/patched-nodes";
 import { Timings } from "./owners/timings";
-import { UpgradedNodes } from "./owners/upgraded-nodes";
 import { type NodeClocks } from "./node-clocks";
 import { type Analysis } from "./analysis";
 
@@ -132,8 +122,6 @@ interface BackupRenewal {
  */
 interface Progress {
   readonly nodes: NodeStatuses;
-  readonly upgraded: UpgradedNodes;
-  readonly patched: PatchedNodes;
   readonly fallbacks: NewFallbacks;
   readonly health: HealthConfirmation;
   readonly verification: HopVerification;
@@ -146,8 +134,6 @@ interface Progress {
   readonly backupRenewal: BackupRenewal;
   /** [steps/prepare] */
   talosctl: TalosctlState | undefined;
-  /** The changes for which talosctl was started, whatever the result. [begun-hop] */
-  readonly begun: (UpgradeKubernetes | UpgradeNode)[];
   /** The workloads that have started a pod under the kubelet of the current hop. [try-new-pods] */
   readonly triedWorkloads: Set<string>;
   /** The digests of the configurations that this run has staged again, by node. [keep-staged] */
@@ -237,8 +223,6 @@ export function isReverting({ direction }: Pick<RunState, "direction">): boolean
 export function newProgress(): Progress {
   return {
     nodes: new NodeStatuses(),
-    upgraded: new UpgradedNodes(),
-    patched: new PatchedNodes(),
     fallbacks: new NewFallbacks(),
     health: new HealthConfirmation(),
     verification: new HopVerification(),
@@ -248,7 +232,6 @@ export function newProgress(): Progress {
     backup: undefined,
     backupRenewal: { isDue: false },
     talosctl: undefined,
-    begun: [],
     triedWorkloads: new Set(),
     restaged: new Map(),
     restoredVersions: new Set(),
@@ -338,13 +321,4 @@ export function requireControlPlaneNode(run: Pick<RunState, "snapshot">): Node {
   );
   if (node !== undefined) return node;
   throw new UpgradeError("NO_HEALTHY_CONTROL_PLANE");
-}
-
-/** Whether this run has undone the node's change. */
-export function isRolledBack(
-  { hopRecord, progress }: Pick<RunState, "hopRecord" | "progress">,
-  node: string,
-): boolean {
-  if (hopRecord.current?.kind === "kubernetes") return progress.patched.get(node) === "revert";
-  return progress.upgraded.get(node)?.isRolledBack === true;
 }

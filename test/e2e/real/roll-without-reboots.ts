@@ -1,3 +1,4 @@
+import type { UpgradeNode } from "../../../provider/model/plan";
 import type { Ports } from "../../../provider/ports";
 import { drain } from "../../../provider/run/cluster/drain/drain";
 import { removeTaints, taintWaitingNodes } from "../../../provider/run/cluster/cordon/taints";
@@ -24,17 +25,19 @@ export async function rollWithoutReboots(
   const versions = { address: "", from: "1.12.0", to: "1.13.0", image: "", legacy: false } as const;
   const changes = workers.map((node) => ({ kind: "upgrade-worker", node, ...versions }) as const);
   const progress = newProgress();
+  const begun: UpgradeNode[] = [];
   const stopping = createStopping({ clock: ports.clock, deadlineMs: undefined });
   // Only what the taints read of a run.
   const run = {
     ...{ ports, request, progress, stopping, inFlight: new WorkInFlight() },
+    changes: { begun },
     snapshot: { nodes: [] },
     planned: { plan: { hops: [{ changes }] } },
   } as unknown as RunState;
   const evicted = new Set<string>();
   for (const change of changes) {
     const { node } = change;
-    progress.begun.push(change);
+    begun.push(change);
     await withCordon(ports, node, async () => {
       await taintWaitingNodes(run);
       const outputs = { evicted, deleted: new Set<string>(), replaced: new Map() };

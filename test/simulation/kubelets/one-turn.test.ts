@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../../provider/lifecycle/engine/properties";
+import { withChanges } from "../../../provider/model/changes/hop-changes";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
@@ -11,7 +12,6 @@ import { patchImages } from "../../../simulator/in-process/talosctl/patch";
 import { watchInvariants } from "../../../simulator/invariants";
 import { hourMs, type KubeletStack, kubeletStack, minor, old, patch } from "./kubelet-stack";
 import { internalsOf } from "../../../simulator/cluster/internals";
-import { withKubelet } from "../../../provider/model/unresolved";
 import { parseRecord, recordText } from "../../../provider/state/run-record";
 import { recordAnnotation } from "../../../provider/ports/leases";
 import { namedIn } from "../bad-changes/promises/blame";
@@ -249,7 +249,11 @@ describe("an upgrade of Kubernetes and Talos", () => {
     const { store } = internalsOf(stack.sim);
     const lease = store.peek("Lease", "kube-system", "pulumi-talos-upgrade") ?? assert.fail();
     const record = parseRecord(lease.metadata.annotations?.[recordAnnotation]) ?? assert.fail();
-    const hop = withKubelet(record.hop ?? assert.fail(), node, undefined);
+    const hop = withChanges(
+      record.hop ?? assert.fail(),
+      { kind: "kubelet", nodes: [node] },
+      undefined,
+    );
     const annotations = {
       ...lease.metadata.annotations,
       [recordAnnotation]: recordText({ ...record, hop }),

@@ -30,8 +30,8 @@ export async function blameHealthChecks(run: RunState, error: UpgradeError): Pro
   // A node that is already known to be broken also fails the checks.
   if (!hasKind(error, "health-check") || run.regressions.judgedNodes("reverted").length > 0) return;
   const hop = run.hopRecord.current;
-  const nodes = (hop?.nodes ?? []).filter(({ node }) => outcomeOf(run, node) === "passed");
-  const suspects = nodes.toReversed().map(({ node }) => [node]);
+  const nodes = run.changes.nodes.filter((node) => outcomeOf(run, node) === "passed");
+  const suspects = nodes.toReversed().map((node) => [node]);
   if (suspects.length === 0 && hop?.kind === "kubernetes" && hasChangedKubernetes(run))
     suspects.push([]);
   if (suspects.length === 0 || !(await failsHealthCheck(run))) return;

@@ -1,6 +1,6 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
+import type { Change } from "../../../model/changes/hop-changes";
 import type { Evidence, SignalName } from "../../../model/regression";
-import type { ChangedNode } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { minSteadyMs } from "../../../workloads/pod-symptoms";
 import { templateKey } from "../../../workloads/workload";
@@ -9,7 +9,7 @@ import { hasKind, isOfHealth } from "../../job/error-kinds";
 import { concludeRegression } from "../../job/regressions";
 import { continuesRecentJob } from "../../job/hop/begun-hop";
 import { nodesWithChange, nodesWithOnlyKubelet, runsChange } from "../../job/hop/changed-nodes";
-import { isRolledBack, type RunState } from "../../job/run-state";
+import type { RunState } from "../../job/run-state";
 import { isRollbackDue, needsRollbackTest, type ObservedRegression } from "../../job/owners/judge";
 import type { TurnOutcome } from "../../job/owners/turns";
 import { changedTurn, outcomeOf } from "../../upgrade/node/changed-turns";
@@ -92,7 +92,7 @@ export async function blameChangedNodes(run: RunState, error: UpgradeError): Pro
   }
   const nodes = await unlessPortError(run.ports.kubernetes.nodes());
   const unready = new Set(nodes?.filter(({ ready }) => !ready).map(({ name }) => name));
-  for (const changed of hop.nodes.toReversed()) {
+  for (const changed of run.changes.own.toReversed()) {
     const { node } = changed;
     const outcome = outcomeOf(run, node);
     if (outcome === "failed" || outcome === "awaits-rollback") continue;
@@ -106,7 +106,7 @@ export async function blameChangedNodes(run: RunState, error: UpgradeError): Pro
 /** No worker can break a control-plane node, and none can be rolled back while that node is unhealthy. */
 async function blameBrokenMembers(run: RunState): Promise<void> {
   const reverted = run.regressions.judgedNodes("reverted");
-  const members = run.hopRecord.current?.nodes.filter(({ isControlPlane }) => isControlPlane) ?? [];
+  const members = run.changes.own.filter(({ isControlPlane }) => isControlPlane);
   if (members.some(({ node }) => reverted.includes(node))) return;
   for (const changed of members.toReversed()) {
     const regression = await blameEarlierNode(run, changed, outcomeOf(run, changed.node));
@@ -132,7 +132,7 @@ async function blameSameFailures(run: RunState): Promise<void> {
 
 async function blameEarlierNode(
   run: RunState,
-  changed: ChangedNode,
+  changed: Change,
   outcome: TurnOutcome | undefined,
 ): Promise<ObservedRegression | undefined> {
   // A node of an earlier run may have worked for days, unless that run is recent, or was interrupted during its turn.
@@ -157,7 +157,7 @@ export async function confirmSideBySide(
   const others = run.regressions
     .concluded()
     .filter((each) => each.signal === "workloads" && needsRollbackTest(each))
-    .filter(({ nodes }) => !nodes.some((node) => isRolledBack(run, node)));
+    .filter(({ nodes }) => !nodes.some((node) => run.changes.isRolledBack(node)));
   if (others.length === 0) return false;
   for (const turn of restored) if ((await findFault(turn)) !== undefined) return false;
   const recovering = await findRecoveringNodes(
@@ -166,7 +166,7 @@ export async function confirmSideBySide(
   );
   let hasConfirmed = false;
   for (const regression of others) {
-    const changed = run.hopRecord.current?.nodes.find(({ node }) => node === regression.subject);
+    const changed = run.changes.of(regression.subject);
     const turn = changed && changedTurn(run, changed);
     const hasEnded = recovering.includes(regression.subject);
     const persists = !hasEnded && turn !== undefined && (await findFault(turn)) !== undefined;

@@ -1,15 +1,12 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
+import {
+  allChanges,
+  kubeletsOfTalosHop,
+  type PatchChange,
+} from "../../../model/changes/hop-changes";
 import { begunRollouts, clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { patchStateOn } from "../../../model/changes/kubernetes-images";
-import { recordedPatch } from "../../../model/changes/parts";
-import {
-  type BegunHop,
-  type ChangedNode,
-  changedNodes,
-  findMachine,
-  kubeletsOfTalosHop,
-} from "../../../model/unresolved";
-import type { Version } from "../../../model/version";
+import { type BegunHop, findMachine } from "../../../model/unresolved";
 import { configurationReader } from "../../../observe/configuration-reader";
 import { unlessPortError } from "../../../ports";
 import { isPullFailing } from "../../../workloads/failing-pods";
@@ -61,7 +58,7 @@ export function regressionOfCode(code: string, nodes: readonly string[]): Observ
  */
 export async function blameKubernetesParts(run: RunState, error: UpgradeError): Promise<void> {
   const hop = run.hopRecord.current;
-  const { patched } = run.progress;
+  const { patched } = run.changes;
   if (hop === undefined || !isOfHealth(error)) return;
   const { to } = hop.kubernetes ?? hop;
   // What an earlier run has verified may have worked for days.
@@ -71,10 +68,10 @@ export async function blameKubernetesParts(run: RunState, error: UpgradeError): 
     (each) =>
       patched.has(each.node) ||
       each.hasFailed === true ||
-      (wasInterrupted && !each.patched?.isWatched),
+      (wasInterrupted && !each.patched.isWatched),
   );
   for (const changed of (continuesRecentJob(run) ? running : recent).toReversed())
-    await blameComponents(run, changed, to);
+    await blameComponents(run, changed);
 
   const ofCluster = hop.kind === "kubernetes" ? hop.kubernetes : undefined;
   if (hop.kind !== "kubernetes" && recent.length === 0) return;
@@ -82,9 +79,7 @@ export async function blameKubernetesParts(run: RunState, error: UpgradeError): 
     ofCluster !== undefined &&
     (hasChangedKubernetes(run) || (wasInterrupted && !hop.isControlPlaneVerified));
   const rollouts = begunRollouts(ofCluster).filter(({ isSuspect }) => isClusterRecent || isSuspect);
-  const kubelets = recent
-    .filter((each) => each.patched?.kind === "kubelet")
-    .map(({ node }) => node);
+  const kubelets = recent.filter(({ kind }) => kind === "kubelet").map(({ node }) => node);
   const isOfWorkloads = hasKind(error, "workloads");
   const losses = (isOfWorkloads ? await unlessPortError(locateLosses(run)) : undefined) ?? [];
   const hosts = losses.map(({ node }) => node);
@@ -104,18 +99,18 @@ export async function blameKubernetesParts(run: RunState, error: UpgradeError): 
     concludeRegression(run, kubernetesRegression(signal, to, nodes));
 }
 
-function runningPatches(run: RunState, hop: BegunHop): readonly ChangedNode[] {
-  if (hop.kind === "kubernetes") return changedNodes(hop).filter((each) => runsChange(run, each));
-  const booted = hop.nodes.filter((each) => runsChange(run, each)).map(({ node }) => node);
+function runningPatches(run: RunState, hop: BegunHop): readonly PatchChange[] {
+  const running = allChanges(hop).filter((each) => runsChange(run, each));
+  if (hop.kind === "kubernetes") return running.filter((each) => each.kind !== "boot");
+  const booted = running.filter(({ kind }) => kind === "boot").map(({ node }) => node);
   return kubeletsOfTalosHop(hop).filter(({ node }) => !booted.includes(node));
 }
 
-async function blameComponents(run: RunState, changed: ChangedNode, to: Version): Promise<void> {
+async function blameComponents(run: RunState, changed: PatchChange): Promise<void> {
   const { talos } = run.ports;
   const live = findMachine(changed, run.snapshot.nodes);
-  const part = recordedPatch(changed, to);
-  if (live === undefined || part === undefined) return;
-  if (!(await patchEffects[part.kind].isDown(run, live, to))) return;
+  const [part] = changed.parts;
+  if (live === undefined || !(await patchEffects[part.kind].isDown(run, live, part.to))) return;
   // A component also restarts when the owner of the machine configurations sets another version.
   const target = { node: live.name, address: run.addresses.of(live) };
   const active = await unlessPortError(

@@ -44,8 +44,8 @@ export async function examineFailure(run: RunState, error: UpgradeError): Promis
 /** A test may move pods, which needs a backup. What an earlier run has changed may have worked for days. */
 function mayExamine(run: RunState, error: UpgradeError): boolean {
   if (isStop(error) || run.stopping.signal.aborted || hasMetRegression(run)) return false;
-  const { backup, begun } = run.progress;
-  const isRecent = begun.length > 0 || continuesRecentJob(run);
+  const { backup } = run.progress;
+  const isRecent = run.changes.begun.length > 0 || continuesRecentJob(run);
   return backup !== undefined && isRecent && observedNodes(run, "ending").length > 0;
 }
 

@@ -69,7 +69,7 @@ async function lacksApiServer({ run, node, change }: NodeTurn): Promise<boolean>
 
 /** Its taint keeps pods away, which fails a wait before the node is under observation. */
 async function hasNewPressure({ run, change: { node } }: NodeTurn): Promise<boolean> {
-  const before = run.hopRecord.current?.nodes.find((each) => each.node === node)?.before;
+  const before = run.changes.of(node)?.before;
   const nodes = await run.ports.kubernetes.nodes();
   const unchanged = unchangedNodes(run).filter((name) => name !== node);
   const pressureOf = (names: readonly string[]) =>
@@ -84,7 +84,7 @@ async function hasFailingPods({ run, change: { node } }: NodeTurn): Promise<bool
   for (const shortfall of own?.workloads ?? [])
     if (await failsOnlyHere(run, shortfall)) return true;
   const [all] = await findLosses(run, [node], {});
-  const changed = new Set([...nodesRunningChange(run), ...run.progress.upgraded.keys()]);
+  const changed = new Set([...nodesRunningChange(run), ...run.changes.upgraded.keys()]);
   return (all?.workloads ?? []).some(({ unreadyPods }) => {
     const failing = unreadyPods.filter(
       (pod) => pod.node !== "" && !mayBeSlow(run, pod) && !isPullFailing(pod),

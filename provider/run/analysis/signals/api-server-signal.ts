@@ -1,7 +1,12 @@
+import {
+  allChanges,
+  type Change,
+  ownChanges,
+  patchChanges,
+} from "../../../model/changes/hop-changes";
 import type { Node } from "../../../model/node";
 import type { Evidence, Regression } from "../../../model/regression";
 import { controlPlaneOf } from "../../../model/snapshot";
-import { type ChangedNode, changedNodes } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { type PollResult, waitFor } from "../../../verify/wait-for";
 import { locateNode } from "../../job/connection/follow-node";
@@ -40,13 +45,13 @@ export async function recordApiServer(run: RunState, node: Node): Promise<void> 
 }
 
 /** The control-plane nodes that run the hop's change. */
-function changedServers(run: KnownFacts, stage: HopStage): readonly ChangedNode[] {
+function changedServers(run: KnownFacts, stage: HopStage): readonly Change[] {
   const recordedHop = run.hopRecord.current;
   const hop = stage === "ending" ? recordedHop : continuedHop(run);
   if (hop === undefined) return [];
-  const entries = hop.kind === "kubernetes" ? (hop.kubernetes?.controlPlane ?? []) : hop.nodes;
+  const entries = hop.kind === "kubernetes" ? patchChanges(hop, "control-plane") : ownChanges(hop);
   return entries.filter(
-    (each) => each.isControlPlane && !isDowngraded(run, each) && runsChange(run, each),
+    (each) => each.isControlPlane && !isDowngraded(each) && runsChange(run, each),
   );
 }
 
@@ -68,7 +73,7 @@ export function observeApiServer(run: RunState, node: string): Promise<readonly 
 
 async function examine(
   run: RunState,
-  entries: readonly ChangedNode[],
+  entries: readonly Change[],
 ): Promise<readonly SignalReport[]> {
   const { apiServers } = run;
   for (const changed of entries.toReversed()) {
@@ -167,8 +172,8 @@ async function responds(run: RunState, node: Node): Promise<boolean> {
 
 async function retest(run: RunState, regression: Regression): Promise<SignalReport | undefined> {
   if (regression.signal !== signal) return undefined;
-  const changed = changedNodes(run.hopRecord.current).find(
-    ({ node, patched }) => node === regression.subject && patched?.kind !== "kubelet",
+  const changed = allChanges(run.hopRecord.current).find(
+    ({ node, kind }) => node === regression.subject && kind !== "kubelet",
   );
   const node = run.snapshot.nodes.find(({ name }) => name === regression.subject);
   if (changed === undefined || node === undefined) return undefined;
@@ -176,7 +181,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   return toReport(run, changed, (await responds(run, node)) ? "works" : "keeps-failing");
 }
 
-function toRegression({ node, patched }: ChangedNode): Regression {
+function toRegression({ node, patched }: Change): Regression {
   return {
     signal,
     subject: node,
@@ -191,7 +196,7 @@ function toRegression({ node, patched }: ChangedNode): Regression {
 /** A firewall may have changed too, so only the rollback shows whether the change is the cause. */
 function toReport(
   run: KnownFacts,
-  changed: ChangedNode,
+  changed: Change,
   withoutChange: Evidence["withoutChange"],
 ): SignalReport {
   const regression = toRegression(changed);

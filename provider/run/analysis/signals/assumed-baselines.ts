@@ -1,7 +1,8 @@
+import { type Change, toChange } from "../../../model/changes/hop-changes";
 import { getOrCreate } from "../../../model/memoize";
 import type { Node } from "../../../model/node";
 import { controlPlaneOf } from "../../../model/snapshot";
-import type { ChangedNode, NodeBaseline } from "../../../model/unresolved";
+import type { NodeBaseline } from "../../../model/unresolved";
 import { probeWorkload } from "../../../model/probe-pod";
 import { unrecordedNodes } from "../../job/hop/changed-nodes";
 import { clusterNow } from "../../job/cluster-time";
@@ -14,20 +15,17 @@ const assumed = jobCache(() => new Map<string, NodeBaseline>());
  * Adds the nodes whose entry is lost, and gives each that lacks a baseline one in which a new pod was reachable. A node
  * must not pass only because nothing says that its pod network has worked.
  */
-export function withAssumedBaselines(
-  run: RunState,
-  changed: readonly ChangedNode[],
-): readonly ChangedNode[] {
+export function withAssumedBaselines(run: RunState, changed: readonly Change[]): readonly Change[] {
   const hop = run.hopRecord.current;
   if (hop?.kind !== "talos" || run.snapshot.nodes.length === 1) return changed;
   const entries = new Map(changed.map((each) => [each.node, each]));
   const unrecorded = new Set(unrecordedNodes(run));
-  const { from = hop.from ?? hop.to, image = "" } = hop.nodes[0] ?? {};
+  const { from = hop.from ?? hop.to, image = "" } = run.changes.own[0] ?? {};
   for (const node of run.snapshot.nodes) {
     const { name, role, systemUuid, nodeId } = node;
     const isControlPlane = role === "controlplane";
     const entry = unrecorded.has(name)
-      ? { node: name, isControlPlane, from, image, systemUuid, nodeId }
+      ? toChange({ node: name, isControlPlane, from, image, systemUuid, nodeId }, hop)
       : entries.get(name);
     if (entry === undefined || entries.get(name)?.before !== undefined) continue;
     const before = getOrCreate(assumed(run), name, () => assumeBaseline(run, node));

@@ -1,4 +1,5 @@
 import { UpgradeError } from "../../../errors/upgrade-error";
+import { toChange } from "../../../model/changes/hop-changes";
 import { isSameMachine } from "../../../model/node";
 import { type Evidence, type Regression, updateEvidence } from "../../../model/regression";
 import { describeDuration } from "../../../model/text";
@@ -90,7 +91,8 @@ function otherNodesOfCluster(run: KnownFacts, stage: HopStage): readonly Observe
     const bootId = run.comparisons.boots.get(node);
     if (bootId === undefined || recorded.has(node)) return [];
     const verified = { at, bootId, systemUuid, unhealthy: [] };
-    return { node, isControlPlane: role === "controlplane", from, image: "", verified };
+    const isControlPlane = role === "controlplane";
+    return { ...toChange({ node, isControlPlane, from, image: "" }, hop), verified };
   });
 }
 
@@ -103,13 +105,13 @@ function hasOtherTalos(run: KnownFacts, node: string, nodes: Nodes): boolean {
 
 /** Whether the hop has upgraded the node itself. */
 function isRecorded(run: KnownFacts, node: string): boolean {
-  const changed = run.hopRecord.current?.nodes.find((each) => each.node === node);
-  return changed !== undefined && !isDowngraded(run, changed);
+  const changed = run.changes.of(node);
+  return changed !== undefined && !isDowngraded(changed);
 }
 
 function toReport(run: RunState, regression: ObservedRegression): SignalReport {
-  const { nodes = [], to = "" } = run.hopRecord.current ?? {};
-  const changed = nodes.find(({ node }) => regression.nodes.includes(node));
+  const { to = "" } = run.hopRecord.current ?? {};
+  const changed = run.changes.own.find(({ node }) => regression.nodes.includes(node));
   const values = {
     node: regression.subject,
     change: changed === undefined ? `Kubernetes ${to}` : describeChange(run, changed),
@@ -129,7 +131,7 @@ function toReport(run: RunState, regression: ObservedRegression): SignalReport {
 /** The nodes that have booted the change, and then failed in their turn. They are not under observation. */
 function failedNodes(run: KnownFacts): readonly string[] {
   const hop = run.hopRecord.current;
-  return (hop?.nodes ?? [])
+  return run.changes.own
     .filter((each) => each.verified === undefined && runsChange(run, each))
     .map(({ node }) => node)
     .filter((node) => run.turns.find(node, hop) !== undefined);
@@ -197,7 +199,7 @@ function recordUnrequestedBoot(
 ): void {
   run.comparisons.boots.set(node, bootId);
   if (!isRecorded(run, node)) return;
-  run.hopRecord.amendNode(node, { verified: { ...verified, bootId }, reversibleWith: undefined });
+  run.changes.amend(node, { verified: { ...verified, bootId }, reversibleWith: undefined });
 }
 
 /** The first boot has lasted at most since the node's change. A fault that repeats shows again within twice that time. */

@@ -233,11 +233,11 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
 }
 
 function works(
-  { snapshot, hopRecord, progress }: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+  { snapshot, hopRecord, progress, changes }: KnownFacts,
   { name, node }: PodFacts,
 ): TestResult {
   const observed = snapshot.nodes.find((each) => each.name === node)?.talosVersion;
-  const version = progress.upgraded.get(node)?.to ?? observed ?? "";
+  const version = changes.upgraded.get(node)?.to ?? observed ?? "";
   const isOfKubernetes =
     hopRecord.current?.kind === "kubernetes" || progress.restoredVersions.size > 0;
   const system = isOfKubernetes ? "" : `, which runs Talos ${version}`;

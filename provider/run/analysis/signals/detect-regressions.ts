@@ -1,4 +1,4 @@
-import { changedNodes } from "../../../model/unresolved";
+import { allChanges } from "../../../model/changes/hop-changes";
 import { createQueue } from "../../../ports/waiting";
 import { withRetry } from "../../../verify/wait-for";
 import { clusterNow } from "../../job/cluster-time";
@@ -41,18 +41,16 @@ const queue = jobCache(createQueue);
 
 /** Puts a node that has passed its verification under observation. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export async function startObservation(run: RunState, node: string): Promise<void> {
-  const recorded = run.hopRecord.current?.nodes.flatMap(
-    ({ verified }) => verified?.unhealthy ?? [],
-  );
+  const recorded = run.changes.own.flatMap(({ verified }) => verified?.unhealthy ?? []);
   const isBooted = run.hopRecord.current?.kind !== "kubernetes";
-  const requested = isBooted ? run.progress.upgraded.get(node)?.bootId : undefined;
+  const requested = isBooted ? run.changes.upgraded.get(node)?.bootId : undefined;
   const request = async (): Promise<void> => {
     const live = await findNode(run.ports.kubernetes, node);
     const { systemUuid = "" } = live ?? {};
     // A node that has rebooted by itself during its turn may pass its verification on a later boot.
     const bootId = requested ?? live?.bootId ?? "";
-    const unhealthy = await acceptPods(run, node, recorded ?? []);
-    run.hopRecord.amendNode(node, {
+    const unhealthy = await acceptPods(run, node, recorded);
+    run.changes.amend(node, {
       verified: { at: Math.round(clusterNow(run)), bootId, systemUuid, unhealthy },
     });
   };
@@ -98,7 +96,7 @@ export function requireStableBoots(run: RunState): Promise<void> {
 /** An earlier run may have ended before its hop's last comparison passed. The next hop would overwrite the way back. */
 export async function endEarlierObservation(run: RunState): Promise<void> {
   const isOtherHop = continuedHop(run) === undefined && hopPolicy(run).verifiesEarlierRunsFirst;
-  if (!isOtherHop || changedNodes(run.hopRecord.current).length === 0) return;
+  if (!isOtherHop || allChanges(run.hopRecord.current).length === 0) return;
   // An operator may have power-cycled the nodes before requesting a fixed release.
   await observeSignals(run, { stage: "ending" }, (signal) => signal !== bootSignal);
 }

@@ -1,5 +1,5 @@
+import type { Change } from "../../../model/changes/hop-changes";
 import type { Evidence, Regression } from "../../../model/regression";
-import type { ChangedNode } from "../../../model/unresolved";
 import type { KubernetesEndpoint } from "../../../ports/endpoints";
 import { waitFor } from "../../../verify/wait-for";
 import { reportRegression, reportWorking } from "../../job/regressions";
@@ -51,7 +51,7 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
 
 async function retest(run: RunState, regression: Regression): Promise<SignalReport | undefined> {
   const endpoint = run.endpoints?.find(({ name }) => name === regression.subject);
-  const suspect = run.hopRecord.current?.nodes.find(({ node }) => regression.nodes.includes(node));
+  const suspect = run.changes.own.find(({ node }) => regression.nodes.includes(node));
   if (regression.signal !== signal || endpoint === undefined || suspect === undefined)
     return undefined;
   // An earlier node may be the one that the endpoint needs, so a failure does not clear the change.
@@ -82,7 +82,7 @@ async function awaitResponse(
 
 function toReport(
   run: KnownFacts,
-  changed: ChangedNode,
+  changed: Change,
   regression: Regression,
   withoutChange: Evidence["withoutChange"],
 ): SignalReport {

@@ -1,5 +1,5 @@
+import { type Change, ownChanges } from "../../../model/changes/hop-changes";
 import type { Evidence } from "../../../model/regression";
-import type { ChangedNode } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { evaluateNetwork, type NetworkEvidence } from "../../../verify/pod-network";
 import type { FailedPath } from "../../../verify/pod-paths";
@@ -25,7 +25,7 @@ const needsRollback: LossControl = { withoutChange: "needs-rollback" };
 
 export async function readLossControl(
   run: RunState,
-  changed: ChangedNode,
+  changed: Change,
   loss: NodeLoss,
 ): Promise<LossControl> {
   if (!runsChange(run, changed)) return untested;
@@ -35,7 +35,7 @@ export async function readLossControl(
   if (loss.network !== undefined) return probeOtherPaths(run, changed, loss.network);
   if (loss.path !== undefined) return probeFromOtherPods(run, changed, loss.path);
   // The node's previous boot is the control. A link that fails later looks the same as a pulled cable.
-  const isSinceBoot = changed.verified === undefined && run.progress.upgraded.has(changed.node);
+  const isSinceBoot = changed.verified === undefined && run.changes.upgraded.has(changed.node);
   if (isSinceBoot) return { withoutChange: "works", detail: "it began with the reboot" };
   return loss.inventory?.kind === "extension-service"
     ? readOtherService(run, loss.inventory.name)
@@ -55,11 +55,11 @@ async function readOtherService(run: RunState, id: string): Promise<LossControl>
 
 async function probeOtherPaths(
   run: RunState,
-  changed: ChangedNode,
+  changed: Change,
   { direction, failed }: Pick<NetworkEvidence, "direction" | "failed">,
 ): Promise<LossControl> {
   const { node, verified } = changed;
-  const isFirstTest = run.progress.upgraded.has(node)
+  const isFirstTest = run.changes.upgraded.has(node)
     ? isNetworkUnproven(run, changed)
     : verified === undefined;
   const unchanged = isFirstTest ? undefined : unchangedNodes(run);
@@ -83,7 +83,7 @@ async function probeOtherPaths(
 
 async function probeFromOtherPods(
   run: RunState,
-  changed: ChangedNode,
+  changed: Change,
   failure: FailedPath,
 ): Promise<LossControl> {
   const { verdict, witness, target } = await readPathControl(run, changed, failure, hopStart(run));
@@ -100,5 +100,5 @@ async function probeFromOtherPods(
 }
 
 function hopStart({ hopRecord }: RunState): number {
-  return Math.min(...(hopRecord.current?.nodes.flatMap(({ before }) => before?.at ?? []) ?? []));
+  return Math.min(...ownChanges(hopRecord.current).flatMap(({ before }) => before?.at ?? []));
 }

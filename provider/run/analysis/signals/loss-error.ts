@@ -1,11 +1,12 @@
 import { UpgradeError } from "../../../errors/upgrade-error";
-import type { AcceptableLoss, ChangedNode } from "../../../model/unresolved";
+import type { Change } from "../../../model/changes/hop-changes";
+import type { AcceptableLoss } from "../../../model/unresolved";
 import { overruleCommand } from "../../job/allow/overruling";
 import { describeChange, runsChange } from "../../job/hop/changed-nodes";
 import type { KnownFacts } from "../../job/run-state";
 
 interface LastingLoss {
-  readonly changed: ChangedNode;
+  readonly changed: Change;
   readonly signal: AcceptableLoss;
   readonly symptom: string;
   /** A clause that says why the change is the likely cause. */

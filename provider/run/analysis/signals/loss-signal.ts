@@ -1,6 +1,7 @@
+import type { Change } from "../../../model/changes/hop-changes";
 import { isSameMachine } from "../../../model/node";
 import { type Evidence, lossSignals, type Regression } from "../../../model/regression";
-import type { ChangedNode, NodeBaseline } from "../../../model/unresolved";
+import type { NodeBaseline } from "../../../model/unresolved";
 import { PortError, unlessPortError } from "../../../ports";
 import { requestLimiter } from "../../../ports/requests";
 import { type NoAnswer, type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
@@ -14,13 +15,7 @@ import {
   runsChange,
 } from "../../job/hop/changed-nodes";
 import { clusterNow } from "../../job/cluster-time";
-import {
-  isReverting,
-  isRolledBack,
-  jobCache,
-  type KnownFacts,
-  type RunState,
-} from "../../job/run-state";
+import { isReverting, jobCache, type KnownFacts, type RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
 import { isCleared, isConfirmed } from "../../job/owners/judge";
 import { readLossControl } from "./loss-controls";
@@ -63,11 +58,11 @@ const concurrentNodes = 3;
 const limit = jobCache(() => requestLimiter(concurrentNodes));
 
 /** A changed node that can be compared. */
-interface Subject extends ChangedNode {
+type Subject = Change & {
   readonly before: NodeBaseline;
   readonly address: string;
   readonly isPathTestDue: boolean;
-}
+};
 
 interface Case {
   readonly subject: Subject;
@@ -83,7 +78,7 @@ export function observeLoss(
   node: string,
   address?: string,
 ): Promise<readonly SignalReport[]> {
-  const changed = run.hopRecord.current?.nodes.filter((each) => each.node === node) ?? [];
+  const changed = run.changes.own.filter((each) => each.node === node);
   const subjects = subjectsOf(run, changed).map((each) => ({
     ...each,
     address: address ?? each.address,
@@ -125,14 +120,14 @@ async function canShowNetwork(run: RunState, subject: Subject): Promise<boolean>
   return pods !== undefined && pods.length > 0;
 }
 
-function subjectsOf(run: KnownFacts, changed: readonly ChangedNode[]): readonly Subject[] {
+function subjectsOf(run: KnownFacts, changed: readonly Change[]): readonly Subject[] {
   const nodes = new Map(run.snapshot.nodes.map((node) => [node.name, node]));
   return changed.flatMap((each) => {
     const { before } = each;
     const live = nodes.get(each.node);
     if (before === undefined || live === undefined) return [];
-    if (isDowngraded(run, each)) return [];
-    if (!run.progress.upgraded.has(each.node) && isReplaced(each, live)) return [];
+    if (isDowngraded(each)) return [];
+    if (!run.changes.upgraded.has(each.node) && isReplaced(each, live)) return [];
     return { ...each, before, address: run.addresses.of(live), isPathTestDue: true };
   });
 }
@@ -188,7 +183,7 @@ async function examine(run: RunState, subject: Subject): Promise<readonly Case[]
     `${node}: ${loss.path ? "a path of " : ""}its pod network is no longer checked, because a NetworkPolicy has changed and ${loss.symptom}`,
   );
   const remaining = withoutLoss(run, node, before, loss);
-  run.hopRecord.amendNode(node, { before: remaining });
+  run.changes.amend(node, { before: remaining });
   return examine(run, { ...subject, before: remaining });
 }
 
@@ -288,12 +283,12 @@ async function isUndecided(run: RunState, { node }: Subject, loss: NodeLoss): Pr
 
 /** How long a loss that began at `since` may last. After a boot, the node is still cordoned, so waiting costs no requests. */
 function graceMs(
-  run: Pick<RunState, "comparisons" | "progress" | "request">,
+  run: KnownFacts,
   { node, verified, before }: Subject,
   { signal }: NodeLoss,
   since: number,
 ): number {
-  const upgraded = run.progress.upgraded.get(node);
+  const upgraded = run.changes.upgraded.get(node);
   if (verified === undefined || upgraded?.isRolledBack) {
     if (signal === "extension-service") return run.request.timeouts.recoveryMs;
     return signal === "pod-network" ? convergenceMs : hostNetworkMs;
@@ -322,7 +317,7 @@ async function compareSameMachine(run: RunState, subject: Subject): Promise<Comp
 
 /** A board's UUID can change with its Talos, so it identifies the machine only while that runs the verified system. */
 async function isOtherMachine(run: RunState, { node, verified }: Subject): Promise<boolean> {
-  if (verified === undefined || isReverting(run) || isRolledBack(run, node)) return false;
+  if (verified === undefined || isReverting(run) || run.changes.isRolledBack(node)) return false;
   const live = await unlessPortError(findNode(run.ports.kubernetes, node));
   return live !== undefined && !isSameMachine(live, verified);
 }

@@ -1,8 +1,9 @@
 // The part of a node's comparison that a temporary pod on it makes.
+import { type Change, ownChanges } from "../../../model/changes/hop-changes";
 import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { pathNames } from "../../../model/path-names";
 import { probeWorkload } from "../../../model/probe-pod";
-import type { ChangedNode, PathBaseline } from "../../../model/unresolved";
+import type { PathBaseline } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { evaluatePath, type FailedPath, type PathVerdict } from "../../../verify/pod-paths";
 import { withRetry } from "../../../verify/wait-for";
@@ -48,7 +49,7 @@ async function measure(run: RunState, node: string): Promise<PathBaseline> {
 
 /** Policies select pods, so what has responded to one node should respond to all. */
 function knownTargets({ hopRecord }: KnownFacts): readonly string[] {
-  return hopRecord.current?.nodes.at(-1)?.before?.fromPods?.targets ?? [];
+  return ownChanges(hopRecord.current).at(-1)?.before?.fromPods?.targets ?? [];
 }
 
 /** What a lost path says about the change. */
@@ -63,7 +64,7 @@ export interface PathControl {
 /** `since` is when the hop began. */
 export async function readPathControl(
   run: RunState,
-  { node, before }: ChangedNode,
+  { node, before }: Change,
   failure: FailedPath,
   since: number,
 ): Promise<PathControl> {

@@ -1,7 +1,8 @@
+import type { Change } from "../../../model/changes/hop-changes";
 import type { Node } from "../../../model/node";
 import { type LossSignal, lossSignals, type Regression } from "../../../model/regression";
 import { listed } from "../../../model/text";
-import type { ChangedNode, NodeBaseline } from "../../../model/unresolved";
+import type { NodeBaseline } from "../../../model/unresolved";
 import { isPortError, unlessPortError } from "../../../ports";
 import { compareInventory, describeLoss, type Loss } from "../../../verify/compare-inventory";
 import {
@@ -63,8 +64,8 @@ export function recordedLoss(
 
 /** Reads what the node is compared with after its change. Call before its drain. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export async function recordNodeBaseline(run: RunState, node: Node): Promise<void> {
-  const { ports, hopRecord, progress } = run;
-  const earlier = hopRecord.current?.nodes.find((each) => each.node === node.name);
+  const { ports, progress } = run;
+  const earlier = run.changes.of(node.name);
   // A change that repairs the node must bring back what it has lost. A node that a killed run has drained shows less.
   const isKept =
     recordedLoss(run, node.name) !== undefined || earlier?.before?.bootId === node.bootId;
@@ -182,19 +183,13 @@ async function comparePaths(
 }
 
 /** Whether no pod has shown yet that the node's network still works, although one did before. */
-export function isNetworkUnproven(
-  run: Pick<RunState, "comparisons">,
-  { before }: ChangedNode,
-): boolean {
+export function isNetworkUnproven(run: Pick<RunState, "comparisons">, { before }: Change): boolean {
   const hadPaths = before?.network !== undefined && before.network.templates.length > 0;
   return hadPaths && !run.comparisons.wasIntact("network", before);
 }
 
 /** Names what this run could not compare on the changed nodes. */
-export async function reportUnchecked(
-  run: RunState,
-  changed: readonly ChangedNode[],
-): Promise<void> {
+export async function reportUnchecked(run: RunState, changed: readonly Change[]): Promise<void> {
   // kube-proxy and the add-ons reach every node, and no node reboots.
   if (run.hopRecord.current?.kind === "kubernetes")
     return reportUncheckedPaths(

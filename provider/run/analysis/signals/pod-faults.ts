@@ -226,7 +226,7 @@ export function hasRevertibleKubelet(run: KnownFacts, pod: PodFacts): boolean {
   const key = { signal: "pods", subject: templateKey(pod) } as const;
   if (!run.request.rollbackOnFailure || !isTestable(run, key)) return false;
   if (extraPatienceMs(run, pod) > 0) return false;
-  const changed = run.hopRecord.current?.nodes.find(({ node }) => node === pod.node);
+  const changed = run.changes.of(pod.node);
   return changed?.patched !== undefined && whyPatchStays(run, changed) === undefined;
 }
 
@@ -304,7 +304,7 @@ export async function acceptPods(
 
 /** The components of every member may exit while one of them reboots, because etcd may have to elect a leader. Throws PortError. */
 async function expectControlPlaneExits(run: RunState, node: string): Promise<void> {
-  const changed = run.hopRecord.current?.nodes.find((each) => each.node === node);
+  const changed = run.changes.of(node);
   if (changed?.isControlPlane !== true || changed.patched !== undefined) return;
   const pods = await run.ports.kubernetes.listPods({}, "watch");
   for (const pod of pods.filter(({ isMirror }) => isMirror))

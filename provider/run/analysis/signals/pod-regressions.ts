@@ -162,7 +162,7 @@ export function toReports(run: RunState, findings: readonly PodFinding[]): reado
 function errorValues(run: RunState, { regression, pod }: PodFinding, all: readonly PodFinding[]) {
   const hop = run.hopRecord.current;
   const [node = pod.node] = regression.nodes;
-  const host = hop?.nodes.find((each) => each.node === regression.nodes[0]);
+  const host = run.changes.of(regression.nodes[0]);
   const ofCluster = hop?.kubernetes && `Kubernetes ${hop.kubernetes.to}`;
   const workload = workloadOf(pod);
   const others = new Set(all.map((each) => workloadName(each.pod)));

@@ -27,7 +27,7 @@ import {
   nodesWithChange,
   spreadingHop,
 } from "../../job/hop/changed-nodes";
-import { isRolledBack, type KnownFacts, type RunState } from "../../job/run-state";
+import type { KnownFacts, RunState } from "../../job/run-state";
 import { exemptionOf } from "../../job/owners/excuse";
 import { isConfirmed, judge } from "../../job/owners/judge";
 import { extraPatienceMs } from "../../cluster/workloads/excuses";
@@ -303,7 +303,7 @@ function clusterFinding(
 function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding): void {
   reportRegression(run, regression);
   run.workloads.noteUnhealthy(templateKey(pod));
-  if (run.progress.begun.length === 0) run.workloads.noteFailingReplacement(pod);
+  if (run.changes.begun.length === 0) run.workloads.noteFailingReplacement(pod);
   run.ports.reporter.warn(`${workloadName(pod)}: ${detail}, so the change is not the cause`);
 }
 
@@ -406,7 +406,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   const isEverywhere =
     run.hopRecord.current?.kind === "kubernetes" || regression.nodes.length === 0;
   const [witness] = pods
-    .filter(({ node }) => isEverywhere || isRolledBack(run, node))
+    .filter(({ node }) => isEverywhere || run.changes.isRolledBack(node))
     .toSorted((left, right) => workingMs(run, left) - workingMs(run, right));
   const hasFailed = ({ node }: PodFacts): boolean => regression.nodes.includes(node);
   const exposed = pods

@@ -1,6 +1,6 @@
+import type { Change } from "../../../model/changes/hop-changes";
 import { describePressure, type Pressure } from "../../../model/pressure";
 import { type Evidence, type Regression, updateEvidence } from "../../../model/regression";
-import type { ChangedNode } from "../../../model/unresolved";
 import { type KubernetesNodeFacts, unlessPortError } from "../../../ports";
 import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
 import { pressureLimitMs } from "../../cluster/conditions/node-pressure";
@@ -50,7 +50,7 @@ async function retest(
   run: RunState,
   regression: ObservedRegression,
 ): Promise<SignalReport | undefined> {
-  const changed = run.hopRecord.current?.nodes.find(({ node }) => node === regression.subject);
+  const changed = run.changes.of(regression.subject);
   if (regression.signal !== signal || changed === undefined) return undefined;
   const { clock, kubernetes } = run.ports;
   let since = clock.now();
@@ -108,7 +108,7 @@ async function readPressed(
 }
 
 function newConditions(
-  { before, patched }: ChangedNode,
+  { before, patched }: Change,
   current: KubernetesNodeFacts["pressure"] = [],
 ): readonly Pressure[] {
   return current.filter((condition) => (patched ?? before)?.pressure?.includes(condition) !== true);

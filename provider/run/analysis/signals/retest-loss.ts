@@ -11,7 +11,7 @@ export async function retestLoss(
   regression: Regression,
 ): Promise<SignalReport | undefined> {
   const signal = lossSignals.find((each) => each === regression.signal);
-  const changed = run.hopRecord.current?.nodes.find(({ node }) => node === regression.subject);
+  const changed = run.changes.of(regression.subject);
   if (signal === undefined || changed === undefined) return undefined;
   const failing = run.regressions.concluded().filter((each) => each.signal === signal);
   const persists = (await observeLoss(run, changed.node)).some((each) => each.signal === signal);

@@ -1,5 +1,5 @@
 // No comparison holds up a downgrade, which is the way back. That it has brought the pod network back is verified at its end.
-import type { ChangedNode } from "../../../model/unresolved";
+import type { Change } from "../../../model/changes/hop-changes";
 import { type PollResult, waitFor } from "../../../verify/wait-for";
 import { checksFailedError } from "../../cluster/checks/checks";
 import { overruleCommand } from "../../job/allow/overruling";
@@ -16,7 +16,7 @@ const what = "the pod network to work on the previous Talos";
 
 /** Does nothing while a hop is left, which may be the rest of the way back. Throws as `requirePaths`, and RUN_STOPPED. */
 export async function requireNetworkAfterDowngrade(run: RunState): Promise<void> {
-  const downgraded = run.hopRecord.current?.nodes.filter((each) => isDowngraded(run, each)) ?? [];
+  const downgraded = run.changes.own.filter((each) => isDowngraded(each));
   if (downgraded.length === 0 || pendingHop(run.planned.plan) !== undefined) return;
   for (const changed of downgraded) await requireNetwork(run, changed);
   // A node's own baseline lacks what a Kubernetes hop that stays had already cost it.
@@ -24,7 +24,7 @@ export async function requireNetworkAfterDowngrade(run: RunState): Promise<void>
   await requirePaths(run);
 }
 
-async function requireNetwork(run: RunState, { node, before }: ChangedNode): Promise<void> {
+async function requireNetwork(run: RunState, { node, before }: Change): Promise<void> {
   const live = run.snapshot.nodes.find(({ name }) => name === node);
   if (before === undefined || live === undefined) return;
   const target = { name: node, address: run.addresses.of(live) };

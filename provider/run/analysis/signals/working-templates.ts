@@ -17,24 +17,24 @@ export async function trackTemplates(
   pods: readonly PodFacts[],
   hosts: ReadonlySet<string>,
 ): Promise<void> {
-  const { hopRecord, progress, workloads } = run;
+  const { hopRecord, changes, workloads } = run;
   const now = clusterNow(run);
   // These are not observed while they are contained, or while a repair is about to replace their version.
-  const changed = new Set([...hosts, ...(progress.begun.length === 0 ? nodesWithChange(run) : [])]);
+  const changed = new Set([...hosts, ...(changes.begun.length === 0 ? nodesWithChange(run) : [])]);
   // A fault of the control plane or an add-on may have shown only after the last run had stopped.
   if (
     hopRecord.current?.kind === "kubernetes" &&
     clusterWideChange(hopRecord.current) !== undefined
   )
     for (const { name } of run.snapshot.nodes) changed.add(name);
-  const noControls = progress.begun.length === 0 ? nodesRunningChange(run) : changed;
+  const noControls = changes.begun.length === 0 ? nodesRunningChange(run) : changed;
   const notWorking: string[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
     if (workloads.observe(siblings, now, { hasChangedKubernetes: hasChangedKubernetes(run) }))
       for (const pod of siblings) run.workloads.noteStartTime(pod, run.request.drain.waitMs);
     if (run.regressions.ofPod(siblings[0]) !== undefined) continue;
     // Later, a pod may also fail because a node that it needs is down.
-    if (progress.begun.length === 0) {
+    if (changes.begun.length === 0) {
       const isControl = (pod: PodFacts): boolean =>
         pod.node !== "" &&
         (changed.has(pod.node) ? run.workloads.predatesUpgrade(pod) : !noControls.has(pod.node));
@@ -53,14 +53,14 @@ export async function trackTemplates(
 
 /** A killed run may not have seen the failure. It has recorded what was failing already, so any other template of that time worked. */
 async function workedInEarlierRun(run: RunState, pod: PodFacts): Promise<boolean> {
-  const { failingTemplates, nodes = [], kubernetes } = run.hopRecord.current ?? {};
+  const { failingTemplates, kubernetes } = run.hopRecord.current ?? {};
   if (failingTemplates?.includes(templateKey(pod)) || pod.controller === undefined) return false;
   // A counter-test will show whether this is true.
   if (needsEviction(pod) && unchangedNodes(run).length > 0 && kubernetes === undefined) return true;
   if (failingTemplates === undefined) return false;
   const recordedAt = Math.max(
     kubernetes?.at ?? -Infinity,
-    ...nodes.flatMap(({ before }) => before?.at ?? []),
+    ...run.changes.own.flatMap(({ before }) => before?.at ?? []),
   );
   return (await readCreationTime(run, pod)) < recordedAt;
 }

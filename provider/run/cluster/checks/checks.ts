@@ -242,7 +242,7 @@ async function checkOnce(run: RunState, checks: readonly Check[], focus?: Focus)
  * tolerated, a removed control-plane node is not. Nodes that joined are checked from the next plan on.
  */
 export function expectationOf(run: KnownFacts, now: ClusterSnapshot = run.snapshot): Expectation {
-  const upgraded = [...run.progress.upgraded];
+  const upgraded = [...run.changes.upgraded];
   const earlier = nodesByName(run.before);
   const schematics = upgraded.flatMap(([node, { image }]) =>
     image === undefined ? [] : [[node, schematicIn(image)] as const],
@@ -254,7 +254,7 @@ export function expectationOf(run: KnownFacts, now: ClusterSnapshot = run.snapsh
     previousBootIds: new Map(upgraded.map(([node, each]) => [node, each.previousBootId])),
     droppedExtensions: allowedSubjects(run.request, "generic-image"),
     // A replacement also applies to every later version, so the last upgrade lists them all.
-    replacedExtensions: run.progress.begun
+    replacedExtensions: run.changes.begun
       .filter((change) => "image" in change)
       .findLast((change) => !isRebootOnly(change) && !isPatch(change))?.replacedExtensions,
     kubernetesVersion: run.progress.verification.kubernetesVersion ?? requestedIfReached(run),
@@ -281,9 +281,9 @@ function requestedIfReached({
 /** A run that finishes a rollback has begun with the system that failed. */
 function withoutRolledBack({
   before,
-  progress,
-}: Pick<RunState, "before" | "progress">): ClusterSnapshot {
-  const nodes = before.nodes.filter(({ name }) => !progress.upgraded.get(name)?.isRolledBack);
+  changes,
+}: Pick<RunState, "before" | "changes">): ClusterSnapshot {
+  const nodes = before.nodes.filter(({ name }) => !changes.upgraded.get(name)?.isRolledBack);
   return nodes.length === before.nodes.length ? before : { ...before, nodes };
 }
 
@@ -328,14 +328,14 @@ const confirmMs = 10_000;
 const rescheduleMs = 5 * 60_000;
 
 /** What is added to a check's timeout, because the run itself may have restarted the check's Prometheus. */
-function graceFor({ monitoring }: FailedCheck, { progress }: Pick<RunState, "progress">): number {
+function graceFor({ monitoring }: FailedCheck, { changes }: Pick<RunState, "changes">): number {
   if (monitoring === "warming-up") return rescheduleMs + warmUpMs;
-  return monitoring === "unavailable" && progress.begun.length > 0 ? rescheduleMs : 0;
+  return monitoring === "unavailable" && changes.begun.length > 0 ? rescheduleMs : 0;
 }
 
 /** Decides whether a check has failed for too long. A grace period, once granted, lasts for the rest of the wait. */
 function timeoutTracker(
-  run: Pick<RunState, "progress">,
+  run: Pick<RunState, "changes" | "progress">,
 ): (failure: FailedCheck, failingMs: number) => boolean {
   const granted = new Map<HealthCheck, number>();
   return (failure, failingMs) => {
@@ -439,8 +439,8 @@ export async function healthChecksPass(
 }
 
 /** The control plane of a Kubernetes hop does not count, so that the first kubelet is treated as the first node. */
-function hasChangedNode({ progress }: Pick<RunState, "progress">): boolean {
-  return progress.begun.some((change) =>
+function hasChangedNode({ changes }: Pick<RunState, "changes">): boolean {
+  return changes.begun.some((change) =>
     isPatch(change) ? scopeOf(change.part) === "node" : "node" in change,
   );
 }

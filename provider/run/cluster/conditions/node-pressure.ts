@@ -22,7 +22,7 @@ export function pressureHasEnded(run: RunState): Condition {
     intervalMs: 5_000,
     probe: async ({ blockedMs }) => {
       const nodes = await run.ports.kubernetes.nodes(undefined, "watch");
-      const changed = new Set(run.hopRecord.current?.nodes.map(({ node }) => node));
+      const changed = new Set(run.changes.nodes);
       const pressed = nodes.filter(
         ({ name, pressure }) =>
           pressure !== undefined && !changed.has(name) && !run.waits.hasGivenUp("pressure", name),

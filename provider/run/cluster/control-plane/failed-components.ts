@@ -37,11 +37,11 @@ interface Exit {
 export async function findFailedComponent(run: RunState): Promise<string | undefined> {
   const { crashLoops } = run;
   const now = run.ports.clock.now();
-  if (run.progress.begun.length === 0 || !crashLoops.isProbeDue(now)) return undefined;
+  if (run.changes.begun.length === 0 || !crashLoops.isProbeDue(now)) return undefined;
   // A rollback begins with components that have failed.
   if (openRollbacks(run.hopRecord.current).length > 0 || run.regressions.concluded().length > 0)
     return undefined;
-  crashLoops.startProbe(now, run.progress.begun.length);
+  crashLoops.startProbe(now, run.changes.begun.length);
   for (const node of suspectNodes(run)) {
     const failed = noteExits(crashLoops, (await unlessPortError(readExits(run, node))) ?? [], now);
     if (failed !== undefined) return failed;
@@ -133,7 +133,7 @@ function noteExits(loops: CrashLoops, exits: readonly Exit[], now: number): stri
 /** The nodes that were changed last. Their number is fixed, so that the load does not grow with the cluster. */
 function suspectNodes(run: KnownFacts): readonly Node[] {
   const unrepaired = nodesAwaitingRepair(run);
-  const names = run.progress.begun
+  const names = run.changes.begun
     .flatMap((change) => ("node" in change ? change.node : []))
     .slice(-maxNodes);
   return run.snapshot.nodes.filter(({ name }) => names.includes(name) && !unrepaired.has(name));

@@ -149,7 +149,7 @@ export async function releaseRemainingWorkers(run: RunState): Promise<void> {
 /** The snapshot to plan from. From its first node on, a run is responsible for all protection, also an earlier run's. */
 export function withoutOwnProtection(
   snapshot: ClusterSnapshot,
-  { begun }: RunState["progress"],
+  { begun }: RunState["changes"],
 ): ClusterSnapshot {
   if (begun.length === 0) return snapshot;
   const nodes = snapshot.nodes.map(({ isProtectedFromAutoscalers: _, ...node }) => node);

@@ -69,8 +69,8 @@ export async function taintWaitingNodes(run: RunState): Promise<void> {
 
 /** While workers run in parallel, the plan may predate the end of one. */
 function waitingNodes(run: KnownFacts): readonly UpgradeNode[] {
-  const { nodes, begun } = run.progress;
-  const started = new Set(begun.map(changeKey));
+  const { nodes } = run.progress;
+  const started = new Set(run.changes.begun.map(changeKey));
   return [
     ...pendingTurns(run, "upgrade-control-plane-node"),
     ...pendingTurns(run, "upgrade-worker"),

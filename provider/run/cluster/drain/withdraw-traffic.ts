@@ -147,7 +147,7 @@ async function reconcile(withdrawal: Withdrawal): Promise<void> {
 /** The previous node may have returned to the load balancers a moment ago. */
 function isWarm(run: KnownFacts, { name, bootId }: KubernetesNodeFacts): boolean {
   const wasOut =
-    run.progress.upgraded.has(name) ||
+    run.changes.upgraded.has(name) ||
     run.before.nodes.some((node) => node.name === name && node.cordonState !== undefined);
   if (!wasOut) return true;
   return run.waits.inServiceMs({ name, bootId }, run.ports.clock.now()) >= warmUpMs;

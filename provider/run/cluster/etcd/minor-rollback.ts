@@ -1,4 +1,4 @@
-import type { ChangedNode } from "../../../model/unresolved";
+import type { RecordedChange } from "../../../model/changes/hop-changes";
 import { whyEtcdStays } from "../../../plan/irreversible";
 import { unlessPortError } from "../../../ports";
 import { otherEtcdVersions } from "../../../releases/etcd-versions";
@@ -11,7 +11,7 @@ import { readEtcd } from "./leadership";
  */
 export async function findEtcdObstacle(
   { ports, snapshot }: RunState,
-  { node, etcd }: ChangedNode,
+  { node, etcd }: RecordedChange,
 ): Promise<string | undefined> {
   if (etcd === undefined) return undefined;
   const others = snapshot.nodes.filter(

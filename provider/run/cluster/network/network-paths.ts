@@ -1,3 +1,4 @@
+import { ownChanges } from "../../../model/changes/hop-changes";
 import type { Node } from "../../../model/node";
 import { controlPlaneOf } from "../../../model/snapshot";
 import { groupBy, nameOf } from "../../../model/text";
@@ -329,7 +330,7 @@ function knownTemplates({
   hopRecord,
   progress,
 }: Pick<RunState, "hopRecord" | "progress">): ReadonlySet<string> {
-  const recorded = hopRecord.current?.nodes.flatMap(({ before }) => before ?? []) ?? [];
+  const recorded = ownChanges(hopRecord.current).flatMap(({ before }) => before ?? []);
   const baselines = [...recorded, ...progress.nodeBaselines.values()];
   return new Set(baselines.flatMap(({ network }) => network?.templates ?? []));
 }

@@ -1,7 +1,7 @@
 // The nodes that may be at the other end of a path.
 import { controlPlaneOf } from "../../../model/snapshot";
 import { unchangedNodes } from "../../job/hop/changed-nodes";
-import type { KnownFacts, RunState } from "../../job/run-state";
+import type { KnownFacts } from "../../job/run-state";
 
 /** Bounds the requests for one node, in a cluster of any size. */
 export const maxPeers = 2;
@@ -24,11 +24,7 @@ export function otherNodes(run: KnownFacts, excluded: readonly string[]): readon
 
 /** A node that is down for its upgrade, has failed or awaits its repair says nothing about the other end of a path. */
 export function isUsable(
-  {
-    progress: { nodes, upgraded },
-    hopRecord: { current: hop },
-    snapshot,
-  }: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+  { progress: { nodes }, changes: { upgraded }, hopRecord: { current: hop }, snapshot }: KnownFacts,
   node: string,
 ): boolean {
   if (nodes.statusOf(node) !== "in-service") return false;

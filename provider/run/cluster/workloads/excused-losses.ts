@@ -18,7 +18,7 @@ export function repairExcuses(run: KnownFacts, names: readonly string[]): Repair
   const nodes = nodesAwaitingRepair(run);
   const [node = "", other] = names;
   // One node is examined before its repair to find out whether it is broken, and must stay cordoned.
-  if (other === undefined && nodes.has(node) && !run.progress.patched.has(node))
+  if (other === undefined && nodes.has(node) && !run.changes.patched.has(node))
     return { keys: new Set(), nodes: new Set([...nodes].filter((each) => each !== node)) };
   return { keys: new Set(hopPolicy(run).excused?.workloads), nodes };
 }

@@ -46,16 +46,15 @@ export function reportUnrecovered(run: RunState, losses: readonly Loss[]): void 
 
 /** Undefined if nothing fails on a changed node, as when admission denies a pod or a registry lacks its image. */
 function toRegression(
-  run: Pick<RunState, "hopRecord" | "progress">,
+  run: Pick<RunState, "changes" | "hopRecord">,
   loss: Loss,
   withChange: "fails" | "keeps-failing",
 ): Regression | undefined {
   const hop = run.hopRecord.current;
-  const { upgraded } = run.progress;
-  const changed = new Set(hop?.nodes.map(({ node }) => node));
+  const { upgraded, nodes: changed } = run.changes;
   const nodes = [...new Set(locate(loss))].filter(
     (node) =>
-      (changed.has(node) || hop?.kind === "kubernetes") && !upgraded.get(node)?.isRolledBack,
+      (changed.includes(node) || hop?.kind === "kubernetes") && !upgraded.get(node)?.isRolledBack,
   );
   if (nodes.length === 0) return undefined;
   // The record and the warning have room for one line. The error lists everything.

@@ -8,7 +8,7 @@ import { clusterNow } from "../../job/cluster-time";
 
 /** Whether storage or an operator is still recovering after this run has rebooted a node. False if that cannot be read. */
 export async function isRecoveringFromReboot(run: RunState): Promise<boolean> {
-  if (run.progress.upgraded.size === 0) return false;
+  if (run.changes.upgraded.size === 0) return false;
   return (await unlessPortError(readRecovery(run))) === true;
 }
 

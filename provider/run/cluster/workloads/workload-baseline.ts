@@ -145,7 +145,7 @@ export function saveBaseline({ progress }: Pick<RunState, "progress">, node: str
 
 /** Only the first list of all pods shows the cluster as this run has found it. */
 function noteEarlierProblems(run: RunState, nodes: readonly LiveNode[]): void {
-  if (run.workloads.hasStarted || run.progress.begun.length > 0) return;
+  if (run.workloads.hasStarted || run.changes.begun.length > 0) return;
   const pods = nodes.flatMap((node) => node.pods);
   const changed = nodesRunningChange(run);
   run.workloads.start(
@@ -207,7 +207,7 @@ async function countReady(
 
 function isStillCrashing(run: KnownFacts, pod: PodFacts): boolean {
   return run.workloads.isStillCrashing(pod, clusterNow(run), {
-    hasChanged: run.progress.begun.length > 0,
+    hasChanged: run.changes.begun.length > 0,
   });
 }
 
@@ -375,7 +375,7 @@ export async function requireRecovery(
         : {}),
       ...recoveryAdvice(run.request, losses, {
         isSoak: code === "SOAK_FAILED",
-        upgraded: run.hopRecord.current?.nodes.map(({ node }) => node) ?? [],
+        upgraded: run.changes.nodes,
       }),
     },
   });

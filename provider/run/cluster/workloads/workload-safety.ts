@@ -192,7 +192,7 @@ function mayBeCause(run: KnownFacts, node: string): boolean {
   const { failure, hopAtStart: hop } = run.unresolved;
   const failedSoak = failure === "SOAK_FAILED" && hop?.soak?.node === node;
   const hasFallback = run.before.nodes.some(({ name, fallback }) => name === node && fallback);
-  if (run.progress.upgraded.has(node)) return false;
+  if (run.changes.upgraded.has(node)) return false;
   return (
     hasFallback || (hopPolicy(run).startsWithFailedParts && (failedSoak || isUnverified(run, node)))
   );

@@ -72,13 +72,13 @@ function noteWaivedChecks(run: RunState, hop: Hop): void {
 }
 
 function noteNodes(run: RunState): void {
-  const { before, snapshot, request, progress } = run;
+  const { before, snapshot, request, changes } = run;
   for (const old of before.nodes) {
     const { name, talosVersion: running } = old;
     const node = snapshot.nodes.find((each) => each.name === name);
     if (
       node === undefined ||
-      !progress.begun.some((each) => !("node" in each) || each.node === name)
+      !changes.begun.some((each) => !("node" in each) || each.node === name)
     )
       continue;
     noteEffect(run, `retry-fallback:${name}`, `another try on ${name}`);

@@ -2,9 +2,13 @@ import { configurationLocation } from "../../../backup/previous-configurations";
 import { storableImage, withoutSecretValues } from "../../../errors/redact";
 import type { UpgradeError } from "../../../errors/upgrade-error";
 import { nameOfCheck, runHealthChecks } from "../../../health-checks/run-health-checks";
+import {
+  patchChanges,
+  type RecordedChange,
+  withDeferredKubelet,
+} from "../../../model/changes/hop-changes";
 import { isSameWorkload } from "../../../model/changes/kubernetes-change";
 import { isPatch, type NodePatch, plannedParts } from "../../../model/changes/parts";
-import { scopeOf } from "../../../model/changes/patch-traits";
 import { shortDigest, stagedDigests } from "../../../model/configuration-rollout";
 import type { Diagnosis } from "../../../model/diagnosis";
 import { schematicIn } from "../../../model/images";
@@ -19,24 +23,15 @@ import type { Origin } from "../../../model/regression";
 import type { HealthCheck } from "../../../model/request";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../../model/snapshot";
 import { targetOf } from "../../../model/target-versions";
-import {
-  type BegunHop,
-  type ChangedNode,
-  changedNodes,
-  ifSameHop,
-  type KubernetesChange,
-  type RollbackRecord,
-  type WorkloadRollout,
-} from "../../../model/unresolved";
-import { minorDistance } from "../../../model/version";
+import { type BegunHop, ifSameHop, type WorkloadRollout } from "../../../model/unresolved";
 import { timeOfDay } from "../../../ports";
-import { nextHop, withoutVerdict } from "../../../state/next-hop";
+import { nextHop } from "../../../state/next-hop";
+import { nextKubernetes } from "../../../state/next-kubernetes";
 import {
   checkId,
   isFailureOfHop,
   isRollback,
   mayTolerate,
-  type Repair,
   repairFields,
 } from "../../../state/repair";
 import { recentMs } from "../../../workloads/past-failures";
@@ -51,15 +46,18 @@ type Run = Pick<RunState, "planned" | "hopRecord">;
 
 /** Records that talosctl is about to make this change. The record is written before talosctl starts. */
 export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeNode): void {
-  const { hopRecord, progress, planned } = run;
-  progress.begun.push(change);
+  const { changes, hopRecord, progress, planned } = run;
+  changes.begun.push(change);
   progress.health.invalidate();
   if (isPatch(change) && run.plannedHop?.kind === "talos" && hopRecord.current?.kind === "talos")
-    return recordDeferredKubelet(run, change);
+    return hopRecord.replace(withDeferredKubelet(hopRecord.current, patchedNode(run, change)));
   const kind = "node" in change && !isPatch(change) ? "talos" : "kubernetes";
   const hop: Pick<Hop, "kind" | "to"> = isRebootOnly(change)
     ? { kind: "reboot", to: run.plannedHop?.to ?? change.to }
     : { kind, to: change.to };
+  const versions = { kind, from: change.from, to: change.to } as const;
+  const entry = "node" in change ? changedNode(run, change) : undefined;
+  const observed = { at: Math.round(clusterNow(run)), dataPath: progress.dataPath };
   const pending = pendingRepair(run);
   const tolerated = checkIds(run, (pending && run.repair.failingChecks) ?? []);
   // A later hop of a declared repair replaces nothing, and is recorded as an ordinary one.
@@ -69,15 +67,20 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   hopRecord.replace(
     nextHop(hopRecord.current, {
       hop,
-      change: { kind, from: change.from, to: change.to },
-      entry: isOfOneNode(change) ? changedNode(run, change) : undefined,
+      change: versions,
+      entry: entry?.patched?.kind === "control-plane" ? undefined : entry,
       request: run.request,
       goal: targetOf(planned.plan)[kind],
       repair: repair && { ...repair, earlierFailures: hopPolicy(run).excused },
       leadsToRepair,
       tolerated,
       ...repairFields(planned.plan.hops),
-      kubernetes: kubernetesAfter(run, change, repair),
+      kubernetes: nextKubernetes(hopRecord.current, {
+        change: versions,
+        entry,
+        repair,
+        ...observed,
+      }),
       owned: {
         respondingServers: run.apiServers.stored(),
         ...run.repair.stored(),
@@ -87,79 +90,18 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   );
 }
 
-/** The node gets an entry in the hop only with its installation, so that no failure of the kubelet counts against Talos. */
-function recordDeferredKubelet(run: RunState, change: NodePatch): void {
-  const { hopRecord } = run;
-  hopRecord.amendKubelet(change.node, undefined);
-  const { kubelets = [] } = hopRecord.current?.kubernetes ?? {};
-  hopRecord.amendKubernetes({ kubelets: [...kubelets, patchedNode(run, change)] });
-}
-
-function isOfOneNode(change: UpgradeKubernetes | UpgradeNode): change is UpgradeNode {
-  return "node" in change && !(isPatch(change) && scopeOf(change.part) === "cluster");
-}
-
-function kubernetesAfter(
-  run: KnownFacts,
-  change: UpgradeKubernetes | UpgradeNode,
-  repair: Repair | undefined,
-): KubernetesChange | undefined {
-  const last = run.hopRecord.current;
-  const earlier = last?.kubernetes;
-  if ("node" in change && !isPatch(change)) {
-    if (last === undefined || earlier === undefined) return undefined;
-    // After a second Talos minor, the nodes may no longer support the previous Kubernetes.
-    const followsMinor =
-      last.kind !== "kubernetes" &&
-      last.to !== change.to &&
-      minorDistance(last.from ?? last.to, last.to) !== 0;
-    if (followsMinor && repair === undefined) return undefined;
-    const takesOver = last.kind === "kubernetes" && earlier.isVerified === true;
-    const kubelets = takesOver ? last.nodes.map(withoutObservation) : earlier.kubelets;
-    return { ...earlier, ...(kubelets && { kubelets: kubelets.map(withoutVerdict) }) };
-  }
-  const { from, to } = change;
-  // A repair is compared with what worked before the failure.
-  const { rollouts = [], dataPath = run.progress.dataPath } = (repair && earlier) ?? {};
-  const at = Math.round(clusterNow(run));
-  const current =
-    earlier?.to === to
-      ? withoutKubelets(earlier)
-      : { from, to, replaces: repair?.replaces, at, controlPlane: [], rollouts, dataPath };
-  // The run has got past the earlier failure.
-  const controlPlane = current.controlPlane.map(
-    ({ hasFailed: _failed, rollback: _rollback, ...node }) => node,
-  );
-  if (!isPatch(change) || scopeOf(change.part) === "node") return { ...current, controlPlane };
-  const others = controlPlane.filter(({ node }) => node !== change.node);
-  return { ...current, controlPlane: [...others, patchedNode(run, change)] };
-}
-
-function withoutObservation({
-  verified: _verified,
-  copy: _copy,
-  ...entry
-}: ChangedNode): ChangedNode {
-  return entry;
-}
-
-function withoutKubelets({ kubelets: _kubelets, ...change }: KubernetesChange): KubernetesChange {
-  return change;
-}
-
 function patchedNode(
   { snapshot, hopRecord }: Pick<RunState, "hopRecord" | "snapshot">,
   change: NodePatch,
-): ChangedNode {
+): RecordedChange {
   const { node, kind, part } = change;
   const { systemUuid, nodeId } = snapshot.nodes.find(({ name }) => name === node) ?? {};
+  const hop = ifSameHop(hopRecord.current, { kind: "kubernetes", to: part.to });
   // After an interrupted patch, or the first pass of a minor, only the record still has the previous tags.
-  const earlier = changedNodes(
-    ifSameHop(hopRecord.current, { kind: "kubernetes", to: part.to }),
-  ).find(
-    (each) => each.node === node && each.from === part.from && each.patched?.kind === part.kind,
+  const earlier = patchChanges(hop, part.kind).find(
+    (each) => each.node === node && each.from === part.from,
   );
-  const previousTags = { ...part.previousTags, ...earlier?.patched?.previousTags };
+  const previousTags = { ...part.previousTags, ...earlier?.patched.previousTags };
   return {
     node,
     isControlPlane: kind === "upgrade-control-plane-node",
@@ -171,7 +113,7 @@ function patchedNode(
   };
 }
 
-function changedNode(run: KnownFacts, change: UpgradeNode): ChangedNode {
+function changedNode(run: KnownFacts, change: UpgradeNode): RecordedChange {
   if (isPatch(change)) return patchedNode(run, change);
   const { snapshot, request } = run;
   const { backup, nodeBaselines } = run.progress;
@@ -259,22 +201,6 @@ export function recordFutileTests(run: RunState, tested: readonly Origin[]): voi
   if (all.size > 0) run.hopRecord.amend({ futileTests: [...all] });
 }
 
-export function updateControlPlane(
-  run: RunState,
-  update: (each: ChangedNode) => ChangedNode,
-): void {
-  const { controlPlane = [] } = run.hopRecord.current?.kubernetes ?? {};
-  run.hopRecord.amendKubernetes({ controlPlane: controlPlane.map(update) });
-}
-
-/** Records that the cluster has passed its checks with the control-plane nodes that have changed so far. */
-export function recordCheckedControlPlane(run: RunState): void {
-  updateControlPlane(run, (each) => ({
-    ...each,
-    patched: each.patched && { ...each.patched, isWatched: true },
-  }));
-}
-
 export function recordSuspectRollouts(run: RunState, suspects: readonly WorkloadRollout[]): void {
   const rollouts = run.hopRecord.current?.kubernetes?.rollouts.map(
     ({ isSuspect: _was, ...each }) =>
@@ -286,28 +212,8 @@ export function recordSuspectRollouts(run: RunState, suspects: readonly Workload
 }
 
 /** Whether this run itself has begun a part of a Kubernetes hop. */
-export function hasChangedKubernetes({ progress }: Pick<RunState, "progress">): boolean {
-  return progress.begun.some((change) => change.kind === "upgrade-kubernetes" || isPatch(change));
-}
-
-/** Records how far the rollback of a node has come, or with undefined that it has ended. */
-export function recordRollback(
-  run: RunState,
-  name: string,
-  rollback: RollbackRecord | undefined,
-): void {
-  run.hopRecord.amendNode(name, { hasFailed: true, rollback });
-}
-
-/** Records that the node's rollback says nothing against the change, so that no hold follows from it. */
-export function recordClearedChange(run: RunState, name: string): void {
-  run.hopRecord.amendNode(name, {
-    hasFailed: undefined,
-    isSuspect: undefined,
-    verified: undefined,
-  });
-  if (run.hopRecord.current !== undefined)
-    run.hopRecord.replace({ ...run.hopRecord.current, wasCleared: true });
+export function hasChangedKubernetes({ changes }: Pick<RunState, "changes">): boolean {
+  return changes.begun.some((change) => change.kind === "upgrade-kubernetes" || isPatch(change));
 }
 
 /** The recorded hop, if the next hop of the plan continues it. */

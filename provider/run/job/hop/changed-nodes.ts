@@ -1,44 +1,40 @@
 import { hasChangeOf, type HopChange } from "../../../model/changes/has-change";
+import {
+  type Change,
+  kubeletsOfTalosHop,
+  ownChanges,
+  patchChanges,
+} from "../../../model/changes/hop-changes";
 import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { describeParts, isRunningOn } from "../../../model/changes/part-traits";
-import { type NodeChange, recordedParts, recordedPatch } from "../../../model/changes/parts";
 import { isSameMachine, type Node } from "../../../model/node";
 import { type Hop, rebootedNames, lastKubernetes } from "../../../model/plan";
 import { listed } from "../../../model/text";
-import {
-  type BegunHop,
-  type ChangedNode,
-  ifSameHop,
-  type Verified,
-  findMachine,
-  kubeletsOfTalosHop,
-} from "../../../model/unresolved";
+import { type BegunHop, ifSameHop, type Verified, findMachine } from "../../../model/unresolved";
 import { isOlder } from "../../../model/version";
 import { isRollback } from "../../../state/repair";
 import { pendingHop, pendingNodeNames } from "../progress";
-import { isReverting, isRolledBack, type KnownFacts, type RunState } from "../run-state";
+import { isReverting, type KnownFacts, type RunState } from "../run-state";
 import { continuedHop } from "./begun-hop";
 import { type ChangeState, classifyNode, hasOwnChange, isControl } from "./change-state";
 import { hopPolicy, isBrokenVersion } from "./hop-policy";
 import { type HopStage } from "../analysis";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
-export interface ObservedNode extends ChangedNode {
-  readonly verified: Verified;
-}
+export type ObservedNode = Change & { readonly verified: Verified };
 
 interface ClassifiedNode {
   readonly name: string;
   readonly state: ChangeState;
   /** Undefined unless the hop's record lists it. */
-  readonly entry: ChangedNode | undefined;
+  readonly entry: Change | undefined;
 }
 
 /** The nodes of the hop's record in the order of their change, and then all others. */
 function classifyNodes(run: KnownFacts): readonly ClassifiedNode[] {
   const hop = run.hopRecord.current;
   const upgrading = upgradingHop(run, hop);
-  const entries = new Map(hop?.nodes.map((entry) => [entry.node, entry]));
+  const entries = new Map(run.changes.own.map((entry) => [entry.node, entry]));
   const live = new Map(run.snapshot.nodes.map((node) => [node.name, node]));
   const withOnlyKubelet = nodesWithOnlyKubelet(run);
   // Without a record, the plan still says which nodes lack the change.
@@ -56,7 +52,7 @@ function classifyNodes(run: KnownFacts): readonly ClassifiedNode[] {
       runsRecordedChange: entry ? runsChange(run, entry) : withOnlyKubelet.includes(name),
       hasChange: upgrading !== undefined && node !== undefined && hasChangeOf(upgrading, node),
       isInTurn: entry !== undefined && isInTurn(run, entry),
-      isRolledBack: isRolledBack(run, name),
+      isRolledBack: run.changes.isRolledBack(name),
       runsPrevious: node !== undefined && runsPrevious(node),
     });
     return { name, state, entry };
@@ -70,9 +66,9 @@ function namesOf(run: KnownFacts, selects: (node: ClassifiedNode) => boolean): r
 }
 
 /** A node is back in service a while before its observation starts. */
-function isInTurn({ hopRecord, progress }: KnownFacts, { node, verified }: ChangedNode): boolean {
+function isInTurn({ changes, progress }: KnownFacts, { node, verified, to }: Change): boolean {
   if (progress.nodes.inFlight.has(node)) return true;
-  return verified === undefined && progress.upgraded.get(node)?.to === hopRecord.current?.to;
+  return verified === undefined && changes.upgraded.get(node)?.to === to;
 }
 
 /** The nodes that stay under observation until their hop ends, also in a repair: the next release may be bad too. */
@@ -80,22 +76,22 @@ export function observedNodes(run: KnownFacts, stage: HopStage): readonly Observ
   const hop = stage === "ending" ? run.hopRecord.current : hopUnderWay(run);
   if (hop === undefined || isReverting(run)) return [];
   const pending = pendingNames(run);
-  const stillHasChange = ({ state, name }: ClassifiedNode, { patched }: ChangedNode): boolean => {
-    if (patched !== undefined || run.progress.upgraded.has(name)) return state.kind === "changed";
+  const stillHasChange = ({ state, name }: ClassifiedNode, { patched }: Change): boolean => {
+    if (patched !== undefined || run.changes.upgraded.has(name)) return state.kind === "changed";
     // Another machine may have taken the name of a node that an earlier run has booted, and gets its pods.
     return (state.kind === "changed" || state.kind === "foreign") && !pending.has(name);
   };
   return classifyNodes(run).flatMap((each) => {
     const { entry } = each;
-    if (entry === undefined || !isComparable(run, entry)) return [];
+    if (entry === undefined || !isComparable(entry)) return [];
     return stillHasChange(each, entry) ? entry : [];
   });
 }
 
 /** A plain reboot and a downgrade leave nothing to compare. */
-function isComparable(run: KnownFacts, changed: ChangedNode): changed is ObservedNode {
+function isComparable(changed: Change): changed is ObservedNode {
   if (changed.verified === undefined || changed.rollback !== undefined) return false;
-  return !isDowngraded(run, changed) && partsOf(run, changed).length > 0;
+  return !isDowngraded(changed) && changed.parts.length > 0;
 }
 
 function hopUnderWay(run: KnownFacts): BegunHop | undefined {
@@ -115,27 +111,25 @@ export function spreadingHop(run: Pick<RunState, "hopRecord" | "planned">): Begu
  * In a Talos hop, the nodes that have the new kubelet and their old Talos. They are observed like changed nodes, unless
  * they are the only ones left on which a pod can be tried without the new Talos.
  */
-export function nodesWithOnlyKubelet(
-  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
-): readonly string[] {
+export function nodesWithOnlyKubelet(run: KnownFacts): readonly string[] {
   const hop = run.hopRecord.current;
-  if (hop?.kind !== "talos" || !hop.isUpgrade || hop.kubernetes?.kubelets === undefined) return [];
-  const { kubelets, to } = hop.kubernetes;
-  const begun = new Set(hop.nodes.map(({ node }) => node));
+  if (hop?.kind !== "talos" || !hop.isUpgrade || hop.kubernetes === undefined) return [];
+  const { to } = hop.kubernetes;
+  const begun = new Set(run.changes.nodes);
   const waiting = run.snapshot.nodes.filter(
     ({ name, talosVersion }) => !begun.has(name) && talosVersion !== hop.to,
   );
   if (waiting.every(({ kubeletVersion }) => kubeletVersion === to)) return [];
-  const { nodes, patched } = run.progress;
-  return kubelets
+  const { inFlight } = run.progress.nodes;
+  return patchChanges(hop, "kubelet")
     .filter((each) => findMachine(each, waiting)?.kubeletVersion === to)
     .map(({ node }) => node)
-    .filter((node) => !nodes.inFlight.has(node) && patched.get(node) !== "revert");
+    .filter((node) => !inFlight.has(node) && run.changes.patched.get(node) !== "revert");
 }
 
 /** Whether a pod that works on a node says anything about these `nodes`. A node with only the new kubelet is no evidence for Talos. */
 export function witnessesFor(
-  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
+  run: KnownFacts,
   nodes: readonly string[],
 ): (witness: string) => boolean {
   const withoutTalos = nodesWithOnlyKubelet(run);
@@ -182,42 +176,33 @@ export function changingNodes(run: KnownFacts): readonly string[] {
 }
 
 /** A downgrade is the way back, which no comparison may hold up. */
-export function isDowngraded(
-  { hopRecord }: Pick<RunState, "hopRecord">,
-  { from }: ChangedNode,
-): boolean {
-  return isOlder(hopRecord.current?.to ?? from, from);
+export function isDowngraded({ from, to }: Change): boolean {
+  return isOlder(to, from);
 }
 
 /** Whether the node will be observed while another one is drained, so that a fault which shows later still stops the hop. */
 export function staysObserved(run: KnownFacts, node: string): boolean {
   const hop = run.hopRecord.current;
   if (hop === undefined || hop.isRepair || isReverting(run)) return false;
-  const isChanged = hop.nodes.some((each) => each.node === node && each.before !== undefined);
-  const begun = new Set(hop.nodes.map((each) => each.node));
+  const isChanged = run.changes.of(node)?.before !== undefined;
+  const begun = new Set(run.changes.nodes);
   return isChanged && [...pendingNames(run)].some((name) => !begun.has(name));
 }
 
 /** Whether another machine has taken the name of a node that an earlier run changed. */
-export function isReplaced(
-  { verified, systemUuid = "", nodeId }: ChangedNode,
-  live: Node,
-): boolean {
+export function isReplaced({ verified, systemUuid = "", nodeId }: Change, live: Node): boolean {
   return !isSameMachine(live, verified ?? { systemUuid, nodeId });
 }
 
 /** False once the node has returned to its previous system or configuration. */
-export function runsChange(
-  run: Pick<RunState, "hopRecord" | "progress" | "snapshot">,
-  changed: ChangedNode,
-): boolean {
-  const { progress, snapshot } = run;
-  const own = changed.patched ? progress.patched : progress.upgraded;
-  if (own.has(changed.node)) return !isRolledBack(run, changed.node);
+export function runsChange(run: Pick<RunState, "changes" | "snapshot">, changed: Change): boolean {
+  const { changes, snapshot } = run;
+  const own = changed.kind === "boot" ? changes.upgraded : changes.patched;
+  if (own.has(changed.node)) return !changes.isRolledBack(changed.node);
   const live = snapshot.nodes.find(({ name }) => name === changed.node);
   if (live === undefined || live.bootId === changed.before?.bootId) return false;
   if (isReplaced(changed, live)) return false;
-  return isRunningOn(partsOf(run, changed), live);
+  return isRunningOn(changed.parts, live);
 }
 
 export function nodesWithChange(run: KnownFacts): ReadonlySet<string> {
@@ -235,12 +220,12 @@ export function changesSince(run: KnownFacts, failing: readonly string[]): reado
 
 /** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
 export function unobservedNodes(run: KnownFacts): readonly string[] {
-  const { nodes, upgraded } = run.progress;
+  const { nodes } = run.progress;
   return namesOf(
     run,
     ({ state, entry }) =>
       state.kind === "changed" && entry !== undefined && entry.verified === undefined,
-  ).filter((name) => !upgraded.has(name) && nodes.statusOf(name) === "in-service");
+  ).filter((name) => !run.changes.upgraded.has(name) && nodes.statusOf(name) === "in-service");
 }
 
 /** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */
@@ -250,11 +235,11 @@ export function unchangedNodes(run: KnownFacts): readonly string[] {
 }
 
 /** An earlier job has rolled the node's Talos back, and this one has not installed it again. */
-function isBackForRetry(run: KnownFacts, { node, from, rollback }: ChangedNode): boolean {
-  const { hopRecord, progress, snapshot } = run;
+function isBackForRetry(run: KnownFacts, { node, from, rollback }: Change): boolean {
+  const { hopRecord, changes, snapshot } = run;
   const hop = hopRecord.current;
   if (hop?.kind !== "talos" || !hop.wasCleared || from === hop.to || rollback) return false;
-  if (progress.begun.some((change) => "node" in change && change.node === node)) return false;
+  if (changes.begun.some((change) => "node" in change && change.node === node)) return false;
   return snapshot.nodes.some(({ name, talosVersion }) => name === node && talosVersion === from);
 }
 
@@ -263,16 +248,11 @@ function pendingNames(run: KnownFacts): ReadonlySet<string> {
 }
 
 /** Such as `Talos 1.13.4`, or `Talos 1.13.4 with kubelet 1.35.0`. */
-export function describeChange(run: Pick<RunState, "hopRecord">, changed: ChangedNode): string {
-  const hop = run.hopRecord.current;
-  const kubelet = kubeletsOfTalosHop(hop).find(({ node }) => node === changed.node);
-  const patch = kubelet && hop?.kubernetes && recordedPatch(kubelet, hop.kubernetes.to);
-  return describeParts([...partsOf(run, changed), ...(patch ? [patch] : [])]);
-}
-
-/** What the current hop has changed on the node. */
-function partsOf({ hopRecord }: Pick<RunState, "hopRecord">, changed: ChangedNode): NodeChange {
-  return recordedParts(changed, hopRecord.current?.to ?? changed.from);
+export function describeChange(run: Pick<RunState, "hopRecord">, changed: Change): string {
+  const kubelet = kubeletsOfTalosHop(run.hopRecord.current).find(
+    ({ node }) => node === changed.node,
+  );
+  return describeParts([...changed.parts, ...(kubelet?.parts ?? [])]);
 }
 
 /** The nodes that run what the current hop installs, whether or not a run has recorded that. None is a control. */
@@ -307,7 +287,7 @@ export function unrecordedNodes(run: KnownFacts): readonly string[] {
   const current = hopUnderWay(run);
   const hop = upgradingHop(run, current);
   if (hop === undefined || isReverting(run)) return [];
-  const recorded = new Set(current?.nodes.map(({ node }) => node));
+  const recorded = new Set(ownChanges(current).map(({ node }) => node));
   const running = (nodes: readonly Node[]): readonly string[] =>
     nodes.filter((node) => hasChangeOf(hop, node)).map(({ name }) => name);
   const earlier = new Set(running(run.before.nodes));
@@ -333,7 +313,7 @@ export function announceLostFacts(run: RunState): void {
   const { reporter } = run.ports;
   const hop = continuedHop(run);
   if (hop === undefined) return;
-  const withoutBaseline = hop.nodes.filter(
+  const withoutBaseline = ownChanges(hop).filter(
     ({ image, before }) => image !== "" && before === undefined,
   );
   const names = [...unrecordedNodes(run), ...withoutBaseline.map(({ node }) => node)];

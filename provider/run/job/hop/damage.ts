@@ -23,10 +23,10 @@ export function pendingDamage(
  * add-ons are replaced, that applies to every node.
  */
 export function nodesAwaitingRepair(run: KnownFacts): ReadonlySet<string> {
-  const { progress, snapshot } = run;
+  const { changes, progress, snapshot } = run;
   // The snapshot predates the turn of a node in flight.
   const nodes = snapshot.nodes.map((node) => {
-    const patch = progress.begun
+    const patch = changes.begun
       .filter(isPatch)
       .findLast((each) => each.node === node.name && each.part.kind === "kubelet");
     return patch === undefined ? node : { ...node, kubeletVersion: patch.to };
@@ -39,7 +39,7 @@ export function nodesAwaitingRepair(run: KnownFacts): ReadonlySet<string> {
   const awaits = (name: string): boolean =>
     hasNewControlPlane
       ? damage.nodes.has(name)
-      : damage.includesPodsOn(name) && !progress.upgraded.has(name);
+      : damage.includesPodsOn(name) && !changes.upgraded.has(name);
   return new Set(nodes.map(({ name }) => name).filter(awaits));
 }
 
@@ -47,12 +47,12 @@ function damageOf(
   run: KnownFacts,
   facts: { readonly nodes: readonly Node[]; readonly before: readonly Node[] },
 ): Damage | undefined {
-  const { planned, progress } = run;
+  const { planned, changes } = run;
   const repair = pendingRepair(run);
   if (repair === undefined) return undefined;
   // A node stays in the plan until it has been verified.
   const isPending = (change: Hop["changes"][number]): boolean =>
-    !("node" in change) || progress.upgraded.get(change.node)?.to !== change.to;
+    !("node" in change) || changes.upgraded.get(change.node)?.to !== change.to;
   const hops = planned.plan.hops.map((hop) => ({ ...hop, changes: hop.changes.filter(isPending) }));
   return findDamage(repair, { ...facts, hops });
 }

@@ -22,7 +22,7 @@ export function dueKubelets(run: KnownFacts): ReadonlyMap<string, Version> {
     .filter(({ name }) => isAnyLeft || deferred.has(name))
     .map(({ name, kubeletVersion }) => [name, kubeletVersion] as const);
   // The snapshot may predate this job's patches.
-  return new Map([...due, ...run.progress.patched.kubelets]);
+  return new Map([...due, ...run.changes.kubeletVersions]);
 }
 
 /** The snapshot to plan from. The reading of a node in flight may predate its patch, which would look like an operator's revert. */

@@ -19,20 +19,20 @@ import type { RunState, UpgradeRun } from "../run-state";
  */
 export function watchOtherWriters(
   { observe, stopping }: Pick<UpgradeRun, "observe" | "stopping">,
-  progress: RunState["progress"],
+  { changes: own, progress }: Pick<RunState, "changes" | "progress">,
 ): UpgradeRun["observe"] {
   const known = new Map<string, Version>();
   return async (focus) => {
     const snapshot = await observe(focus);
     const versions = configuredVersions(snapshot.nodes);
-    const ours = progress.begun.findLast(
+    const ours = own.begun.findLast(
       (each) => each.kind === "upgrade-kubernetes" || isPatch(each),
     )?.to;
     const others = versions.filter(
       ({ node, version }) =>
         version !== ours &&
         !progress.restoredVersions.has(version) &&
-        progress.patched.get(node) !== "revert",
+        own.patched.get(node) !== "revert",
     );
     const changes = describeVersionChanges(known, others);
     for (const each of versions) known.set(versionKey(each), each.version);

@@ -50,10 +50,10 @@ export function announceEnd(run: RunState, id: string): void {
 }
 
 function wasReported(
-  { unresolved, progress }: Pick<RunState, "progress" | "unresolved">,
+  { unresolved, changes }: Pick<RunState, "changes" | "unresolved">,
   regression: Regression,
 ): boolean {
-  if (progress.begun.length > 0) return false;
+  if (changes.begun.length > 0) return false;
   const earlier = unresolved.hopAtStart?.regressions?.filter(isFailing) ?? [];
   const isKnown = earlier.some((each) => isSameRegression(each, regression));
   return isKnown || unresolved.failure !== undefined;

@@ -4,7 +4,7 @@ import { describeDuration } from "../../../model/text";
 import { timeOfDay } from "../../../ports";
 import type { Absence } from "../owners/absences";
 import { meanDurations } from "../run-result";
-import type { RunState } from "../run-state";
+import type { KnownFacts, RunState } from "../run-state";
 import { hasAnnouncedRegression } from "./announce-regression";
 import { post } from "./run-messages";
 import { distinctWebhooks } from "./webhooks";
@@ -30,12 +30,12 @@ export function withOverdueWatch(begun: RunState): RunState {
 }
 
 /** False while alerts may be real: after a node was overdue, during a regression, and in a retry that has not got past its failure. */
-export function areAlertsExpected(
-  run: Pick<RunState, "absences" | "progress" | "unresolved">,
-): boolean {
+export function areAlertsExpected(run: KnownFacts): boolean {
   if (run.absences.hasOverdueNodes || hasAnnouncedRegression(run)) return false;
-  const { nodes, begun } = run.progress;
-  return run.unresolved.failure === undefined || nodes.inFlight.size > 0 || begun.length > 0;
+  const { unresolved, progress, changes } = run;
+  return (
+    unresolved.failure === undefined || progress.nodes.inFlight.size + changes.begun.length > 0
+  );
 }
 
 function follow(run: RunState, event: ProgressEvent): void {

@@ -54,12 +54,12 @@ export async function notifyFailure(
     identity: [to, error.code, ...subjectsOf(error)],
     sent: run.sentFailures,
     // A receiver that has heard of this run waits for its end.
-    isRequired: run.summary.deliveries.length > 0 || run.progress.upgraded.size > 0,
+    isRequired: run.summary.deliveries.length > 0 || run.changes.upgraded.size > 0,
   });
 }
 
-function describeRun({ progress, planned }: Pick<RunState, "planned" | "progress">): string {
-  const changes = [...progress.begun, ...planned.plan.hops.flatMap((hop) => hop.changes)];
+function describeRun(run: Pick<RunState, "changes" | "planned">): string {
+  const changes = [...run.changes.begun, ...run.planned.plan.hops.flatMap((hop) => hop.changes)];
   return changes.length > 0 && changes.every(isRebootOnly) ? "rolling reboot" : "upgrade";
 }
 

@@ -1,11 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import {
-  type BegunHop,
-  type ChangedNode,
-  type KubernetesChange,
-  type RecordedKubelet,
-  withKubelet,
-} from "../../../model/unresolved";
+import type { BegunHop, KubernetesChange } from "../../../model/unresolved";
 
 interface HopStore {
   /** Passes the hop to the run record. */
@@ -50,31 +44,5 @@ export class HopRecord {
   amendKubernetes(facts: Partial<KubernetesChange>): void {
     const { kubernetes } = this.#current ?? {};
     if (kubernetes !== undefined) this.amend({ kubernetes: { ...kubernetes, ...facts } });
-  }
-
-  amendNode(name: string, facts: Partial<ChangedNode>): void {
-    const hop = this.#current;
-    if (hop === undefined) return;
-    const nodes = hop.nodes.map((each) => (each.node === name ? { ...each, ...facts } : each));
-    this.replace({ ...hop, nodes });
-  }
-
-  /** For a kubelet in a Talos hop. Undefined removes it, once it is reverted. */
-  amendKubelet(name: string, facts: Partial<RecordedKubelet> | undefined): void {
-    if (this.#current !== undefined) this.replace(withKubelet(this.#current, name, facts));
-  }
-
-  /** Removes nodes from the hop, once nothing of its change is left on them. */
-  forgetNodes(names: readonly string[]): void {
-    const hop = this.#current;
-    if (hop === undefined) return;
-    const nodes = hop.nodes.filter(({ node }) => !names.includes(node));
-    // The entries that were not found on their Nodes must not return once the others are gone.
-    this.replace({
-      ...hop,
-      nodes,
-      soak: undefined,
-      ...(nodes.length === 0 && { onNodes: undefined }),
-    });
   }
 }

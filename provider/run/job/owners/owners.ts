@@ -2,6 +2,7 @@ import type { WorkWait } from "../../../model/unresolved";
 import { Absences } from "./absences";
 import { ApiServers } from "./api-servers";
 import { BaselineAnnotations } from "./baseline-annotations";
+import { Changes } from "./changes";
 import { CrashLoops } from "./crash-loops";
 import type { HopRecord } from "./hop-record";
 import { JobSummary } from "./job-summary";
@@ -19,6 +20,7 @@ import { WorkloadHistory } from "./workload-history";
 /** The objects that own the facts of a run. Each says what it stores, and none knows of the run. */
 export interface Owners {
   readonly hopRecord: HopRecord;
+  readonly changes: Changes;
   readonly workloads: WorkloadHistory;
   readonly pods: PodHistories;
   readonly regressions: Regressions;
@@ -42,6 +44,7 @@ export function createOwners(
 ): Owners {
   return {
     hopRecord,
+    changes: new Changes(hopRecord),
     workloads: new WorkloadHistory(hopRecord),
     pods: new PodHistories(),
     regressions: new Regressions(hopRecord),

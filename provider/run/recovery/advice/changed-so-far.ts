@@ -12,7 +12,7 @@ import { configurationReader } from "../../../observe/configuration-reader";
 import { changeKey } from "../../job/progress";
 import { describeReverts } from "../rollback/revert-patch";
 import { describeChanges, describeEvictions, toUpgradeError } from "../../job/run-result";
-import type { RunState } from "../../job/run-state";
+import type { KnownFacts, RunState } from "../../job/run-state";
 import { warnOfError } from "../../job/warn-of-error";
 
 /** Call after each hop, because the record keeps only the rollouts that are still suspects. */
@@ -25,7 +25,7 @@ export function rememberRollouts(run: RunState): void {
 export function changedSoFar(run: RunState): readonly string[] {
   const { before, snapshot, progress } = run;
   return [
-    ...describeChanges(before, snapshot, new Map(progress.upgraded)),
+    ...describeChanges(before, snapshot, run.changes.upgraded),
     ...describeRollouts(run),
     ...describeEvictions(run.summary.evictions),
     ...progress.notes.all,
@@ -58,14 +58,14 @@ export async function observeAfterFailure(run: RunState): Promise<boolean> {
 }
 
 /** A node on its old system looks unchanged, although it may have rebooted and had its other slot overwritten. */
-function describeUnfinished({ progress }: Pick<RunState, "progress">): readonly string[] {
-  const changes = progress.begun
+function describeUnfinished({ changes }: Pick<RunState, "changes">): readonly string[] {
+  const boots = changes.begun
     .filter((change) => "node" in change)
     .filter((change) => !isPatch(change));
-  const latest = new Map(changes.map((change) => [change.node, change]));
+  const latest = new Map(boots.map((change) => [change.node, change]));
   return [...latest.values()]
-    .filter(({ node, to }) => progress.upgraded.get(node)?.to !== to)
-    .filter(({ node }) => !progress.upgraded.get(node)?.isRolledBack)
+    .filter(({ node, to }) => changes.upgraded.get(node)?.to !== to)
+    .filter(({ node }) => !changes.upgraded.get(node)?.isRolledBack)
     .map(describeBegun);
 }
 
@@ -73,9 +73,9 @@ function describeUnfinished({ progress }: Pick<RunState, "progress">): readonly 
 function readPatchedNodes({
   ports: { talos },
   snapshot,
-  progress,
+  changes,
 }: RunState): Promise<readonly Node[]> {
-  const patched = new Set(progress.begun.filter(isPatch).map(({ node }) => node));
+  const patched = new Set(changes.begun.filter(isPatch).map(({ node }) => node));
   const read = async (node: Node): Promise<Node> => {
     if (!patched.has(node.name)) return node;
     const text = await talos.machineConfiguration(node.address);
@@ -95,12 +95,10 @@ function describeRollouts(run: RunState): readonly string[] {
 }
 
 /** What the run has started since its last observation. */
-function describeUnseen(
-  run: Pick<RunState, "planned" | "progress" | "snapshot">,
-): readonly string[] {
-  const { progress, planned, snapshot } = run;
+function describeUnseen(run: KnownFacts): readonly string[] {
+  const { changes, progress, planned, snapshot } = run;
   const pending = new Set(planned.plan.changes.map(changeKey));
-  const started = progress.begun
+  const started = changes.begun
     .filter((change) => !("node" in change && isPatch(change)) && pending.has(changeKey(change)))
     .map(describeBegun);
   const cordoned = snapshot.nodes.length > 1 ? [...progress.nodes.inFlight] : [];
@@ -110,14 +108,11 @@ function describeUnseen(
   ];
 }
 
-function describeUnseenPatches({
-  progress,
-  snapshot,
-}: Pick<RunState, "progress" | "snapshot">): readonly string[] {
-  const unseen = progress.begun.filter(isPatch).filter(({ node, part }) => {
+function describeUnseenPatches({ changes, snapshot }: KnownFacts): readonly string[] {
+  const unseen = changes.begun.filter(isPatch).filter(({ node, part }) => {
     const known = snapshot.nodes.find(({ name }) => name === node);
     const isSeen = known !== undefined && patchStateOn(part, known) === "applied";
-    return !isSeen && progress.patched.get(node) !== "revert";
+    return !isSeen && changes.patched.get(node) !== "revert";
   });
   const byChange = groupBy(
     unseen,

@@ -2,17 +2,17 @@ import { catalogue } from "../../../errors/catalogue";
 import { redact } from "../../../errors/redact";
 import { render } from "../../../errors/render";
 import { hasCode, type UpgradeError } from "../../../errors/upgrade-error";
+import { type Change, withFailedNodes } from "../../../model/changes/hop-changes";
 import { begunRollouts } from "../../../model/changes/kubernetes-change";
-import { recordedParts } from "../../../model/changes/parts";
 import { type Diagnosis, maxCauseLength } from "../../../model/diagnosis";
 import { isFailing } from "../../../model/regression";
 import { boundedLine } from "../../../model/text";
-import type { BegunHop, ChangedNode } from "../../../model/unresolved";
+import type { BegunHop } from "../../../model/unresolved";
 import { upgradesOf } from "../../../state/way-back";
 import { causesOf, distinctCausesOf, hasKind, isOfGuards, isOfPulls } from "../../job/error-kinds";
 import { areAllApiServersFailing } from "../../analysis/only-api-server";
 import { recordFailure, recordSuspectRollouts } from "../../job/hop/begun-hop";
-import { isRolledBack, type KnownFacts, type RunState } from "../../job/run-state";
+import type { KnownFacts, RunState } from "../../job/run-state";
 import { isStop } from "../../job/stopping";
 import { isConfirmed } from "../../job/owners/judge";
 import type { RollbackOutcome } from "../../job/owners/regressions";
@@ -32,7 +32,7 @@ export async function diagnose(run: RunState, error: UpgradeError): Promise<Diag
     ...(causesOf(error).every(isOfPulls) && { isOfPulls: true }),
     ...(run.regressions.kubelets === "reverted" && { isOfKubelets: true }),
   };
-  const earlier = run.progress.begun.length === 0 ? run.unresolved.diagnosis : undefined;
+  const earlier = run.changes.begun.length === 0 ? run.unresolved.diagnosis : undefined;
   if (isStop(error)) return own;
   // A surge may start the first pod under the new kubelets, before any node has the new Talos.
   if (hasCode(error, "REPLACEMENT_NOT_READY") && (await failsOnUnchangedNodes(run)))
@@ -72,10 +72,7 @@ function rollbackOf(
 }
 
 /** Undefined if the error is about something else than what the run has observed of its change. */
-function findHeadline(
-  run: Pick<RunState, "hopRecord" | "progress" | "regressions">,
-  error: UpgradeError,
-): string | undefined {
+function findHeadline(run: KnownFacts, error: UpgradeError): string | undefined {
   const hop = run.hopRecord.current;
   const { restoredVersions } = run.progress;
   const rollback = rollbackOf(run, error);
@@ -88,17 +85,17 @@ function findHeadline(
     const change = `Kubernetes ${(hop.kubernetes ?? hop).to}`;
     return headlineOf({ change, regressions, rollback, restoredNodes: [] });
   }
-  const restoredNodes = hop.nodes.map(({ node }) => node).filter((node) => isRolledBack(run, node));
+  const restoredNodes = run.changes.nodes.filter((node) => run.changes.isRolledBack(node));
   const suspects = [...run.regressions.failedNodes(), ...restoredNodes];
-  const changed = hop.nodes.find(({ node }) => suspects.includes(node));
-  const parts = changed === undefined ? [] : [describeBoot(changed, hop)];
+  const changed = run.changes.own.find(({ node }) => suspects.includes(node));
+  const parts = changed === undefined ? [] : [describeBoot(changed)];
   if (kubelets === "suspected") parts.push(`kubelet ${hop.kubernetes?.to ?? ""}`);
   if (parts.length === 0) return undefined;
   return headlineOf({ change: parts.join(" with "), regressions, rollback, restoredNodes });
 }
 
-function describeBoot(changed: ChangedNode, { to }: BegunHop): string {
-  const names = recordedParts(changed, to).map(({ kind }) =>
+function describeBoot({ parts, to }: Change): string {
+  const names = parts.map(({ kind }) =>
     kind === "system" ? `Talos ${to}` : "a new machine configuration",
   );
   return names.join(" with ") || "a reboot";
@@ -165,9 +162,5 @@ function withFailure(
   if (hop.kind === "reboot" || isStop(error) || error.code === "PLAN_REFUSED") return hop;
   const isRequested = hop.goal[hop.kind] === run.request[`${hop.kind}Version`];
   const failure = hop.failure ?? (isRequested ? {} : undefined);
-  const failed = run.regressions.failedNodes();
-  const nodes = hop.nodes.map((each): ChangedNode =>
-    failed.includes(each.node) ? { ...each, hasFailed: true } : each,
-  );
-  return { ...hop, failure, nodes };
+  return { ...withFailedNodes(hop, run.regressions.failedNodes()), failure };
 }

@@ -1,15 +1,16 @@
 import { withAddresses, chain, configSetCommand, pulumiUp } from "../../../errors/commands";
 import { pullAdvice } from "../../../errors/catalogue/pull-advice";
 import { type Message, joinMessages, msg } from "../../../errors/message";
+import {
+  allChanges,
+  type Change,
+  hasSuspectKubelets,
+  ownChanges,
+} from "../../../model/changes/hop-changes";
 import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { hasNode } from "../../../model/snapshot";
 import { listed } from "../../../model/text";
-import {
-  type BegunHop,
-  type ChangedNode,
-  changedNodes,
-  hasSuspectKubelets,
-} from "../../../model/unresolved";
+import type { BegunHop } from "../../../model/unresolved";
 import { canReturnTo } from "../../../plan/way-back";
 import type { KubernetesApi } from "../../../ports";
 import { isRollback } from "../../../state/repair";
@@ -142,7 +143,7 @@ export function suspectsAllAddOns(facts: FailureFacts): boolean {
   const { hop, snapshot } = facts;
   const change = clusterWideChange(hop);
   if (hop?.kind !== "kubernetes" || change === undefined) return suspectsEarlierHop(facts);
-  const hasFailedPart = hasSuspectAddOn(hop) || changedNodes(hop).some((each) => each.hasFailed);
+  const hasFailedPart = hasSuspectAddOn(hop) || allChanges(hop).some((each) => each.hasFailed);
   return isOfWorkload(facts) && !hasFailedPart && !canReturnTo(snapshot, change.from);
 }
 
@@ -166,7 +167,7 @@ async function undoKubernetes(facts: FailureFacts, kubernetes: ObjectReader): Pr
     return canReturnTo(snapshot, change.from) ? [] : [explainMinorLimit(change.to)];
   // A failure of talosctl says nothing against the version.
   const isOfChange = hop?.failure !== undefined && diagnosis.code !== "KUBERNETES_NOT_UPGRADED";
-  const hasFailed = isOfChange || changedNodes(hop).some((each) => each.hasFailed);
+  const hasFailed = isOfChange || allChanges(hop).some((each) => each.hasFailed);
   const isGoingBack = facts.plan.hops.some(
     (each) => each.kind === "kubernetes" && isRollback(each),
   );
@@ -176,11 +177,12 @@ async function undoKubernetes(facts: FailureFacts, kubernetes: ObjectReader): Pr
 }
 
 /** What a rollback has left alone: the nodes that passed earlier, and what is staged on the others. */
-function completeRollback(facts: FailureFacts, { kind, nodes }: BegunHop): Steps {
+function completeRollback(facts: FailureFacts, hop: BegunHop): Steps {
   // A node whose rollback has cleared the change does not count as failed.
-  const isBack = (changed: ChangedNode): boolean =>
+  const isBack = (changed: Change): boolean =>
     runsPreviousVersion(changed, facts) || runsPreviousConfiguration(changed, facts);
-  const passed = nodes
+  const changes = ownChanges(hop);
+  const passed = changes
     .filter((each) => hasNode(facts.snapshot, each.node) && !each.hasFailed && !isBack(each))
     .map(({ node }) => node);
   const steps: (Message | undefined)[] = [];
@@ -188,11 +190,11 @@ function completeRollback(facts: FailureFacts, { kind, nodes }: BegunHop): Steps
     steps.push(`These nodes passed earlier, and keep the change: ${listed(passed)}.`);
   const configurations = restoreConfigurations(passed, facts);
   if (configurations !== undefined) steps.push(configurations);
-  else if (nodes.some(({ staged }) => staged))
+  else if (changes.some(({ staged }) => staged))
     steps.push(...stagedWarning(facts, "A configuration"));
   // The nodes that were rolled back need the override too, or the plan stays refused.
-  const all = nodes.map(({ node }) => node);
-  if (kind === "talos") steps.push(restoreSystems(all, facts));
+  const all = changes.map(({ node }) => node);
+  if (hop.kind === "talos") steps.push(restoreSystems(all, facts));
   return steps;
 }
 
@@ -207,7 +209,7 @@ function unhealthyNodes({
 }: FailureFacts): readonly string[] {
   const unhealthy = nodes.filter(({ fallback, kubernetesReady }) => fallback ?? !kubernetesReady);
   const names = new Set([...unhealthy, ...unreadable].map(({ name }) => name));
-  const changed = hop?.nodes ?? [];
+  const changed = ownChanges(hop);
   // A configuration can break a service of Talos, such as etcd, while the kubelet stays Ready.
   for (const { name, machineReady, stage } of nodes)
     if (

@@ -1,10 +1,11 @@
+import type { Change } from "../../../model/changes/hop-changes";
 import { isHealthyNode } from "../../../model/damage";
 import type { Diagnosis } from "../../../model/diagnosis";
 import type { Node } from "../../../model/node";
 import type { Plan } from "../../../model/plan";
 import type { Request } from "../../../model/request";
 import type { ClusterSnapshot } from "../../../model/snapshot";
-import type { BegunHop, ChangedNode } from "../../../model/unresolved";
+import type { BegunHop } from "../../../model/unresolved";
 import { kindOfCode } from "../../job/error-kinds";
 
 /** The stored failure and the live cluster. */
@@ -46,7 +47,7 @@ export function mayBeOfChange(diagnosis: Diagnosis): boolean {
 }
 
 export function runsPreviousConfiguration(
-  { node, configuration }: ChangedNode,
+  { node, configuration }: Change,
   facts: FailureFacts,
 ): boolean {
   const live = findLiveNode(node, facts);
@@ -54,6 +55,6 @@ export function runsPreviousConfiguration(
   return isHealthyNode(live) && live.configurationDigest === configuration;
 }
 
-export function runsPreviousVersion({ node, from }: ChangedNode, facts: FailureFacts): boolean {
+export function runsPreviousVersion({ node, from }: Change, facts: FailureFacts): boolean {
   return from !== facts.hop?.to && findLiveNode(node, facts)?.talosVersion === from;
 }

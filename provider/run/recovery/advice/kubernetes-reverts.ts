@@ -1,6 +1,7 @@
 import { clusterCommand } from "../../../errors/shell-commands";
 import { joinMessages, type Message, msg } from "../../../errors/message";
 import { shellQuote } from "../../../errors/shell-quote";
+import { type Change, type PatchChange, patchChanges } from "../../../model/changes/hop-changes";
 import {
   imageEntries,
   previousImages,
@@ -9,13 +10,7 @@ import {
 } from "../../../model/changes/kubernetes-images";
 import type { KubernetesImages, Node } from "../../../model/node";
 import { imagePatch } from "../../../model/configuration-patch";
-import {
-  type BegunHop,
-  type WorkloadRollout,
-  type ChangedNode,
-  changedKubelets,
-  type KubernetesChange,
-} from "../../../model/unresolved";
+import type { BegunHop, WorkloadRollout, KubernetesChange } from "../../../model/unresolved";
 import type { Version } from "../../../model/version";
 import { machineConfigCommand } from "../../../model/lossy-talosctl";
 import {
@@ -91,10 +86,10 @@ export function explainMinorLimit(version: Version): string {
 }
 
 function recordedBlame(hop: BegunHop, change: KubernetesChange): Blame {
-  const failed = (nodes: readonly ChangedNode[]): string[] =>
-    nodes.filter(({ hasFailed, patched }) => hasFailed && patched).map(({ node }) => node);
-  const components = failed(change.controlPlane);
-  const kubelets = components.length > 0 ? [] : failed(changedKubelets(hop));
+  const failed = (kind: PatchChange["kind"]): string[] =>
+    patchChanges(hop, kind).flatMap(({ hasFailed, node }) => (hasFailed ? node : []));
+  const components = failed("control-plane");
+  const kubelets = components.length > 0 ? [] : failed("kubelet");
   const rollouts = begunRollouts(change).filter(({ isSuspect }) => isSuspect);
   return { components, kubelets, rollouts };
 }
@@ -103,26 +98,25 @@ function listRounds({ hop, snapshot, diagnosis }: FailureFacts, blame: Blame): r
   const scope = {
     hop,
     snapshot,
-    mayRevert: ({ from }: Pick<ChangedNode, "from">) => from !== hop?.replaces,
+    mayRevert: ({ from }: Pick<Change, "from">) => from !== hop?.replaces,
   };
   let rounds = orderRounds(scope, blame);
   // The operator may have reverted the blamed kubelets already.
   if (rounds.length === 0) rounds = orderRounds(scope, { ...blame, kubelets: [] });
   const hasComponents = rounds.some(({ controlPlane }) => controlPlane.length > 0);
   if (hasComponents) return rounds;
+  const controlPlane = patchChanges(hop, "control-plane");
   if (diagnosis.code !== "COMPONENT_NOT_READY") {
     // No run undoes them for a workload or a health check, but they may always be a minor behind. A failed talosctl is no reason to.
-    const patches =
-      diagnosis.code === "KUBERNETES_NOT_UPGRADED"
-        ? []
-        : (clusterWideChange(hop)?.controlPlane ?? []);
+    const isSuspect = diagnosis.code !== "KUBERNETES_NOT_UPGRADED" && clusterWideChange(hop);
+    const patches = isSuspect ? controlPlane : [];
     return [
       ...rounds,
       { ...emptyRound, controlPlane: reversible(scope, patches).map(withoutApiServer) },
     ];
   }
   // A component that has never started has stored nothing, so it can go back in any hop.
-  const failed = hop?.kubernetes?.controlPlane.filter(({ hasFailed }) => hasFailed) ?? [];
+  const failed = controlPlane.filter(({ hasFailed }) => hasFailed);
   return [{ ...emptyRound, controlPlane: reversible(scope, failed) }];
 }
 

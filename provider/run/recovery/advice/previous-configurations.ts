@@ -3,6 +3,7 @@ import { clusterCommand, shellCommand } from "../../../errors/shell-commands";
 import { chain, cliCommand, placeholder } from "../../../errors/commands";
 import { joinMessages, type Message, msg } from "../../../errors/message";
 import { shellQuote } from "../../../errors/shell-quote";
+import { ownChanges } from "../../../model/changes/hop-changes";
 import type { Request } from "../../../model/request";
 import { isEncrypted } from "../../../backup/file-names";
 import { keyFlags } from "../../../backup/key-flags";
@@ -17,7 +18,7 @@ export function restoreConfigurations(
   facts: FailureFacts,
 ): Message | undefined {
   const { snapshot, before = snapshot, hop } = facts;
-  const activated = hop?.nodes.filter(({ node, staged }) => staged && failed.includes(node)) ?? [];
+  const activated = ownChanges(hop).filter(({ node, staged }) => staged && failed.includes(node));
   const nodes = activated.filter(
     (each) => hasNode(snapshot, each.node) && !runsPreviousConfiguration(each, facts),
   );

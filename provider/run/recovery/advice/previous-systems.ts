@@ -9,11 +9,12 @@ import {
   pulumiUp,
 } from "../../../errors/commands";
 import { type Message, msg, uniqueMessages } from "../../../errors/message";
+import { type Change, hasSuspectKubelets, ownChanges } from "../../../model/changes/hop-changes";
 import { desiredSystem } from "../../../model/desired-system";
 import { extensionsWithout } from "../../../model/images";
 import { hasLifecycleApi, lastKubernetes } from "../../../model/plan";
 import { hasNode } from "../../../model/snapshot";
-import { type BegunHop, type ChangedNode, hasSuspectKubelets } from "../../../model/unresolved";
+import type { BegunHop } from "../../../model/unresolved";
 import type { Version } from "../../../model/version";
 import { needsLegacyPath } from "../../../plan/requested";
 import { allowEntries, downgradeEntry, extensionEntry } from "../../../model/allow";
@@ -29,7 +30,7 @@ import {
 
 /** What a node ran before the hop, and the settings that return it to that system. */
 interface Rollback {
-  readonly node: ChangedNode;
+  readonly node: Change;
   readonly settings: readonly Setting[];
 }
 
@@ -89,9 +90,7 @@ function overrideAdvice(rollbacks: readonly Rollback[], facts: FailureFacts): Me
 export function isTalosIrreversible(facts: FailureFacts): boolean {
   const { hop } = facts;
   if (hop?.kind !== "talos" || !hop.isUpgrade) return false;
-  return hop.nodes.some(
-    (each) => each.isControlPlane && isHeldByEtcd({ ...each, to: hop.to }, facts),
-  );
+  return ownChanges(hop).some((each) => each.isControlPlane && isHeldByEtcd(each, facts));
 }
 
 function hasFallenBack({ node }: Rollback, { snapshot }: FailureFacts): boolean {
@@ -100,9 +99,9 @@ function hasFallenBack({ node }: Rollback, { snapshot }: FailureFacts): boolean 
 
 function rollbackOf(name: string, facts: FailureFacts): Rollback | undefined {
   const { hop } = facts;
-  const node = hop?.nodes.find((each) => each.node === name);
+  const node = ownChanges(hop).find((each) => each.node === name);
   if (hop === undefined || node === undefined || !hasNode(facts.snapshot, name)) return undefined;
-  if (node.isControlPlane && isHeldByEtcd({ ...node, to: hop.to }, facts)) return undefined;
+  if (node.isControlPlane && isHeldByEtcd(node, facts)) return undefined;
   if (hasFailedBefore(node.from, hop)) return undefined;
   const settings = previousSettings(node, hop, facts);
   return settings.length === 0 ? undefined : { node, settings };
@@ -149,7 +148,7 @@ interface Setting {
 
 /** Omits what the request has already. */
 function previousSettings(
-  { node: name, from, schematic }: ChangedNode,
+  { node: name, from, schematic }: Change,
   { to }: BegunHop,
   { request, snapshot, before = snapshot }: FailureFacts,
 ): readonly Setting[] {

@@ -7,10 +7,11 @@ import {
 } from "../../../errors/commands";
 import { type Message, msg } from "../../../errors/message";
 import { allowEntries, downgradeEntry } from "../../../model/allow";
+import { hasSuspectKubelets, ownChanges } from "../../../model/changes/hop-changes";
 import { desiredSystem } from "../../../model/desired-system";
 import type { Component } from "../../../model/gate";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../../model/snapshot";
-import { type BegunHop, hasSuspectKubelets } from "../../../model/unresolved";
+import type { BegunHop } from "../../../model/unresolved";
 import { isOlder, lowestVersion, minorOf, type Version } from "../../../model/version";
 import { isRequestedNode } from "../../../plan/requested";
 import { findWayBack, upgradesOf } from "../../../state/way-back";
@@ -110,7 +111,7 @@ function lastStart(hop: BegunHop, component: Component): Version | undefined {
 
 /** Whether this value of `talosVersion` restores every changed node, and changes no other. */
 function undoesTalos(previous: Version, facts: FailureFacts, hop: BegunHop): boolean {
-  const changed = hop.kind === "talos" ? hop.nodes : [];
+  const changed = hop.kind === "talos" ? ownChanges(hop) : [];
   if (changed.some(({ schematic }) => schematic !== undefined)) return false;
   const following = followingNodes(facts);
   // An override may select a node that cannot be read, by its labels.

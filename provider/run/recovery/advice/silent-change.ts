@@ -2,10 +2,10 @@ import type { ErrorCode } from "../../../errors/catalogue";
 import { withAddresses } from "../../../errors/commands";
 import { joinMessages } from "../../../errors/message";
 import type { Message } from "../../../errors/message-parts";
+import { allChanges, ownChanges } from "../../../model/changes/hop-changes";
 import { describeParts } from "../../../model/changes/part-traits";
-import { recordedParts } from "../../../model/changes/parts";
 import { listed } from "../../../model/text";
-import { type BegunHop, changedNodes } from "../../../model/unresolved";
+import type { BegunHop } from "../../../model/unresolved";
 import { isOlder } from "../../../model/version";
 import type { FailureFacts } from "./failure-facts";
 import { revertKubernetes } from "./kubernetes-reverts";
@@ -29,7 +29,7 @@ const silentCodes: readonly string[] = [
 export function explainSilence(facts: FailureFacts): Message | undefined {
   const { hop, diagnosis, snapshot, isUnreachable = false } = facts;
   if (hop === undefined || !silentCodes.includes(diagnosis.code)) return undefined;
-  const changed = changedNodes(hop).map(({ node }) => node);
+  const changed = allChanges(hop).map(({ node }) => node);
   const isSilent = isUnreachable || snapshot.unreadable.some(({ name }) => changed.includes(name));
   const change = isSilent ? describeLastChange(hop) : undefined;
   if (change === undefined) return undefined;
@@ -42,20 +42,20 @@ export function explainSilence(facts: FailureFacts): Message | undefined {
 
 /** Undefined for a rollback, and for reboots that change nothing. */
 function describeLastChange(hop: BegunHop): string | undefined {
-  const nodes = hop.kind === "kubernetes" ? changedNodes(hop) : hop.nodes;
+  const nodes = hop.kind === "kubernetes" ? allChanges(hop) : ownChanges(hop);
   const where = listed([...new Set(nodes.map(({ node }) => node))]);
   if (hop.kind === "kubernetes")
     return hop.isUpgrade && nodes.length > 0 ? `Kubernetes ${hop.to} on ${where}` : undefined;
   const last = nodes.at(-1);
-  const parts = last === undefined || isOlder(hop.to, last.from) ? [] : recordedParts(last, hop.to);
+  const parts = last === undefined || isOlder(last.to, last.from) ? [] : last.parts;
   return parts.length === 0 ? undefined : `${describeParts(parts)} on ${where}`;
 }
 
 function wayBack(facts: FailureFacts, hop: BegunHop): readonly (Message | undefined)[] {
   if (hop.kind === "kubernetes") return revertKubernetes(facts, []);
   // Only these can have silenced the APIs. The run that follows their return takes back the rest.
-  const members = hop.nodes.filter(({ isControlPlane }) => isControlPlane);
-  const names = [...new Set([...members, ...hop.nodes.slice(-1)])].map(({ node }) => node);
+  const members = ownChanges(hop).filter(({ isControlPlane }) => isControlPlane);
+  const names = [...new Set([...members, ...ownChanges(hop).slice(-1)])].map(({ node }) => node);
   return [
     restoreConfigurations(names, facts),
     hop.kind === "talos" ? restoreSystems(names, { ...facts, failedNow: names }) : undefined,

@@ -29,10 +29,7 @@ export async function failsOnUnchangedNodes(run: RunState): Promise<boolean> {
   const changed = isFirstDrain ? new Set() : nodesRunningChange(run);
   const unchanged = run.snapshot.nodes
     .filter(({ name }) => !changed.has(name))
-    .filter(
-      ({ name, kubernetesReady }) =>
-        kubernetesReady && hop.nodes.every(({ node }) => node !== name),
-    )
+    .filter(({ name, kubernetesReady }) => kubernetesReady && run.changes.of(name) === undefined)
     .map(({ name }) => name);
   const expected = new Set(
     [...workloadBaselines.values()].flatMap(({ ready }) => Object.keys(ready)),

@@ -1,18 +1,16 @@
+import { type Change, type PatchChange, patchChanges } from "../../../model/changes/hop-changes";
 import { begunRollouts, clusterWideChange } from "../../../model/changes/kubernetes-change";
 import {
   configuredVersion,
   runningTag,
   patchStateOn,
 } from "../../../model/changes/kubernetes-images";
-import { recordedPatch } from "../../../model/changes/parts";
 import type { ClusterSnapshot } from "../../../model/snapshot";
 import {
-  type ChangedNode,
   findMachine,
   type KubernetesChange,
   type WorkloadRollout,
   type BegunHop,
-  changedKubelets,
 } from "../../../model/unresolved";
 import { minorDistance } from "../../../model/version";
 import { describeWorkload } from "../../../workloads/workload";
@@ -43,7 +41,7 @@ export interface Blame {
 }
 
 export function assignBlame(
-  change: KubernetesChange | undefined,
+  hop: BegunHop | undefined,
   regressions: readonly ObservedRegression[],
 ): Blame {
   // A node that reboots takes its components down, whatever they run.
@@ -52,30 +50,30 @@ export function assignBlame(
   );
   const isNamed = (name: string): boolean =>
     ofCluster.some(({ subject, workload = subject }) => workload === name);
-  const hasFailingComponent = ({ node, hasFailed, patched }: ChangedNode): boolean =>
+  const hasFailingComponent = ({ node, hasFailed, patched }: PatchChange): boolean =>
     hasFailed === true ||
     isNamed(node) ||
-    Object.keys(patched?.previousTags ?? {}).some((name) =>
-      isNamed(`Pod kube-system/${name}-${node}`),
-    );
+    Object.keys(patched.previousTags).some((name) => isNamed(`Pod kube-system/${name}-${node}`));
   return {
     kubelets: [...new Set(regressions.flatMap(({ nodes }) => nodes))],
-    components: change?.controlPlane.filter(hasFailingComponent).map(({ node }) => node) ?? [],
-    rollouts: begunRollouts(change).filter((each) => isNamed(describeWorkload(each))),
+    components: patchChanges(hop, "control-plane")
+      .filter(hasFailingComponent)
+      .map(({ node }) => node),
+    rollouts: begunRollouts(hop?.kubernetes).filter((each) => isNamed(describeWorkload(each))),
   };
 }
 
 /** The rollouts that fail themselves, or else all of them, unless the evidence points at another part. */
 export function suspectRollouts(
-  change: KubernetesChange | undefined,
+  hop: BegunHop | undefined,
   regressions: readonly ObservedRegression[],
 ): readonly WorkloadRollout[] {
-  const { rollouts, components } = assignBlame(change, regressions);
+  const { rollouts, components } = assignBlame(hop, regressions);
   if (rollouts.length > 0) return rollouts;
   const isOfKubelet = (each: ObservedRegression): boolean =>
     each.signal === "kubelet" || (each.nodes.length > 0 && isConfirmed(each));
   const isExplained = components.length > 0 || regressions.some(isOfKubelet);
-  return regressions.length === 0 || isExplained ? [] : begunRollouts(change);
+  return regressions.length === 0 || isExplained ? [] : begunRollouts(hop?.kubernetes);
 }
 
 /** What the rounds are planned from. The printed way back has no run, and must name the same parts. */
@@ -83,20 +81,20 @@ interface RevertScope {
   readonly hop: BegunHop | undefined;
   readonly snapshot: ClusterSnapshot;
   /** The patches that the snapshot may not show yet. */
-  readonly patched?: RunState["progress"]["patched"];
-  readonly mayRevert: (changed: Pick<ChangedNode, "node" | "from">) => boolean;
+  readonly patched?: RunState["changes"]["patched"];
+  readonly mayRevert: (changed: Pick<Change, "node" | "from">) => boolean;
 }
 
 export function planRounds(run: RunState, blame: Blame): readonly Round[] {
   const hop = run.hopRecord.current;
-  const { patched } = run.progress;
+  const { patched } = run.changes;
   return orderRounds(
     { hop, patched, snapshot: run.snapshot, mayRevert: (changed) => mayRevert(run, changed) },
     blame,
   );
 }
 
-function mayRevert(run: RunState, changed: Pick<ChangedNode, "node" | "from">): boolean {
+function mayRevert(run: RunState, changed: Pick<Change, "node" | "from">): boolean {
   const reason = run.stopping.reason()?.reason ?? whyPatchStays(run, changed);
   if (reason !== undefined) noteRefusal(run, changed.node, reason);
   return reason === undefined;
@@ -119,7 +117,7 @@ export function orderRounds(scope: RevertScope, blame: Blame): readonly Round[] 
     !blame.rollouts.some(isRestorable)
   ) {
     return [];
-  } else if (change !== undefined && isWithinMinor(change)) {
+  } else if (change !== undefined && isWithinMinor(scope.hop)) {
     rounds = [{ ...ofCluster, kubelets: [...kubelets, ...ofCluster.kubelets] }];
   } else {
     rounds = rounds.toReversed();
@@ -129,12 +127,12 @@ export function orderRounds(scope: RevertScope, blame: Blame): readonly Round[] 
   );
 }
 
-function isWithinMinor({ controlPlane, to }: KubernetesChange): boolean {
-  return controlPlane.every(({ from }) => minorDistance(from, to) === 0);
+function isWithinMinor(hop: BegunHop | undefined): boolean {
+  return patchChanges(hop, "control-plane").every(({ from, to }) => minorDistance(from, to) === 0);
 }
 
 function revertibleKubelets(scope: RevertScope, blame: Blame): readonly PatchedNode[] {
-  const changed = changedKubelets(scope.hop).toReversed();
+  const changed = patchChanges(scope.hop, "kubelet").toReversed();
   return blamedFirst(reversible(scope, changed), blame.kubelets);
 }
 
@@ -147,13 +145,12 @@ function blamedFirst(
 
 export function reversible(
   scope: RevertScope,
-  changed: readonly ChangedNode[],
+  changed: readonly PatchChange[],
 ): readonly PatchedNode[] {
-  const { hop } = scope;
   return changed.flatMap((each) => {
     const node = findMachine(each, scope.snapshot.nodes);
-    const part = hop && recordedPatch(each, (hop.kubernetes ?? hop).to);
-    if (node === undefined || part === undefined) return [];
+    const [part] = each.parts;
+    if (node === undefined) return [];
     const isDue =
       each.rollback !== undefined ||
       patchStateOn(part, node) === "applied" ||
@@ -166,10 +163,10 @@ function clusterRound(scope: RevertScope, change: KubernetesChange, blame: Blame
   if (!scope.mayRevert({ node: "Kubernetes", from: change.from })) return emptyRound;
   const addOns = change.rollouts.filter(isRestorable);
   const patches = blamedFirst(
-    reversible(scope, change.controlPlane.toReversed()),
+    reversible(scope, patchChanges(scope.hop, "control-plane").toReversed()),
     blame.components,
   );
-  if (isWithinMinor(change))
+  if (isWithinMinor(scope.hop))
     return { kubelets: finishedKubelets(scope, patches), addOns, controlPlane: patches };
   return {
     ...emptyRound,
@@ -197,7 +194,7 @@ function finishedKubelets(
 ): readonly PatchedNode[] {
   if (first === undefined) return [];
   const { from, to } = first.part;
-  const listed = changedKubelets(scope.hop).map(({ node }) => node);
+  const listed = patchChanges(scope.hop, "kubelet").map(({ node }) => node);
   return scope.snapshot.nodes
     .filter((node) => !listed.includes(node.name) && configuredVersion(node, "kubelet") === to)
     .filter(({ name }) => scope.mayRevert({ node: name, from }))

@@ -1,4 +1,5 @@
-import { changedAt, changedNodes } from "../../../model/unresolved";
+import { allChanges } from "../../../model/changes/hop-changes";
+import { changedAt } from "../../../model/unresolved";
 import { secondTryWatchMs } from "../../../model/watches";
 import { clusterNow } from "../../job/cluster-time";
 import { isRollbackDue } from "../../job/owners/judge";
@@ -14,7 +15,7 @@ export function noteFirstFailure(run: KnownFacts): void {
     .toSorted((left, right) => regressions.openMs(right, now) - regressions.openMs(left, now));
   if (first === undefined || !run.request.rollbackOnFailure) return;
   const [node] = first.nodes;
-  const changed = changedNodes(hopRecord.current).findLast((each) => each.node === node);
+  const changed = allChanges(hopRecord.current).findLast((each) => each.node === node);
   const began = (changed && changedAt(changed)) ?? hopRecord.current?.kubernetes?.at ?? -Infinity;
   const shownAt = clusterNow(run) - regressions.openMs(first, now);
   hopRecord.amend({ secondTry: { node, watchMs: secondTryWatchMs(shownAt - began) } });

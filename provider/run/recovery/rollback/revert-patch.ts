@@ -21,6 +21,10 @@ export interface PatchedNode {
   readonly part: PatchPart;
 }
 
+export function namesOf(patched: readonly PatchedNode[]): readonly string[] {
+  return patched.map(({ node }) => node.name);
+}
+
 /** The stored format is that of a boot's rollback. */
 export function patchRollbackRecord(code: string, version: Version): RollbackRecord {
   return { code, bootId: "none", version, hasPassed: true, isRequested: false };
@@ -66,7 +70,7 @@ export async function revertPatch(
       reporter.warn(`${name}: rolling back to ${target}`);
       await replaceImages(run, node, previousImages(part, node));
     }
-    run.progress.patched.noteRevert(name, part);
+    run.changes.notePatch(name, part, "revert");
     run.summary.noteRevert(name, target);
     reporter.emit({ kind: "phase-started", of: "node", name, does: "settles" });
     const reason = await patchEffects[part.kind].awaitReverted(run, node, part);

@@ -1,4 +1,5 @@
 import { hasCode, reasonOf, type UpgradeError } from "../../../errors/upgrade-error";
+import { patchChanges } from "../../../model/changes/hop-changes";
 import { isKubeProxy } from "../../../model/changes/kubernetes-change";
 import { parseVersion } from "../../../model/version";
 import { describeWorkload } from "../../../workloads/workload";
@@ -19,7 +20,7 @@ interface Reverted<Done> {
 /** @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST. */
 export async function revertRound(run: RunState, round: Round): Promise<Reverted<Round>> {
   // Everything else needs a control plane that works.
-  const hasControlPlaneFailed = run.hopRecord.current?.kubernetes?.controlPlane.some(
+  const hasControlPlaneFailed = patchChanges(run.hopRecord.current, "control-plane").some(
     ({ hasFailed }) => hasFailed,
   );
   const first = await revertPatches(run, hasControlPlaneFailed ? round.controlPlane : []);

@@ -9,7 +9,7 @@ import type { OpenRollback } from "../../../model/unresolved";
 import { nextRollbackStep } from "../../../state/rollbacks";
 import { asWaiting, callFailedError } from "../../../verify/wait-for";
 import { needsEviction } from "../../../workloads/pod";
-import { recordActivation, recordClearedChange, recordRollback } from "../../job/hop/begun-hop";
+import { recordActivation } from "../../job/hop/begun-hop";
 import { requireHealthChecks } from "../../cluster/checks/checks";
 import { findEtcdObstacle } from "../../cluster/etcd/minor-rollback";
 import { hasOldSystem } from "../../job/connection/follow-node";
@@ -45,7 +45,7 @@ import {
   judge,
   type ObservedRegression,
 } from "../../job/owners/judge";
-import { isRolledBack, type RunState } from "../../job/run-state";
+import type { RunState } from "../../job/run-state";
 import { baselinePatch, releaseBaseline } from "../../cluster/workloads/stored-baselines";
 import { removeTerminatedPods } from "../../cluster/workloads/terminated-pods";
 import { requireRecovery } from "../../cluster/workloads/workload-baseline";
@@ -56,6 +56,7 @@ import {
   newRollback,
   type NodeRollback,
   readMachineWithRetry,
+  recordRollback,
   revertNode,
   stagePrevious,
 } from "./roll-back-node";
@@ -113,7 +114,7 @@ function noteUnrecordedSuspects(run: RunState, suspects: readonly Suspect[]): vo
 /** A node that breaks after its verification, such as during a soak, is contained too. */
 async function leave({ turn, isBroken, hasPassed }: Suspect): Promise<void> {
   const { run, node } = turn;
-  if (hasPassed) run.hopRecord.amendNode(node.name, { isSuspect: true });
+  if (hasPassed) run.changes.amend(node.name, { isSuspect: true });
   const isSettled = outcomeOf(run, node.name) !== "awaits-rollback";
   if (isSettled && (!isBroken || run.progress.nodes.outOfService.has(node.name))) return;
   if (isBroken && hasPassed) await markUnverified(turn);
@@ -137,7 +138,7 @@ export async function resumeRollbacks(
     const node = nodes.find(({ name }) => name === open.node);
     if (node === undefined) continue;
     if (await hasLostItsReason(run, open, node)) {
-      recordRollback(run, open.node, undefined);
+      recordRollback(run, open.node);
       cancelled.push(open);
       continue;
     }
@@ -185,7 +186,7 @@ async function begin(
   { code }: Pick<Rollbacks, "code">,
 ): Promise<NodeRollback | string> {
   const { name } = turn.node;
-  const changed = run.hopRecord.current?.nodes.find(({ node }) => node === name);
+  const changed = run.changes.of(name);
   if (changed === undefined) return "the run has begun another hop since";
   const obstacle =
     run.stopping.reason()?.reason ?? findObstacle(turn) ?? (await findEtcdObstacle(run, changed));
@@ -299,7 +300,9 @@ async function watchRestored(
 function onKeptNodes(run: RunState): readonly ObservedRegression[] {
   return run.regressions
     .concluded()
-    .filter((each) => isConfirmed(each) && each.nodes.some((node) => !isRolledBack(run, node)));
+    .filter(
+      (each) => isConfirmed(each) && each.nodes.some((node) => !run.changes.isRolledBack(node)),
+    );
 }
 
 function testedOn(
@@ -392,7 +395,8 @@ async function withdrawHold(turn: NodeTurn): Promise<void> {
   run.progress.fallbacks.clear(node);
   const image = findPart(turn.parts, "system")?.image ?? "";
   run.record.note({ kind: "rejection-withdrawn", node, image });
-  recordClearedChange(run, node);
+  run.changes.amend(node, { hasFailed: undefined, isSuspect: undefined, verified: undefined });
+  run.hopRecord.amend({ wasCleared: true });
 }
 
 /** Returns the error if the node is unhealthy on its previous system too. */
@@ -443,5 +447,5 @@ async function end(turn: NodeTurn, isBroken: boolean): Promise<void> {
     await annotate(run.ports, node, { ...baselinePatch(run, node), [attemptAnnotation]: null });
   }
   await closeHooks(turn, isBroken ? "ROLLBACK_DID_NOT_HELP" : successOutcome(to));
-  recordRollback(run, node, undefined);
+  recordRollback(run, node);
 }

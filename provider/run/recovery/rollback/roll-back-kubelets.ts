@@ -1,9 +1,13 @@
 // The first remedy in a Talos hop that also changes kubelets. Their revert takes seconds, and distinguishes the two changes.
 import type { Message } from "../../../errors/message";
 import type { UpgradeError } from "../../../errors/upgrade-error";
+import {
+  type Change,
+  kubeletsOfTalosHop,
+  type PatchChange,
+} from "../../../model/changes/hop-changes";
 import { type Evidence, updateEvidence, withoutEvidence } from "../../../model/regression";
 import { listed } from "../../../model/text";
-import { type ChangedNode, kubeletsOfTalosHop } from "../../../model/unresolved";
 import { patchRejection } from "../../../state/held-kubernetes";
 import { setTaints } from "../../cluster/drain/move-pods";
 import { nodesWithChange } from "../../job/hop/changed-nodes";
@@ -21,10 +25,11 @@ import { clearAfterUpgrade } from "../../upgrade/node/fallback";
 import { endRollback, type UndoneChange, unfinishedError } from "./end-rollback";
 import { reversible } from "./kubernetes-suspects";
 import {
+  describeReverted,
+  namesOf,
   type PatchedNode,
   patchRollbackRecord,
   revertPatch,
-  describeReverted,
 } from "./revert-patch";
 import { withdrawRejections } from "./roll-back-kubernetes";
 import { listSuspects, type Suspect } from "./suspects";
@@ -39,7 +44,7 @@ export interface KubeletFailure {
   /** Those for which a rollback is due. Without any, the kubelets are only noted as suspects. */
   readonly regressions: readonly ObservedRegression[];
   /** Those of the failing nodes. */
-  readonly kubelets: readonly ChangedNode[];
+  readonly kubelets: readonly PatchChange[];
 }
 
 /**
@@ -51,7 +56,7 @@ export async function rollBackKubelets(
   failed: KubeletFailure,
 ): Promise<UpgradeError | undefined> {
   const names = failed.kubelets.map(({ node }) => node);
-  for (const name of names) run.hopRecord.amendKubelet(name, { hasFailed: true });
+  for (const name of names) run.changes.amend(name, { hasFailed: true }, "kubelet");
   run.regressions.kubelets = "suspected";
   const patches = revertiblePatches(run, failed.kubelets);
   const isDue = run.request.rollbackOnFailure && failed.regressions.length > 0;
@@ -85,7 +90,7 @@ export async function rollBackKubelets(
  */
 export async function revertKubeletsFirst(
   run: RunState,
-  kubelets: readonly ChangedNode[],
+  kubelets: readonly PatchChange[],
 ): Promise<void> {
   requireAllowed(run.planned);
   throwIfStopped(run, "before the kubelets were rolled back");
@@ -96,20 +101,23 @@ export async function revertKubeletsFirst(
     run.ports.reporter.warn(`The other kubelets are not reverted. ${render(summarize(problem))}`);
     break;
   }
-  for (const { node } of kubelets) run.hopRecord.amendKubelet(node, undefined);
+  run.changes.forget(
+    kubelets.map(({ node }) => node),
+    "kubelet",
+  );
   run.hopRecord.amendKubernetes({ isVerified: undefined });
   await replan(run);
 }
 
 function revertiblePatches(
   run: RunState,
-  kubelets: readonly ChangedNode[],
+  kubelets: readonly PatchChange[],
 ): readonly PatchedNode[] {
-  const mayRevert = (changed: Pick<ChangedNode, "node" | "from">): boolean =>
+  const mayRevert = (changed: Pick<Change, "node" | "from">): boolean =>
     run.stopping.reason() === undefined && whyPatchStays(run, changed) === undefined;
-  const { hopRecord, snapshot, progress } = run;
+  const { hopRecord, snapshot, changes } = run;
   return reversible(
-    { hop: hopRecord.current, snapshot, patched: progress.patched, mayRevert },
+    { hop: hopRecord.current, snapshot, patched: changes.patched, mayRevert },
     kubelets,
   );
 }
@@ -136,7 +144,7 @@ async function revertAll(
 ): Promise<UpgradeError | undefined> {
   run.record.note({ kind: "step-started", step: "roll-back" });
   for (const { node, part } of patches)
-    run.hopRecord.amendKubelet(node.name, { rollback: patchRollbackRecord(code, part.to) });
+    run.changes.amend(node.name, { rollback: patchRollbackRecord(code, part.to) }, "kubelet");
   let problem: UpgradeError | undefined;
   for (const each of patches) problem = (await revertPatch(run, each)) ?? problem;
   return problem;
@@ -153,7 +161,7 @@ async function clearKubelets(
   { failure, regressions }: KubeletFailure,
   { outcome, problem, patches }: Tested<"keeps-failing" | "untested">,
 ): Promise<UpgradeError | undefined> {
-  forgetKubelets(run, patches);
+  run.changes.forget(namesOf(patches), "kubelet");
   withdrawKubeletHold(run);
   if (outcome === "keeps-failing") run.regressions.kubelets = undefined;
   const upgraded = nodesWithChange(run);
@@ -187,14 +195,14 @@ async function revertOthers(
 ): Promise<UpgradeError> {
   const secondTry = secondTryOfKubelets(run);
   holdKubelet(run, patches);
-  const isTested = ({ node }: ChangedNode): boolean =>
+  const isTested = ({ node }: PatchChange): boolean =>
     patches.some((each) => each.node.name === node);
   const left = kubeletsOfTalosHop(run.hopRecord.current).filter((each) => !isTested(each));
   const others = revertiblePatches(run, left.toReversed());
   const problem = await revertAll(run, others, code);
   await releaseSuspects(run, patches);
 
-  forgetKubelets(run, [...patches, ...others]);
+  run.changes.forget(namesOf([...patches, ...others]), "kubelet");
   // Another try changes the kubelets in a hop of their own, after Talos.
   run.hopRecord.amendKubernetes({ isVerified: undefined });
   run.regressions.kubelets = "reverted";
@@ -253,17 +261,12 @@ function conclude(
 
 /** Talos has shown no fault on them. One that is still cordoned was in its turn, and the next run verifies it. */
 async function releaseSuspects(run: RunState, tested: readonly PatchedNode[]): Promise<void> {
-  const names = [...run.regressions.judgedNodes("avoided"), ...tested.map(({ node }) => node.name)];
+  const names = [...run.regressions.judgedNodes("avoided"), ...namesOf(tested)];
   await setTaints(run, [...new Set(names)], "absent");
   for (const { turn } of listSuspects(run)) {
     if (turn.cordon === undefined) await clearAfterUpgrade(run, turn.node.name);
     await settleService(turn, false);
   }
-}
-
-/** A reverted kubelet that stayed in the record would look like an operator's revert. */
-function forgetKubelets(run: RunState, patches: readonly PatchedNode[]): void {
-  for (const { node } of patches) run.hopRecord.amendKubelet(node.name, undefined);
 }
 
 function withdrawKubeletHold(run: RunState): void {

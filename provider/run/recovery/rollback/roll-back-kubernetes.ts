@@ -1,4 +1,5 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
+import { patchChanges } from "../../../model/changes/hop-changes";
 import {
   begunRollouts,
   describeRollout,
@@ -8,7 +9,7 @@ import {
 import { patchKinds, type Rejection } from "../../../model/fallback";
 import { isSameRegression } from "../../../model/regression";
 import { listed } from "../../../model/text";
-import type { ChangedNode, KubernetesChange } from "../../../model/unresolved";
+import type { KubernetesChange, WorkloadRollout } from "../../../model/unresolved";
 import { patchRejection, templateRejection } from "../../../state/held-kubernetes";
 import { isSystemTemplate, templateKey } from "../../../workloads/workload";
 import { checksFailedError } from "../../cluster/checks/checks";
@@ -16,12 +17,7 @@ import { requireSteadyComponents } from "../../cluster/control-plane/failed-comp
 import { restoreCordon } from "../../cluster/cordon/cordon";
 import { reattachPods } from "../../cluster/drain/surge";
 import { concludeRegression, reportRegression } from "../../job/regressions";
-import {
-  recordRollback,
-  recordSuspectRollouts,
-  recordUnverifiedControlPlane,
-  updateControlPlane,
-} from "../../job/hop/begun-hop";
+import { recordSuspectRollouts, recordUnverifiedControlPlane } from "../../job/hop/begun-hop";
 import type { RunState } from "../../job/run-state";
 import { awaitPodNetwork } from "../../upgrade/manifests/data-path";
 import { describeRestored } from "../../upgrade/manifests/restore-add-ons";
@@ -31,9 +27,9 @@ import type { ObservedRegression } from "../../job/owners/judge";
 import { clearBaselines } from "../../cluster/workloads/stored-baselines";
 import { requireRecovery } from "../../cluster/workloads/workload-baseline";
 import type { UndoneChange, Verdict } from "./end-rollback";
-import { type Round, suspectRollouts } from "./kubernetes-suspects";
+import type { Round } from "./kubernetes-suspects";
 import { problemOf } from "./outcomes";
-import { describeReverted, type PatchedNode, patchRollbackRecord } from "./revert-patch";
+import { describeReverted, namesOf, patchRollbackRecord } from "./revert-patch";
 import { revertRound } from "./revert-round";
 import {
   awaitSteadyReplacements,
@@ -45,10 +41,11 @@ import {
   retestSignals,
   testedRegressions,
 } from "./rollback-test";
-import { changedKubelets } from "../../../model/unresolved";
 
 export interface KubernetesRollback {
   readonly change: KubernetesChange;
+  /** The rollouts that may be the cause. */
+  readonly suspects: readonly WorkloadRollout[];
   readonly rounds: readonly Round[];
   /** The code of the error that has caused it. */
   readonly code: string;
@@ -141,8 +138,9 @@ function recordRound(run: RunState, rollback: KubernetesRollback, round: Round):
   const isOfCluster = round.addOns.length + round.controlPlane.length > 0;
   run.record.note({ kind: "step-started", step: "roll-back" });
   if (run.hopRecord.current?.kind === "kubernetes")
-    for (const { node } of round.kubelets) recordRollback(run, node.name, record);
-  if (isOfCluster) updateControlPlane(run, (each) => ({ ...each, rollback: record }));
+    for (const node of namesOf(round.kubelets))
+      run.changes.amend(node, { hasFailed: true, rollback: record });
+  if (isOfCluster) run.changes.amendControlPlane(() => ({ rollback: record }));
   withdrawRejections(run, change);
   run.record.note({ kind: "rejected", rejection: rejectionFor(run, rollback, round) });
 }
@@ -156,12 +154,12 @@ export function withdrawRejections(run: RunState, change: KubernetesChange): voi
 
 function rejectionFor(
   run: Pick<RunState, "request" | "snapshot">,
-  { change, regressions }: KubernetesRollback,
+  { change, suspects: rollouts }: KubernetesRollback,
   round: Round,
 ): Rejection {
   const [first] = [...round.controlPlane, ...round.kubelets];
   const node = first?.node.name ?? run.snapshot.nodes[0]?.name ?? "";
-  const suspects = suspectRollouts(change, regressions).filter(
+  const suspects = rollouts.filter(
     (each) => !isKubeProxy(each) && round.addOns.some((addOn) => isSameWorkload(addOn, each)),
   );
   if (suspects.length === 0)
@@ -241,8 +239,8 @@ async function testDataPath(
 
 /** Also those that a killed run has cordoned, since the plan is refused from now on. */
 async function releaseNodes(run: RunState): Promise<void> {
-  const { ports, hopRecord, progress, before } = run;
-  await setTaints(run, hopRecord.current?.nodes.map(({ node }) => node) ?? [], "absent");
+  const { ports, changes, progress, before } = run;
+  await setTaints(run, changes.nodes, "absent");
   const left = before.nodes
     .filter((node) => node.cordonState !== undefined)
     .map(({ name }) => name);
@@ -255,30 +253,25 @@ async function releaseNodes(run: RunState): Promise<void> {
 
 /** Ends the rollback in the record, which then has only what is left of the change. */
 function closeRecord(run: RunState, done: readonly Round[]): void {
-  const hop = run.hopRecord.current;
-  if (hop?.kind === "kubernetes") {
-    for (const { node, rollback } of hop.nodes)
-      if (rollback !== undefined) recordRollback(run, node, undefined);
-    run.hopRecord.forgetNodes(done.flatMap(({ kubelets }) => namesOf(kubelets)));
-  } else {
-    for (const node of done.flatMap(({ kubelets }) => namesOf(kubelets)))
-      run.hopRecord.amendKubelet(node, undefined);
-  }
+  const { changes, hopRecord } = run;
+  for (const { node, kind, rollback } of changes.own)
+    if (kind === "kubelet" && rollback)
+      changes.amend(node, { hasFailed: true, rollback: undefined });
+  changes.forget(namesOf(done.flatMap(({ kubelets }) => kubelets)), "kubelet");
   const reverted = done.flatMap(({ controlPlane }) => controlPlane);
   const restored = done.flatMap(({ addOns }) => addOns);
-  const { controlPlane = [], rollouts = [] } = hop?.kubernetes ?? {};
   // A reverted component that stayed in the record would look like an operator's revert.
-  const remainder = ({ rollback: _rollback, hasFailed: _failed, ...each }: ChangedNode) => {
-    const undone = reverted.find(({ node }) => node.name === each.node)?.part.previousTags ?? {};
-    const left = Object.entries(each.patched?.previousTags ?? {}).filter(
-      ([name]) => !(name in undone),
-    );
-    const patched = each.patched && { ...each.patched, previousTags: Object.fromEntries(left) };
-    return left.length === 0 ? [] : { ...each, patched };
-  };
-  run.hopRecord.amendKubernetes({
+  changes.amendControlPlane(({ node, patched }) => {
+    const undone = reverted.find((each) => each.node.name === node)?.part.previousTags ?? {};
+    const left = Object.entries(patched.previousTags).filter(([name]) => !(name in undone));
+    const remainder = { ...patched, previousTags: Object.fromEntries(left) };
+    return left.length === 0
+      ? undefined
+      : { patched: remainder, hasFailed: undefined, rollback: undefined };
+  });
+  const { rollouts = [] } = hopRecord.current?.kubernetes ?? {};
+  hopRecord.amendKubernetes({
     isVerified: undefined,
-    controlPlane: controlPlane.flatMap(remainder),
     rollouts: rollouts.filter((each) => !restored.some((other) => isSameWorkload(each, other))),
   });
   if (reverted.length + restored.length > 0) recordUnverifiedControlPlane(run);
@@ -287,17 +280,14 @@ function closeRecord(run: RunState, done: readonly Round[]): void {
 function describeRemaining({
   hopRecord: { current: hop },
 }: Pick<RunState, "hopRecord">): readonly string[] {
-  const { to = "", controlPlane = [] } = hop?.kubernetes ?? {};
-  const kubelets = changedKubelets(hop).map(({ node }) => node);
+  const { to = "" } = hop?.kubernetes ?? {};
+  const controlPlane = patchChanges(hop, "control-plane");
+  const kubelets = patchChanges(hop, "kubelet").map(({ node }) => node);
   return [
     ...(controlPlane.length > 0 ? [`the control plane of Kubernetes ${to}`] : []),
     ...(kubelets.length > 0 ? [`kubelet ${to} on ${listed(kubelets)}`] : []),
     ...begunRollouts(hop?.kubernetes).map(describeRollout),
   ];
-}
-
-function namesOf(patched: readonly PatchedNode[]): readonly string[] {
-  return patched.map(({ node }) => node.name);
 }
 
 function describeRound({ kubelets, addOns, controlPlane }: Round): readonly string[] {

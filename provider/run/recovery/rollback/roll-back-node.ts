@@ -1,12 +1,11 @@
 import { describeFields, type Node, lockAnnotation } from "../../../model/node";
 import type { UpgradeNode } from "../../../model/plan";
 import { controlPlaneOf } from "../../../model/snapshot";
-import type { OpenRollback } from "../../../model/unresolved";
+import type { OpenRollback, RollbackRecord } from "../../../model/unresolved";
 import { digestConfiguration } from "../../../observe/staged-configuration";
 import { unlessPortError } from "../../../ports";
 import { nextRollbackStep, type RollbackStep, revertedParts } from "../../../state/rollbacks";
 import { callFailedError, withRetry } from "../../../verify/wait-for";
-import { recordRollback } from "../../job/hop/begun-hop";
 import { awaitNodeConditions } from "../../cluster/conditions/node-conditions";
 import { cordon } from "../../cluster/cordon/cordon";
 import { removeTaints } from "../../cluster/cordon/taints";
@@ -37,6 +36,11 @@ export interface NodeRollback {
   readonly turn: NodeTurn;
   /** See `Direction`. */
   readonly isOffline: boolean;
+}
+
+/** Records how far the rollback of a node has come, or without `rollback` that it has ended. */
+export function recordRollback(run: RunState, node: string, rollback?: RollbackRecord): void {
+  run.changes.amend(node, { hasFailed: true, rollback });
 }
 
 /** What the Talos API reports of a turn's node. Kubernetes may be down. Throws UpgradeError CLUSTER_CALL_FAILED. */
@@ -164,7 +168,7 @@ export async function revertNode(rollback: NodeRollback): Promise<void> {
     throw callFailedError(`${node} does not run ${describeTarget(rollback.open)}`);
   turn.hasBooted = true;
   const previousBootId = turn.bootId;
-  run.progress.upgraded.noteRollback(node, { to: from, previousBootId });
+  run.changes.noteRollback(node, { to: from, previousBootId });
   run.progress.notes.add(`${node} was rolled back to ${describeTarget(rollback.open)}`);
   const { staged } = turn.node;
   if (staged !== undefined && staged.digest === live.configurationDigest)

@@ -1,10 +1,10 @@
 import { remedyOf } from "../../../errors/catalogue";
 import type { Message } from "../../../errors/message";
 import type { UpgradeError } from "../../../errors/upgrade-error";
+import { type Change, type PatchChange, patchChanges } from "../../../model/changes/hop-changes";
 import { patchStateOn } from "../../../model/changes/kubernetes-images";
 import { isSameRegression, updateEvidence } from "../../../model/regression";
 import { listed } from "../../../model/text";
-import type { ChangedNode, OpenRollback } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { openRollbacks } from "../../../state/rollbacks";
 import { callFailedError } from "../../../verify/wait-for";
@@ -15,7 +15,7 @@ import { setTaints } from "../../cluster/drain/move-pods";
 import { nodesWithOnlyKubelet } from "../../job/hop/changed-nodes";
 import { isOfBoot } from "../../job/error-kinds";
 import { concludeRegression } from "../../job/regressions";
-import { recordSuspectRollouts, updateControlPlane } from "../../job/hop/begun-hop";
+import { recordSuspectRollouts } from "../../job/hop/begun-hop";
 import type { RunState } from "../../job/run-state";
 import { ignoringGracefulStops } from "../../job/stopping";
 import { noteRollouts } from "../../upgrade/manifests/record-rollouts";
@@ -98,7 +98,7 @@ async function undoFailedChange(run: RunState, error: UpgradeError): Promise<Upg
 async function undoTalosHop(
   run: RunState,
   cause: Cause,
-  kubelets: readonly ChangedNode[],
+  kubelets: readonly PatchChange[],
 ): Promise<UpgradeError | undefined> {
   const failure = { ...cause, kubelets, regressions: dueRegressions(run) };
   const ofKubelets = kubelets.length > 0 ? await rollBackKubelets(run, failure) : undefined;
@@ -146,7 +146,7 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   );
   const codes = [...new Set(opened.map(({ rollback }) => rollback.code))];
   const cause = { code: codes[0] ?? "", failure: `An earlier run failed with ${listed(codes)}.` };
-  const boots = opened.filter(({ patched }) => patched === undefined);
+  const boots = opened.filter(({ kind }) => kind === "boot");
   const rollbacks = boots.length > 0 ? await resumeRollbacks(run, boots) : [];
   for (const regression of run.regressions.recorded()) concludeRegression(run, regression);
   const unrecorded = regressionOfCode(cause.code, namesOf(rollbacks));
@@ -166,7 +166,7 @@ export async function finishRollbacks(started: RunState): Promise<void> {
 function resumePatches(
   run: RunState,
   cause: Cause,
-  opened: readonly OpenRollback[],
+  opened: readonly Change[],
 ): Promise<UpgradeError | undefined> {
   const isOfCluster = isClusterRollbackOpen(run);
   if (isOfCluster || run.hopRecord.current?.kind === "kubernetes") {
@@ -174,7 +174,7 @@ function resumePatches(
     const regressions = asKubernetesRegressions(dueRegressions(run), cause.code, kubelets);
     return undoKubernetes(run, cause, regressions);
   }
-  const tested = opened.filter(({ hasFailed }) => hasFailed);
+  const tested = opened.filter((each) => each.kind !== "boot").filter(({ hasFailed }) => hasFailed);
   const names = tested.map(({ node }) => node);
   if (dueRegressions(run).length === 0)
     concludeRegression(run, regressionOfCode(cause.code, names));
@@ -204,7 +204,7 @@ function suspectRegressions(run: Pick<RunState, "regressions">): readonly Observ
 }
 
 function isClusterRollbackOpen({ hopRecord }: Pick<RunState, "hopRecord">): boolean {
-  return hopRecord.current?.kubernetes?.controlPlane.some(({ rollback }) => rollback) === true;
+  return patchChanges(hopRecord.current, "control-plane").some(({ rollback }) => rollback);
 }
 
 /** What a rollback of Kubernetes must end, if it continues another rollback. `code` is that of the last failure. */
@@ -229,27 +229,29 @@ function planKubernetesRollback(
 ): KubernetesRollback | undefined {
   const change = run.hopRecord.current?.kubernetes;
   if (change === undefined || regressions.length === 0) return undefined;
-  const blame = assignBlame(change, regressions);
-  updateControlPlane(run, (each) =>
-    blame.components.includes(each.node) ? { ...each, hasFailed: true } : each,
-  );
-  recordSuspectRollouts(run, suspectRollouts(change, regressions));
+  const blame = assignBlame(run.hopRecord.current, regressions);
+  const suspects = suspectRollouts(run.hopRecord.current, regressions);
+  recordFailedComponents(run, (node) => blame.components.includes(node));
+  recordSuspectRollouts(run, suspects);
   let rounds = run.request.rollbackOnFailure ? planRounds(run, blame) : [];
   if (regressions.every((each) => originOf(each) === "workload" || mayBeOfMachine(each)))
     rounds = roundsForWorkloads(run, rounds);
-  return rounds.length === 0 ? undefined : { change, rounds, code, regressions };
+  return rounds.length === 0 ? undefined : { change, suspects, rounds, code, regressions };
+}
+
+function recordFailedComponents(run: RunState, hasFailed: (node: string) => boolean): void {
+  run.changes.amendControlPlane(({ node }) => (hasFailed(node) ? { hasFailed: true } : {}));
 }
 
 /** A user's workload or a single machine undoes neither the control plane nor a finished hop. A revert that has begun is completed. */
 function roundsForWorkloads(
-  run: Pick<RunState, "hopRecord">,
+  run: Pick<RunState, "changes" | "hopRecord">,
   rounds: readonly Round[],
 ): readonly Round[] {
-  const listed = run.hopRecord.current?.nodes.map(({ node }) => node) ?? [];
   const cheap = (run.hopRecord.current?.kind === "kubernetes" ? rounds : [])
     .map(({ addOns, kubelets }) => ({
       addOns,
-      kubelets: kubelets.filter(({ node }) => listed.includes(node.name)),
+      kubelets: kubelets.filter(({ node }) => run.changes.of(node.name) !== undefined),
       controlPlane: [],
     }))
     .filter(({ addOns, kubelets }) => addOns.length + kubelets.length > 0);
@@ -335,9 +337,7 @@ async function undoEarlierHop(
       (signal !== "node" && signal !== "pods" && unhealthy.size > 0),
   );
   if (!persists && !isClusterRollbackOpen(run)) return undefined;
-  updateControlPlane(run, (each) =>
-    hasFailedOn(run, each.node, controlPlaneNames) ? { ...each, hasFailed: true } : each,
-  );
+  recordFailedComponents(run, (node) => hasFailedOn(run, node, controlPlaneNames));
   const remaining = asKubernetesRegressions(ofSystem, "CHECKS_FAILED", []);
   const rollback = planKubernetesRollback(run, cause, remaining);
   const verify = async (): Promise<void> => {

@@ -1,7 +1,8 @@
 // After a failure in a Talos hop that also changes kubelets: whether the kubelet is tested before Talos goes back.
+import { kubeletsOfTalosHop, type PatchChange } from "../../../model/changes/hop-changes";
 import { configuredVersion } from "../../../model/changes/kubernetes-images";
 import { lossSignals, type SignalName } from "../../../model/regression";
-import { type ChangedNode, findMachine, kubeletsOfTalosHop } from "../../../model/unresolved";
+import { findMachine } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import type { ObservedRegression } from "../../job/owners/judge";
 import type { RunState } from "../../job/run-state";
@@ -41,19 +42,18 @@ export async function findSuspectKubelets(
   run: RunState,
   regressions: readonly ObservedRegression[],
   { isOfBoot }: Pick<FaultFacts, "isOfBoot">,
-): Promise<readonly ChangedNode[]> {
+): Promise<readonly PatchChange[]> {
   const failing = new Set(regressions.flatMap(({ nodes }) => nodes));
   const kubelets = kubeletsOfTalosHop(run.hopRecord.current).filter(
     (each) => failing.has(each.node) && wasApplied(run, each),
   );
   if (kubelets.length === 0) return [];
-  const boots = run.hopRecord.current?.nodes ?? [];
   const nodes: FailingNode[] = [];
   for (const name of failing) {
     const kubelet = kubelets.find(({ node }) => node === name);
     nodes.push({
       hasNewKubelet: kubelet !== undefined,
-      hasNewConfiguration: boots.some(({ node, staged }) => node === name && Boolean(staged)),
+      hasNewConfiguration: run.changes.of(name)?.staged !== undefined,
       hasFailedService: kubelet !== undefined && (await hasFailedService(run, kubelet)),
     });
   }
@@ -62,14 +62,14 @@ export async function findSuspectKubelets(
 }
 
 /** A run that was killed during the patch has not recorded its result. */
-function wasApplied({ hopRecord, snapshot }: RunState, changed: ChangedNode): boolean {
+function wasApplied({ snapshot }: RunState, changed: PatchChange): boolean {
   const node = findMachine(changed, snapshot.nodes);
   const configured = node && configuredVersion(node, "kubelet");
-  return changed.patched?.isApplied ?? configured === hopRecord.current?.kubernetes?.to;
+  return changed.patched.isApplied ?? configured === changed.to;
 }
 
 /** No kubelet can be reverted on a node that does not respond. */
-async function hasFailedService(run: RunState, changed: ChangedNode): Promise<boolean> {
+async function hasFailedService(run: RunState, changed: PatchChange): Promise<boolean> {
   const node = findMachine(changed, run.snapshot.nodes);
   const services =
     node && (await unlessPortError(run.ports.talos.services(run.addresses.of(node))));

@@ -15,13 +15,12 @@ export interface Suspect {
 
 /** The suspected nodes that still have the change. Broken nodes come first, and then the newest changes. */
 export function listSuspects(run: RunState): readonly Suspect[] {
-  const hop = run.hopRecord.current;
-  const { upgraded } = run.progress;
+  const { own, upgraded } = run.changes;
   const suspected = run.regressions.judgedNodes("suspected");
   const contained = run.regressions.judgedNodes("contained");
   const reverted = run.regressions.judgedNodes("reverted");
   const suspects: Suspect[] = [];
-  for (const changed of hop?.nodes.toReversed() ?? []) {
+  for (const changed of own.toReversed()) {
     const { node } = changed;
     if (!suspected.includes(node) || upgraded.get(node)?.isRolledBack) continue;
     const turn = changedTurn(run, changed);

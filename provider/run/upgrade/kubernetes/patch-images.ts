@@ -1,13 +1,14 @@
 import { UpgradeError } from "../../../errors/upgrade-error";
+import { type Change, patchChanges } from "../../../model/changes/hop-changes";
 import { imageEntries, newImages } from "../../../model/changes/kubernetes-images";
 import type { NodePatch } from "../../../model/changes/parts";
 import { type KubernetesImages, lockAnnotation, type Node } from "../../../model/node";
-import { type ChangedNode, changedNodes, type RecordedPatch } from "../../../model/unresolved";
+import type { RecordedPatch } from "../../../model/unresolved";
 import { configurationReader, readStaged } from "../../../observe/configuration-reader";
 import { whyPatchIsIrreversible } from "../../../plan/irreversible";
 import type { CommandOptions } from "../../../ports";
 import { withRetry } from "../../../verify/wait-for";
-import { recordChange, updateControlPlane } from "../../job/hop/begun-hop";
+import { recordChange } from "../../job/hop/begun-hop";
 import { readNode } from "../../cluster/cordon/cordon";
 import { followNode, ownBootId } from "../../job/connection/follow-node";
 import { isBrokenVersion } from "../../job/hop/hop-policy";
@@ -78,7 +79,7 @@ export async function applyPatch(run: RunState, node: Node, change: NodePatch): 
     const missing = `the new images in the machine configuration of ${node.name}`;
     throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values: { from, to, outcome, missing } });
   }
-  run.progress.patched.notePatch(node.name, part);
+  run.changes.notePatch(node.name, part, "apply");
   updatePatch(run, node.name, { kind: part.kind, isApplied: true });
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
 }
@@ -88,15 +89,9 @@ export function updatePatch(
   node: string,
   facts: Partial<RecordedPatch> & Pick<RecordedPatch, "kind">,
 ): void {
-  const known = changedNodes(run.hopRecord.current).find(
-    (each) => each.node === node && each.patched?.kind === facts.kind,
-  );
-  if (known?.patched === undefined) return;
-  const patched = { ...known.patched, ...facts };
-  if (facts.kind === "control-plane")
-    updateControlPlane(run, (each) => (each === known ? { ...each, patched } : each));
-  else if (run.hopRecord.current?.kind === "talos") run.hopRecord.amendKubelet(node, { patched });
-  else run.hopRecord.amendNode(node, { patched });
+  const { kind } = facts;
+  const known = patchChanges(run.hopRecord.current, kind).find((each) => each.node === node);
+  if (known) run.changes.amend(node, { patched: { ...known.patched, ...facts } }, kind);
 }
 
 async function requireUnlocked({ ports }: RunState, node: string): Promise<void> {
@@ -157,7 +152,7 @@ async function patchUntilSet(
 /** Why `rollbackOnFailure` does not revert the node's part of the current hop, as a clause. Undefined if it does. */
 export function whyPatchStays(
   run: Pick<RunState, "hopRecord" | "request" | "snapshot">,
-  { node, from }: Pick<ChangedNode, "node" | "from">,
+  { node, from }: Pick<Change, "node" | "from">,
 ): string | undefined {
   const { request, hopRecord, snapshot } = run;
   const { to = from } = hopRecord.current?.kubernetes ?? hopRecord.current ?? {};

@@ -1,7 +1,8 @@
 // The tests from inside pods in a Kubernetes hop, whose kube-proxy and add-ons reach every node.
+import { patchChanges } from "../../../model/changes/hop-changes";
 import { podPaths } from "../../../model/path-names";
 import { groupBy } from "../../../model/text";
-import { changedKubelets, type ClusterPaths, type PathBaseline } from "../../../model/unresolved";
+import type { ClusterPaths, PathBaseline } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { requestLimiter } from "../../../ports/requests";
 import { type FailedPath, failedPaths } from "../../../verify/pod-paths";
@@ -69,7 +70,7 @@ async function findFailures(run: RunState, only?: string): Promise<readonly Node
   const names = run.snapshot.nodes
     .map(({ name }) => name)
     .filter((name) => isUsable(run, name) && pathsBeforeKubernetes(run, name).paths.length > 0);
-  const kubelets = changedKubelets(run.hopRecord.current).map(({ node }) => node);
+  const kubelets = patchChanges(run.hopRecord.current, "kubelet").map(({ node }) => node);
   const now = run.ports.clock.now();
   const due = only === undefined ? run.comparisons.paths.takeDue(names, now, kubelets) : [only];
   const limit = requestLimiter(concurrentNodes);
@@ -114,7 +115,7 @@ export async function findSuspectKubelet(
   run: RunState,
   failures: readonly NodeFailure[],
 ): Promise<string | undefined> {
-  const changed = new Set(changedKubelets(run.hopRecord.current).map(({ node }) => node));
+  const changed = new Set(patchChanges(run.hopRecord.current, "kubelet").map(({ node }) => node));
   const [first] = failures;
   if (first === undefined || !failures.every(({ node }) => changed.has(node))) return undefined;
   const { targets } = pathsBeforeKubernetes(run, first.node);

@@ -1,7 +1,8 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
+import { ownChanges, patchChanges } from "../../../model/changes/hop-changes";
 import { clusterWideChange, isKubeProxy } from "../../../model/changes/kubernetes-change";
 import { groupBy } from "../../../model/text";
-import { changedKubelets, type DataPathBaseline } from "../../../model/unresolved";
+import type { DataPathBaseline } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { type Probe, requireAnswer, summarizeProbes } from "../../../verify/pod-network";
 import { waitFor, withRetry } from "../../../verify/wait-for";
@@ -214,7 +215,7 @@ export async function requirePaths(run: RunState, node?: string): Promise<void> 
   if (first === undefined) return;
   const hop = run.hopRecord.current;
   const blamed = await findSuspectKubelet(run, failures);
-  const changed = changedKubelets(hop).map((each) => each.node);
+  const changed = patchChanges(hop, "kubelet").map((each) => each.node);
   const dependsOnChange =
     clusterWideChange(hop) !== undefined || first.hosts.every((host) => changed.includes(host));
   if (blamed !== undefined || dependsOnChange) concludeDataPath(run, first.symptom, blamed);
@@ -240,12 +241,12 @@ function wasInterrupted({
   unresolved: { hopAtStart: hop, failure },
 }: Pick<RunState, "unresolved">): boolean {
   if (hop?.kind !== "kubernetes" || failure !== undefined) return false;
-  return !hop.isControlPlaneVerified || hop.nodes.some(({ patched }) => !patched?.isWatched);
+  return !hop.isControlPlaneVerified || ownChanges(hop).some(({ patched }) => !patched?.isWatched);
 }
 
 /** One of the nodes whose pods cannot be reached, if all of them have a new kubelet. */
 async function findIsolatedKubelet(run: RunState): Promise<string | undefined> {
-  const changed = new Set(run.hopRecord.current?.nodes.map(({ node }) => node));
+  const changed = new Set(run.changes.nodes);
   const failed = (await unlessPortError(findFailedProbes(run))) ?? [];
   return failed.every(({ pod }) => changed.has(pod.node)) ? failed[0]?.pod.node : undefined;
 }

@@ -63,7 +63,7 @@ export async function bootImage(turn: NodeTurn): Promise<"booted" | "not-install
   turn.hasBooted = true;
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
   const boot = { to: change.to, previousBootId: turn.bootId, bootId };
-  run.progress.upgraded.noteBoot(node.name, boot, installedImage(turn));
+  run.changes.noteBoot(node.name, { ...boot, image: installedImage(turn) });
   if (!changesBootEntry(turn.parts) && !isReverting(run))
     run.progress.notes.add(`${node.name} was rebooted`);
   run.progress.verification.schedule("talos");

@@ -1,4 +1,4 @@
-import type { ChangedNode } from "../../../model/unresolved";
+import type { Change } from "../../../model/changes/hop-changes";
 import { digestConfiguration } from "../../../observe/staged-configuration";
 import { withRetry } from "../../../verify/wait-for";
 import { followNode } from "../../job/connection/follow-node";
@@ -15,7 +15,7 @@ export function outcomeOf(
 }
 
 /** The turn in which this run or an earlier one has changed the node. */
-export function changedTurn(run: RunState, changed: ChangedNode): NodeTurn | undefined {
+export function changedTurn(run: RunState, changed: Change): NodeTurn | undefined {
   const { turn } = run.turns.find(changed.node, run.hopRecord.current) ?? {};
   // The same object, since its containment and its rollback both update it.
   return turn === undefined ? resumedTurn(run, changed) : Object.assign(turn, { run });

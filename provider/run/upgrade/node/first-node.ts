@@ -17,7 +17,7 @@ export async function rankFirstNodes(run: RunState, pending: Candidates): Promis
   const controlPlane = controlPlaneOf(run.snapshot);
   const hasBegun = controlPlane.some(
     ({ name, cordonState }) =>
-      cordonState !== undefined || run.progress.upgraded.get(name)?.to === pending[0].to,
+      cordonState !== undefined || run.changes.upgraded.get(name)?.to === pending[0].to,
   );
   // A rollback starts with the node that has failed.
   const isRollback =

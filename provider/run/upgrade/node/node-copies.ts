@@ -17,11 +17,11 @@ const deniedNodes = jobCache(() => new Set<string>());
  */
 export async function copyEntriesToNodes(run: RunState): Promise<void> {
   const denied = deniedNodes(run);
-  for (const { node, text, digest } of dueCopies(run.hopRecord.current?.nodes ?? [])) {
+  for (const { node, text, digest } of dueCopies(run.hopRecord.current)) {
     if (denied.has(node)) continue;
     try {
       await run.ports.kubernetes.annotateNode(node, { [changeAnnotation]: text });
-      run.hopRecord.amendNode(node, { copy: digest });
+      run.changes.amend(node, { copy: digest });
     } catch (error) {
       if (!isPortError(error)) throw error;
       if (["unreachable", "conflict", "not-found"].includes(error.kind)) continue;
@@ -37,7 +37,7 @@ export async function copyEntriesToNodes(run: RunState): Promise<void> {
 /** Call once the upgrade is verified. A copy that stays has no effect, because no record lists it. */
 export async function removeCopies(run: RunState): Promise<void> {
   const { kubernetes, reporter } = run.ports;
-  const written = run.hopRecord.current?.nodes.filter(({ copy }) => copy !== undefined) ?? [];
+  const written = run.changes.own.filter(({ copy }) => copy !== undefined);
   const found = run.snapshot.nodes.filter(({ storedChange }) => storedChange !== undefined);
   const names = new Set([...written.map(({ node }) => node), ...found.map(({ name }) => name)]);
   try {

@@ -1,9 +1,8 @@
 import { readStoredConfiguration } from "../../../backup/read-configuration";
 import { controlPlaneAddresses } from "../../../backup/subject";
-import { recordedParts } from "../../../model/changes/parts";
+import type { Change, RecordedChange } from "../../../model/changes/hop-changes";
 import type { Node } from "../../../model/node";
 import type { UpgradeNode } from "../../../model/plan";
-import type { ChangedNode } from "../../../model/unresolved";
 import { digestConfiguration } from "../../../observe/staged-configuration";
 import { runsChange } from "../../job/hop/changed-nodes";
 import type { RunState } from "../../job/run-state";
@@ -21,7 +20,7 @@ export function wasInterrupted(
 
 /** Reads what interrupted turns have replaced with a staged configuration. That needs a key of their backup. */
 export async function readPreviousConfigurations(run: RunState): Promise<void> {
-  for (const changed of run.hopRecord.current?.nodes ?? []) {
+  for (const changed of run.changes.own) {
     if (changed.staged === undefined || !wasInterrupted(run, changed.node)) continue;
     const text = await readPreviousConfiguration(run, changed);
     if (text !== undefined) run.turns.previousConfigurations.set(changed.node, text);
@@ -31,7 +30,7 @@ export async function readPreviousConfigurations(run: RunState): Promise<void> {
 /** From the backup. Secret. */
 export async function readPreviousConfiguration(
   { ports, request, snapshot }: RunState,
-  { staged, configuration }: ChangedNode,
+  { staged, configuration }: RecordedChange,
 ): Promise<string | undefined> {
   const location = staged?.previous;
   if (location === undefined || location === "") return undefined;
@@ -41,18 +40,17 @@ export async function readPreviousConfiguration(
 }
 
 /** The turn in which an earlier run changed the node, as far as its containment or rollback needs it. */
-export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | undefined {
-  const { snapshot, hopRecord, request } = run;
+export function resumedTurn(run: RunState, changed: Change): NodeTurn | undefined {
+  const { snapshot, request } = run;
   const live = snapshot.nodes.find(({ name }) => name === changed.node);
-  if (live === undefined || changed.before === undefined || hopRecord.current === undefined)
-    return undefined;
+  if (live === undefined || changed.before === undefined) return undefined;
   if (!runsChange(run, changed)) return undefined;
   const change: UpgradeNode = {
     kind: changed.isControlPlane ? "upgrade-control-plane-node" : "upgrade-worker",
     node: live.name,
     address: live.address,
     from: changed.from,
-    to: hopRecord.current.to,
+    to: changed.to,
     image: changed.image,
     legacy: false,
     noRollback: whyNotReversible(run, changed, live),
@@ -61,7 +59,7 @@ export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | und
     ? { id: changed.schematic, factory: undefined }
     : live.schematic;
   const earlier = { ...live, bootId: changed.before.bootId, schematic, staged: undefined };
-  const parts = recordedParts(changed, hopRecord.current.to);
+  const { parts } = changed;
   const turn = newTurn(run, earlier, { change, parts, deadlineMs: request.timeouts.nodeMs });
   turn.hasBooted = true;
   turn.previousConfiguration = run.turns.previousConfigurations.get(changed.node);
@@ -71,7 +69,7 @@ export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | und
 
 function whyNotReversible(
   run: Pick<RunState, "snapshot" | "turns">,
-  changed: ChangedNode,
+  changed: Change,
   live: Node,
 ): string | undefined {
   const { staged, reversibleWith, verified } = changed;

@@ -104,7 +104,8 @@ export async function uncordon(
 
 /** A node stays protected from autoscalers only then, so that after a kill the next run has a reason to release it. */
 function hasPendingWorker(run: KnownFacts): boolean {
-  const { nodes, upgraded, patched } = run.progress;
+  const { nodes } = run.progress;
+  const { upgraded, patched } = run.changes;
   if (isReverting(run)) return false;
   return pendingTurns(run, "upgrade-worker").some(
     ({ node, to }) =>

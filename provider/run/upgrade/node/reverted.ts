@@ -40,7 +40,7 @@ async function findReversion(turn: NodeTurn): Promise<UpgradeError | undefined> 
   if (!hasOldSystem(runs, { change, expected })) return undefined;
   const bootId = await ownBootId(run.ports.talos, change);
   const { node, image, to } = change;
-  run.progress.upgraded.forget(node);
+  run.changes.forgetBoot(node);
   const fallback = { node, image, bootId, kind: "rolled-back" };
   const values = { ...fallback, to, runs: runs.version, cause: "reverted" };
   return new UpgradeError("NODE_FELL_BACK", { values });

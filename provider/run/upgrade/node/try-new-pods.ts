@@ -67,15 +67,11 @@ export async function isDueForNewPods(run: RunState, patch: NodePatch): Promise<
   if (run.snapshot.nodes.length === 1 || !isOlder(from, to)) return false;
   if (pendingKubernetes(run)?.deferred?.triesFirst === true) return true;
   if (isDrained) return false;
-  const changed = changedNodeNames(run).filter((name) => name !== node);
+  const changed = run.changes.nodes.filter((name) => name !== node);
   const pods = (await listPodsWithRetry(run, {}, "watch")).filter(isApplicationPod);
   const hosts = new Set(pods.map((pod) => pod.node));
   if (!hosts.has(node)) return changed.length === 0;
   return changed.filter((name) => hosts.has(name)).length < triedNodes;
-}
-
-function changedNodeNames({ hopRecord }: Pick<RunState, "hopRecord">): readonly string[] {
-  return hopRecord.current?.nodes.map(({ node }) => node) ?? [];
 }
 
 /**
@@ -237,7 +233,7 @@ async function awaitNewPods(
       pods.filter((pod) => isActive(pod) && !earlier.has(pod.uid)),
       workloadName,
     );
-    const changed = changedNodeNames(run);
+    const changed = run.changes.nodes;
     const pending = replaced.filter((workload) => {
       const own = fresh.get(workload) ?? [];
       if (own.some((pod) => pod.ready && changed.includes(pod.node)))

@@ -8,7 +8,7 @@ import { defaultWatchMs, watchDuration } from "../../../workloads/kubelet-watch"
 import { isActive, type PodFacts } from "../../../workloads/pod";
 import { templateKey } from "../../../workloads/workload";
 import { isDeleted } from "../../cluster/cordon/cordon";
-import type { RunState } from "../../job/run-state";
+import type { KnownFacts, RunState } from "../../job/run-state";
 import { throwIfStopped } from "../../job/stopping";
 import { updatePatch, whyPatchStays } from "../kubernetes/patch-images";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
@@ -51,7 +51,7 @@ export async function resumeKubeletWatches(run: RunState): Promise<void> {
   // A run that was killed while it tried new pods has left the old ones detached.
   const detached = (await listPodsWithRetry(run, {}, "watch")).filter((pod) => pod.isDetached);
   for (const node of new Set(detached.map((pod) => pod.node))) await reattachPods(run.ports, node);
-  for (const changed of hop.nodes.filter(({ patched }) => !patched?.isWatched)) {
+  for (const changed of run.changes.own.filter(({ patched }) => !patched?.isWatched)) {
     const isRunning = findMachine(changed, run.snapshot.nodes)?.kubeletVersion === hop.to;
     if (isRunning) await openKubeletWatch(run, changed.node);
   }
@@ -59,11 +59,8 @@ export async function resumeKubeletWatches(run: RunState): Promise<void> {
 }
 
 /** The first kubelet and the first worker go alone. So do all others if no rollback would undo a fault that has spread. */
-function mayOverlap(
-  run: Pick<RunState, "hopRecord" | "request" | "snapshot">,
-  node: string,
-): boolean {
-  const changed = run.hopRecord.current?.nodes ?? [];
+function mayOverlap(run: KnownFacts, node: string): boolean {
+  const changed = run.changes.own;
   if (!run.request.rollbackOnFailure || changed.some((each) => whyPatchStays(run, each)))
     return false;
   const isWorker = changed.some((each) => each.node === node && !each.isControlPlane);

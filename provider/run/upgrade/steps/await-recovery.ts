@@ -1,5 +1,5 @@
+import { allChanges } from "../../../model/changes/hop-changes";
 import { isRebootOnly } from "../../../model/plan";
-import { changedNodes } from "../../../model/unresolved";
 import { isOlder } from "../../../model/version";
 import { hasUnverifiedAttempt } from "../../../state/fallbacks";
 import { begunRepair } from "../../job/hop/begun-hop";
@@ -44,7 +44,7 @@ async function requireAll(run: RunState): Promise<void> {
   const observesPods =
     mayFail &&
     hopPolicy(run).verifiesEarlierRunsFirst &&
-    changedNodes(run.hopRecord.current).length > 0;
+    allChanges(run.hopRecord.current).length > 0;
   if (observesPods) await run.analysis.requirePodsHealthy(run, { stage: "ending" });
   const code = run.unresolved.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
   await requireRecovery(run, nodes, code);

@@ -14,8 +14,7 @@ export const backUpEtcd: Step = {
   repeats: "once",
   changesCluster: false,
   // The changed nodes of an unfinished hop are observed again, which may evict a pod or roll a node back.
-  isDue: ({ planned, hopRecord }) =>
-    hasClusterChanges(planned.plan) || (hopRecord.current?.nodes.length ?? 0) > 0,
+  isDue: ({ planned, changes }) => hasClusterChanges(planned.plan) || changes.own.length > 0,
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.backupMs,
   action: backUpUnlessRetry,

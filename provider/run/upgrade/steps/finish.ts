@@ -164,8 +164,7 @@ export const verifyKubernetes: Step = {
     // A pod may have crashed during those waits.
     await run.analysis.requirePodsHealthy(run, { stage: "ending" });
     // From now on, the kubelets can go back only together with the control plane.
-    if (isReached)
-      run.hopRecord.forgetNodes(hopRecord.current?.nodes.map(({ node }) => node) ?? []);
+    if (isReached) run.changes.forget(run.changes.nodes);
     if (isComplete) recordSuspectRollouts(run, []);
     progress.verification.complete("kubernetes");
     if (!defersKubelets) return;

@@ -1,9 +1,9 @@
 import { hasCode, UpgradeError } from "../../../errors/upgrade-error";
+import { patchChanges } from "../../../model/changes/hop-changes";
 import { isContained } from "../../../model/containment";
 import type { Node } from "../../../model/node";
 import type { ClearFallback, RestoreCordon } from "../../../model/plan";
 import { counted } from "../../../model/text";
-import { changedKubelets } from "../../../model/unresolved";
 import { cordonsRestored, coredns, machinesRunning, nodesReady } from "../../../verify/checks";
 import { waitForChecks } from "../../cluster/checks/checks";
 import { releaseWorkers } from "../../cluster/cordon/autoscalers";
@@ -46,7 +46,9 @@ async function restoreAll(run: RunState): Promise<void> {
   for (const { node } of leftoverCordons(run)) {
     await reattachPods(run.ports, node);
     const facts = run.snapshot.nodes.find(({ name }) => name === node);
-    const hasNewKubelet = changedKubelets(run.hopRecord.current).some((each) => each.node === node);
+    const hasNewKubelet = patchChanges(run.hopRecord.current, "kubelet").some(
+      (each) => each.node === node,
+    );
     if (facts !== undefined && (isContained(facts) || hasNewKubelet)) {
       contained.push(facts);
       run.progress.nodes.contain(node);

@@ -1,8 +1,9 @@
 import { knownAddOns } from "../../../add-ons/catalogue";
 import { willFinish } from "../../../add-ons/match";
 import { hasCode } from "../../../errors/upgrade-error";
+import { type Change, ownChanges } from "../../../model/changes/hop-changes";
 import type { NodePatch } from "../../../model/changes/parts";
-import { type ChangedNode, findMachine } from "../../../model/unresolved";
+import { findMachine } from "../../../model/unresolved";
 import { groupReader } from "../../../plan/requested";
 import { continuedHop, recordSoak } from "../../job/hop/begun-hop";
 import { throwIfDeleted } from "../../cluster/cordon/cordon";
@@ -69,14 +70,15 @@ async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
 /** Whether the hop has changed a kubelet, and leaves others to the Talos hop. */
 function hasLoneKubelet(run: RunState): boolean {
   const isDeferring = pendingKubernetes(run)?.deferred !== undefined;
-  return isDeferring && (continuedHop(run)?.nodes.length ?? 0) > 0;
+  return isDeferring && ownChanges(continuedHop(run)).length > 0;
 }
 
 /** Call before the control plane changes. A rollout cannot finish on a node whose kubelet does not work. */
 export async function repairFailedKubelets(run: RunState): Promise<void> {
   if (!hopPolicy(run).startsWithFailedParts) return;
-  const failed =
-    run.unresolved.hopAtStart?.nodes.filter(({ patched, hasFailed }) => patched && hasFailed) ?? [];
+  const failed = ownChanges(run.unresolved.hopAtStart).filter(
+    (each) => each.patched && each.hasFailed,
+  );
   const unready = run.snapshot.nodes.filter(({ kubernetesReady }) => !kubernetesReady);
   const names = [...failed.map(({ node }) => node), ...unready.map(({ name }) => name)];
   // No kubelet may have a newer minor than an API server.
@@ -90,8 +92,8 @@ export async function repairFailedKubelets(run: RunState): Promise<void> {
 /** The run that this one resumes may have ended before its last kubelets were observed for long enough. */
 async function startWithCanary(run: RunState, deadlineMs: number): Promise<void> {
   const pending = pendingNodeNames(run);
-  const last = continuedHop(run)?.nodes.findLast(
-    (each) => each.patched?.kind === "kubelet" && !pending.has(each.node) && isPresent(run, each),
+  const last = ownChanges(continuedHop(run)).findLast(
+    (each) => each.kind === "kubelet" && !pending.has(each.node) && isPresent(run, each),
   );
   if (last === undefined) await upgradeCanary(run, deadlineMs);
   else await resumeKubeletWatches(run);
@@ -105,7 +107,7 @@ async function startWithCanary(run: RunState, deadlineMs: number): Promise<void>
     await soak(run, due.node, due.since);
 }
 
-function isPresent({ snapshot }: Pick<RunState, "snapshot">, changed: ChangedNode): boolean {
+function isPresent({ snapshot }: Pick<RunState, "snapshot">, changed: Change): boolean {
   return findMachine(changed, snapshot.nodes) !== undefined;
 }
 

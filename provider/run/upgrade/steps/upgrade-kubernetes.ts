@@ -1,15 +1,11 @@
+import { ownChanges } from "../../../model/changes/hop-changes";
 import type { Node } from "../../../model/node";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../../model/snapshot";
 import { minorDistance, type Version } from "../../../model/version";
 import { awaitNodeConditions } from "../../cluster/conditions/node-conditions";
 import { renewBackup } from "../../cluster/etcd/backup";
 import { awaitEtcdHealth, guardEtcd } from "../../cluster/etcd/quorum";
-import {
-  continuedHop,
-  recordChange,
-  recordCheckedControlPlane,
-  hasDeferredKubelets,
-} from "../../job/hop/begun-hop";
+import { continuedHop, recordChange, hasDeferredKubelets } from "../../job/hop/begun-hop";
 import { runsChange } from "../../job/hop/changed-nodes";
 import { hopPolicy } from "../../job/hop/hop-policy";
 import { pullAll } from "../../cluster/images/pull-image";
@@ -96,7 +92,7 @@ async function checkBeforeChange(run: RunState, node: Node): Promise<void> {
   await requirePodNetwork(run);
   await awaitNodeConditions({ run, node, conditions: {} }, "in-place");
   await renewBackup(run);
-  recordCheckedControlPlane(run);
+  run.changes.amendControlPlane(({ patched }) => ({ patched: { ...patched, isWatched: true } }));
 }
 
 /** What must work after the hop. It is stored, so that the retry of a failed run requires the same. */
@@ -120,8 +116,8 @@ async function measureEarlierFailures(run: RunState, version: Version): Promise<
 
 /** Once the control plane is ahead again, what an outdated configuration has reverted would look like a rollback. */
 function forgetOverwrittenNodes(run: RunState): void {
-  const overwritten = (continuedHop(run)?.nodes ?? []).filter((each) => !runsChange(run, each));
-  if (overwritten.length > 0) run.hopRecord.forgetNodes(overwritten.map(({ node }) => node));
+  const overwritten = ownChanges(continuedHop(run)).filter((each) => !runsChange(run, each));
+  if (overwritten.length > 0) run.changes.forget(overwritten.map(({ node }) => node));
 }
 
 /** No version shows whether the manifests were applied. The repair of an add-on needs them again. */

@@ -76,8 +76,8 @@ function soaksOnControlPlane({
   return request.soakMs > 0 && snapshot.nodes.every(({ role }) => role === "controlplane");
 }
 
-function hasUpgradedNodeTo({ progress }: Pick<RunState, "progress">, version: Version): boolean {
-  return [...progress.upgraded.values()].some(({ to }) => to === version);
+function hasUpgradedNodeTo({ changes }: Pick<RunState, "changes">, version: Version): boolean {
+  return [...changes.upgraded.values()].some(({ to }) => to === version);
 }
 
 function pendingControlPlaneNodes(

@@ -12,7 +12,7 @@ import { requireRecovery } from "../../cluster/workloads/workload-baseline";
  * checks, and returns their failure in place of the stop. Any other error is returned as it is.
  */
 export async function verifyBeforeStop(run: RunState, error: UpgradeError): Promise<UpgradeError> {
-  if (!isGracefulStop(run, error) || run.progress.begun.length === 0) return error;
+  if (!isGracefulStop(run, error) || run.changes.begun.length === 0) return error;
   try {
     await verifyLastChange(ignoringGracefulStops(run));
     return error;

@@ -318,7 +318,7 @@ function takeEnded(roll: Roll): boolean {
  * has booted, the roll stops before it costs every worker.
  */
 function isImageSuspect({ run, booted, lost }: Roll, change: UpgradeNode): boolean {
-  const { begun, upgraded } = run.progress;
+  const { begun, upgraded } = run.changes;
   const hasBooted = booted.has(change.image) || upgraded.get(change.node)?.to === change.to;
   if (hasBooted || !begun.some((each) => changeKey(each) === changeKey(change))) return false;
   const isSecond = lost.has(change.image);

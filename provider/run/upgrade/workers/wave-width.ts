@@ -1,8 +1,9 @@
 import { storableImage } from "../../../errors/redact";
+import { type Change, ownChanges } from "../../../model/changes/hop-changes";
 import { isPatch } from "../../../model/changes/parts";
 import type { UpgradeNode } from "../../../model/plan";
 import { groupBy } from "../../../model/text";
-import type { BegunHop, ChangedNode } from "../../../model/unresolved";
+import type { BegunHop } from "../../../model/unresolved";
 import { waveWidth, workerLimit } from "../../../model/waves";
 import { pacedMs } from "../../../ports";
 import { needsOneAtATime } from "../../../storage/wave-storage";
@@ -30,22 +31,16 @@ export interface PassView {
 
 /** The workers that have passed their turns with the same change as `next`, in this job or an earlier one. */
 export function passedWorkers(
-  hop: Pick<BegunHop, "nodes" | "isUpgrade"> | undefined,
+  hop: BegunHop | undefined,
   next: UpgradeNode,
   { unfinished, sinceFailure }: PassView,
 ): readonly string[] {
-  const hasPassed = ({
-    verified,
-    hasFailed,
-    isSuspect,
-    rollback,
-    patched,
-  }: ChangedNode): boolean => {
+  const hasPassed = ({ verified, hasFailed, isSuspect, rollback, patched }: Change): boolean => {
     if (verified === undefined || hasFailed || isSuspect || rollback !== undefined) return false;
     // Pods stay ready under a broken kubelet until their probes fail. An older kubelet is not watched.
     return patched === undefined || patched.isWatched === true || hop?.isUpgrade === false;
   };
-  return (hop?.nodes ?? [])
+  return ownChanges(hop)
     .filter((changed) => !changed.isControlPlane && hasPassed(changed))
     .filter(({ image }) => isPatch(next) || image === storableImage(next.image))
     .map(({ node }) => node)

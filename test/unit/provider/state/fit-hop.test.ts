@@ -53,7 +53,7 @@ function roundTrip(hop: BegunHop): BegunHop {
 
 /** Writes the copies as a run does. Returns the hop that knows of them, and the Nodes that have them. */
 function withCopies(hop: BegunHop) {
-  const copies = new Map(dueCopies(hop.nodes).map((copy) => [copy.node, copy]));
+  const copies = new Map(dueCopies(hop).map((copy) => [copy.node, copy]));
   const nodes = hop.nodes.map((each) =>
     copies.has(each.node) ? { ...each, copy: copies.get(each.node)?.digest } : each,
   );
@@ -80,7 +80,7 @@ describe("a hop that is too long for plain JSON", () => {
     );
     const read = withEntriesOfNodes(stored, live);
     assert.deepEqual(read, { ...hop, onNodes: undefined });
-    assert.deepEqual(dueCopies(read.nodes), []);
+    assert.deepEqual(dueCopies(read), []);
   });
 
   it("keeps all nodes of a regression", () => {
@@ -163,6 +163,6 @@ describe("a hop that is too long for plain JSON", () => {
 
 describe("dueCopies", () => {
   it("writes nothing to the Nodes of a small cluster", () => {
-    assert.deepEqual(dueCopies(entries(10)), []);
+    assert.deepEqual(dueCopies({ nodes: entries(10) }), []);
   });
 });

@@ -62,10 +62,10 @@ describe("replan", () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     for (const node of ["demo-worker-1", "demo-worker-2"])
-      run.progress.upgraded.noteBoot(node, { to: "1.13.0", previousBootId: "" });
+      run.changes.noteBoot(node, { to: "1.13.0", previousBootId: "" });
     armFault(sim, { kind: "operator-replaces-worker", node: "demo-worker-1" });
     await settle(replan(run));
-    assert.deepEqual([...run.progress.upgraded.keys()], ["demo-worker-2"]);
+    assert.deepEqual([...run.changes.upgraded.keys()], ["demo-worker-2"]);
   });
 
   it("waits for an unreachable node, then gives up", async () => {

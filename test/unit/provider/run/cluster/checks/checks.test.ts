@@ -183,8 +183,8 @@ describe("expectationOf", () => {
     const run = await simulate({ request: { allow: allowing("generic-image:gvisor") } })
       .start()
       .begin();
-    run.progress.upgraded.noteBoot("demo-worker-1", { to: "1.12.11", previousBootId: "" });
-    run.progress.upgraded.noteBoot("demo-worker-1", { to: "1.13.0", previousBootId: "" });
+    run.changes.noteBoot("demo-worker-1", { to: "1.12.11", previousBootId: "" });
+    run.changes.noteBoot("demo-worker-1", { to: "1.13.0", previousBootId: "" });
     run.progress.nodes.startUpgrade("demo-worker-2");
     const expected = expectationOf(run);
     assert.equal(expected.before, run.before);

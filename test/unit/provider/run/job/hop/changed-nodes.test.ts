@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import type { BegunHop } from "../../../../../../provider/model/unresolved";
 import { witnessesFor } from "../../../../../../provider/run/job/hop/changed-nodes";
 import type { RunState } from "../../../../../../provider/run/job/run-state";
+import { patchEntry } from "../../../model/changes/recorded-hops";
 import { jobStateAfter } from "../../job-state";
 
 describe("witnessesFor", () => {
@@ -17,7 +18,7 @@ describe("witnessesFor", () => {
     to: talosVersion,
     isUpgrade: true,
     nodes: [{ node: "both" }, { node: "both-2" }],
-    kubernetes: { to: kubeletVersion, kubelets: [{ node: "kubelet" }] },
+    kubernetes: { to: kubeletVersion, kubelets: [patchEntry("kubelet", "kubelet")] },
   } as unknown as BegunHop;
 
   for (const [witness, failing, expected] of [

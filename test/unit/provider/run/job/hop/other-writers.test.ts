@@ -4,11 +4,12 @@ import {
   requireNoOtherWriter,
   watchOtherWriters,
 } from "../../../../../../provider/run/job/hop/other-writers";
-import { newProgress } from "../../../../../../provider/run/job/run-state";
+import type { RunState } from "../../../../../../provider/run/job/run-state";
 import { createStopping } from "../../../../../../provider/run/job/stopping";
 import { buildSnapshot, withNode } from "../../../../../support/snapshot-builder";
 import type { ClusterSnapshot } from "../../../../../../provider/model/snapshot";
 import { sampleError } from "../../../../../support/sample-error";
+import { jobStateAfter } from "../../job-state";
 
 interface Situation {
   /** The configured Kubernetes version at the second observation. It is 1.34.1 at the first. */
@@ -33,12 +34,12 @@ function configuredWith(version: string): ClusterSnapshot {
 async function observeTwice({ to, own, hasLostLease = false }: Situation) {
   const snapshots = ["1.34.1", to].map(configuredWith);
   const stopping = createStopping({ clock: { now: () => 0 } });
-  const progress = newProgress();
+  const { changes, progress } = jobStateAfter() as RunState;
   const next = () => Promise.resolve(snapshots.shift() ?? assert.fail());
-  const observe = watchOtherWriters({ observe: next, stopping }, progress);
+  const observe = watchOtherWriters({ observe: next, stopping }, { changes, progress });
   await observe();
   if (own)
-    progress.begun.push({ kind: "upgrade-kubernetes", from: "1.34.1", to: own, prune: false });
+    changes.begun.push({ kind: "upgrade-kubernetes", from: "1.34.1", to: own, prune: false });
   if (hasLostLease) stopping.requestStop({ cause: "lease-lost", reason: "bob has it" });
   await observe();
   return { progress, stopping };

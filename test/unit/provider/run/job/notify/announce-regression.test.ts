@@ -13,7 +13,8 @@ function wordingsOf(key: RegressionKey): string {
     ports: {
       reporter: { warn: () => undefined, emit: (event: ProgressEvent) => open.record(event) },
     },
-    progress: { caches: new Map(), begun: [] },
+    progress: { caches: new Map() },
+    changes: { begun: [] },
     record: { flush: () => Promise.resolve() },
     request: { hooks: { afterNode: [], afterRun: [] } },
     unresolved: {},

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { BegunHop, ChangedNode } from "../../../../../../provider/model/unresolved";
+import type { BegunHop } from "../../../../../../provider/model/unresolved";
 import { HopRecord } from "../../../../../../provider/run/job/owners/hop-record";
 import { buildHop } from "./hops";
 
@@ -12,14 +12,10 @@ function open(stored: BegunHop | undefined, isOwnRecord = true) {
   return { record, written };
 }
 
-const nodes = ["a", "b"].map((node) => ({ node }) as ChangedNode);
-
 describe("HopRecord", () => {
   it("begins no hop by amending one", () => {
     const { record, written } = open(undefined);
     record.amend({ upgradeBeganAt: 1 });
-    record.amendNode("a", {});
-    record.forgetNodes(["a"]);
     assert.deepEqual([record.current, written], [undefined, []]);
   });
 
@@ -34,20 +30,5 @@ describe("HopRecord", () => {
     const { record, written } = open(buildHop(), false);
     record.amend({ upgradeBeganAt: 1 });
     assert.deepEqual([record.current?.upgradeBeganAt, written], [1, []]);
-  });
-
-  it("amends only the named node", () => {
-    const { record } = open(buildHop({ nodes }));
-    record.amendNode("b", { image: "new" });
-    assert.deepEqual(record.current?.nodes, [{ node: "a" }, { node: "b", image: "new" }]);
-  });
-
-  it("forgets only the named nodes", () => {
-    const { record, written } = open(buildHop({ nodes }));
-    record.forgetNodes(["a"]);
-    assert.deepEqual(
-      written.map((hop) => hop.nodes),
-      [[{ node: "b" }]],
-    );
   });
 });

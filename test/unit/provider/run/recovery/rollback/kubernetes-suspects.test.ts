@@ -18,6 +18,7 @@ import {
 import { allowing, buildRequest } from "../../../../../support/request-builder";
 import { buildSnapshot } from "../../../../../support/snapshot-builder";
 import { jobStateAfter } from "../../job-state";
+import { buildHop } from "../../job/owners/hops";
 
 function rollout(name: string, hasBegun: boolean): WorkloadRollout {
   return {
@@ -61,6 +62,10 @@ function regression(details: Partial<ObservedRegression>): ObservedRegression {
   };
 }
 
+function hopOf(kubernetes: KubernetesChange | undefined): BegunHop {
+  return buildHop({ kind: "kubernetes", kubernetes });
+}
+
 describe("suspectRollouts", () => {
   const begun = ["kube-proxy", "kube-flannel"];
   const confirmed = { withChange: "keeps-failing", withoutChange: "works" } as const;
@@ -90,7 +95,9 @@ describe("suspectRollouts", () => {
 
   for (const [title, failures, expected] of rows)
     it(`returns [${expected.join()}] if ${title}`, () => {
-      const names = suspectRollouts(change, failures.map(regression)).map(({ name }) => name);
+      const names = suspectRollouts(hopOf(change), failures.map(regression)).map(
+        ({ name }) => name,
+      );
       assert.deepEqual(names, expected);
     });
 });
@@ -108,7 +115,7 @@ describe("assignBlame", () => {
     ["nothing if only kubelets have changed", undefined, {}, [], []],
   ] as const)
     it(`blames ${title}`, () => {
-      assert.deepEqual(assignBlame(recorded, [regression(failure)]), { kubelets, components, rollouts: [] });
+      assert.deepEqual(assignBlame(hopOf(recorded), [regression(failure)]), { kubelets, components, rollouts: [] });
     });
 });
 
@@ -178,12 +185,16 @@ describe("planRounds", () => {
       stopping: { reason: () => (facts.isStopped ? { reason: "paused" } : undefined) },
     } as unknown as RunState;
     if (facts.justPatched !== undefined)
-      run.progress.patched.notePatch(facts.justPatched, {
-        kind: "kubelet",
-        from,
-        to,
-        previousTags: {},
-      });
+      run.changes.notePatch(
+        facts.justPatched,
+        {
+          kind: "kubelet",
+          from,
+          to,
+          previousTags: {},
+        },
+        "apply",
+      );
     return run;
   }
 

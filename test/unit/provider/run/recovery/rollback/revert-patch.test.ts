@@ -43,7 +43,7 @@ describe("revertPatch", () => {
         imageVersion(sim.nodes.get(name)?.kubelet.image ?? ""),
         code === "done" ? from : running,
       );
-      assert.equal(run.progress.patched.get(name), code === "done" ? "revert" : undefined);
+      assert.equal(run.changes.patched.get(name), code === "done" ? "revert" : undefined);
     });
 });
 

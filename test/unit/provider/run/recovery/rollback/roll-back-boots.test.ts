@@ -89,7 +89,7 @@ describe("applyRemedies", () => {
     [
       "etcd has finished a new minor",
       { node: member },
-      ({ run }) => run.hopRecord.amendNode(member, { etcd: { from: "3.5.21", to: "3.6.4" } }),
+      ({ run }) => run.changes.amend(member, { etcd: { from: "3.5.21", to: "3.6.4" } }),
     ],
     [
       "the node does not respond",
@@ -138,7 +138,7 @@ describe("applyRemedies", () => {
 
   it("does not roll a node back twice", async () => {
     const upgraded = await afterUpgrade();
-    upgraded.run.progress.upgraded.noteRollback(worker, { to: from, previousBootId: "" });
+    upgraded.run.changes.noteRollback(worker, { to: from, previousBootId: "" });
     upgraded.blame();
     assert.deepEqual(await remedy(upgraded), { rollbacks: 0, refusals: 0, cordoned: 0 });
   });

@@ -38,7 +38,7 @@ describe("revertNode", () => {
       await settle(revertNode(await beginRollback(upgraded)));
       assert.equal(machine.running.talosVersion, from);
       assert.deepEqual(cordonedNodes(sim), [node]);
-      assert.equal(run.progress.fallbacks.get(node)?.kind, "rolled-back");
+      assert.equal(run.progress.fallbacks.found.get(node)?.kind, "rolled-back");
       const held = events.flatMap((event) =>
         event.kind === "rejected" ? event.rejection.image : [],
       );

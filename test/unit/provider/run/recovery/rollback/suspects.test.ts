@@ -21,7 +21,7 @@ describe("listSuspects", () => {
     it(`says that a node ${hasPassed ? "may have" : "has no"} new data if ${title}`, async () => {
       const { run, turn, blame } = await afterUpgrade();
       run.turns.end(turn, outcome);
-      run.hopRecord.amendNode(worker, entry);
+      run.changes.amend(worker, entry);
       for (const regression of regressions) blame(regression);
       assert.deepEqual(
         listSuspects(run).map((each) => each.hasPassed),

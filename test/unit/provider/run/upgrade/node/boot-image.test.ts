@@ -108,10 +108,10 @@ const refused = ended({ exitCode: 1, stderr: "desc = failed to acquire upgrade m
 describe("bootImage", () => {
   it("records the new version and the previous boot id", async () => {
     const { run, simulation } = await bootWith("upgrade-worker", upgradeNormally);
-    const [name] = run.progress.upgraded.keys();
+    const [name] = run.changes.upgraded.keys();
     assert.ok(name !== undefined);
     assert.equal(simulation.sim.nodes.get(name)?.running.talosVersion, "1.13.0");
-    const previousBootId = run.progress.upgraded.get(name)?.previousBootId;
+    const previousBootId = run.changes.upgraded.get(name)?.previousBootId;
     assert.ok(
       previousBootId !== undefined && previousBootId !== simulation.sim.nodes.get(name)?.bootId,
     );

@@ -87,7 +87,7 @@ describe("recordFailedAttempt", () => {
       const fallback = readFallback(node, annotations[fallbackAnnotation]);
       assert.equal(attemptAnnotation in annotations, keepsAttempt);
       assert.deepEqual([fallback?.kind, fallback?.from], [kind, kind && "1.12.0"]);
-      assert.deepEqual(turn.run.progress.fallbacks.get(node), fallback);
+      assert.deepEqual(turn.run.progress.fallbacks.found.get(node), fallback);
       assert.equal(turn.run.progress.fallbacks.cleared.has(node), kind === undefined);
     });
   }
@@ -97,7 +97,7 @@ describe("recordFailedAttempt", () => {
     const turn = await workerTurn(simulation);
     armFault(simulation.sim, { kind: "patch-conflicts", node });
     await simulation.settle(recordFailedAttempt(turn, fellBack));
-    assert.equal(turn.run.progress.fallbacks.get(node)?.kind, "old-slot");
+    assert.equal(turn.run.progress.fallbacks.found.get(node)?.kind, "old-slot");
   });
 });
 

@@ -110,7 +110,7 @@ describe("upgradeNode", () => {
     assert.equal(actions[0], "cordon");
     assert.ok(actions.indexOf("upgrade") > 0);
     assert.ok(actions.lastIndexOf("uncordon") > actions.lastIndexOf("upgrade"));
-    assert.equal(run.progress.upgraded.get("demo-worker-1")?.to, "1.13.0");
+    assert.equal(run.changes.upgraded.get("demo-worker-1")?.to, "1.13.0");
     assert.equal(run.progress.nodes.inFlight.size, 0);
     const observed = await simulation.settle(run.observe());
     assert.ok(
@@ -133,7 +133,7 @@ describe("upgradeNode", () => {
       };
       move();
       await upgradeFirst(simulation, run, kind);
-      assert.equal(run.progress.upgraded.get(node)?.to, "1.13.0");
+      assert.equal(run.changes.upgraded.get(node)?.to, "1.13.0");
       assert.deepEqual(cordonedNodes(sim), []);
     });
   }

@@ -107,7 +107,7 @@ describe("step verify-talos", () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     run.progress.backup = backup;
-    run.progress.upgraded.noteBoot("demo-worker-2", { to: "1.12.11", previousBootId: "" });
+    run.changes.noteBoot("demo-worker-2", { to: "1.12.11", previousBootId: "" });
     await assert.rejects(
       perform(simulation, run, verifyTalos),
       /before the next hop; talos-versions: demo-worker-2 runs 1\.12\.0, not 1\.12\.11[^]*Code: CHECKS_FAILED$/,

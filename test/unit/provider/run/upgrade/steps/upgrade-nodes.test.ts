@@ -20,7 +20,7 @@ describe("step upgrade-control-plane-nodes", () => {
     const order: string[] = [];
     while (upgradeControlPlaneNodes.isDue(run)) {
       await perform(simulation, run, upgradeControlPlaneNodes);
-      order.push([...run.progress.upgraded.keys()].at(-1) ?? "");
+      order.push([...run.changes.upgraded.keys()].at(-1) ?? "");
       await settle(replan(run));
     }
     assert.equal(new Set(order).size, 3);
@@ -39,7 +39,7 @@ describe("step upgrade-control-plane-nodes", () => {
     assert.ok(leader !== undefined);
     etcd.leader = leader;
     await perform(simulation, run, upgradeControlPlaneNodes);
-    const [upgraded, ...others] = run.progress.upgraded.keys();
+    const [upgraded, ...others] = run.changes.upgraded.keys();
     assert.deepEqual(others, []);
     assert.notEqual(upgraded, first);
     assert.equal(etcd.leader, leader);
@@ -77,7 +77,7 @@ async function maxDown(simulation: Simulation): Promise<number> {
   const run = await simulation.start().begin();
   run.progress.backup = backup;
   await perform(simulation, run, upgradeWorkers);
-  assert.equal(run.progress.upgraded.size, 4);
+  assert.equal(run.changes.upgraded.size, 4);
   return peak;
 }
 
@@ -108,7 +108,7 @@ describe("step upgrade-workers", () => {
     const run = await simulation.start().begin();
     run.progress.backup = backup;
     await assert.rejects(perform(simulation, run, upgradeWorkers), /Code: NODE_NOT_UPGRADED$/);
-    assert.deepEqual([...run.progress.upgraded.keys()], ["demo-worker-1", "demo-worker-3"]);
+    assert.deepEqual([...run.changes.upgraded.keys()], ["demo-worker-1", "demo-worker-3"]);
     assert.equal(simulation.sim.nodes.get("demo-worker-4")?.bootCount, 1);
   });
 
@@ -137,7 +137,7 @@ describe("step upgrade-workers", () => {
       assert.match(error.message, /demo-worker-2[^]*demo-worker-3[^]*Code: NODE_FELL_BACK$/);
       return error.message.match(/Do next:/g)?.length === 1;
     });
-    assert.deepEqual([...run.progress.fallbacks.keys()], ["demo-worker-2", "demo-worker-3"]);
+    assert.deepEqual([...run.progress.fallbacks.found.keys()], ["demo-worker-2", "demo-worker-3"]);
   });
 
   it("reports every worker that failed for a cause of its own", async () => {

@@ -159,7 +159,7 @@ describe("rollWorkers", () => {
       label(sim, worker(Number(number)), { tier });
     const { run, downs } = await roll(simulation);
     assert.deepEqual(
-      [...run.progress.upgraded.keys()].map((name) => tiers[Number(name.at(-1)) as 1]),
+      [...run.changes.upgraded.keys()].map((name) => tiers[Number(name.at(-1)) as 1]),
       ["front", "front", "back", "back", "other"],
     );
     assert.ok(downs.some((down) => down.length === 2));
@@ -208,7 +208,7 @@ describe("rollWorkers, while the cluster changes", () => {
     );
     const { run, reasons, lines } = await roll(simulation);
     assert.deepEqual(reasons, []);
-    assert.deepEqual([...run.progress.upgraded.keys()], [1, 2, 3].map(worker));
+    assert.deepEqual([...run.changes.upgraded.keys()], [1, 2, 3].map(worker));
     assert.ok(lines.some(({ text }) => text === "No longer in the cluster: demo-worker-4."));
   });
 
@@ -221,7 +221,7 @@ describe("rollWorkers, while the cluster changes", () => {
       injectFault(sim, { kind: "operator-removes-worker", node: worker(1) }),
     );
     assert.deepEqual(reasons, []);
-    assert.deepEqual([...run.progress.upgraded.keys()], [2, 3].map(worker));
+    assert.deepEqual([...run.changes.upgraded.keys()], [2, 3].map(worker));
     assert.ok(clock.now() - started < 600_000, "nobody waits for it");
   });
 

@@ -7,6 +7,7 @@ import {
   type PassView,
   type PodEvidence,
 } from "../../../../../../provider/run/upgrade/workers/wave-width";
+import { buildHop } from "../../job/owners/hops";
 
 const image = "installer:v2";
 const next = {
@@ -40,7 +41,7 @@ describe("a changed worker counts towards a wider wave", () => {
     it(`${title}: ${counts}`, () => {
       const entry = { node: "a", isControlPlane: false, from: "1", image, verified, ...facts };
       const complete = { unfinished: new Set<string>(), sinceFailure: undefined, ...view };
-      const passed = passedWorkers({ nodes: [entry], isUpgrade: true }, next, complete);
+      const passed = passedWorkers(buildHop({ nodes: [entry] }), next, complete);
       assert.deepEqual(passed, counts ? ["a"] : []);
     });
 });
