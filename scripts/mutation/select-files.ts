@@ -11,6 +11,7 @@ export const safetyModules: readonly string[] = [
   "provider/gate",
   "provider/plan/defer-kubelets.ts",
   "provider/model/changes/hop-changes.ts",
+  "provider/model/changes/kubernetes-images.ts",
   "provider/model/watches.ts",
   "provider/plan/recovery.ts",
   "provider/run/analysis/blame",

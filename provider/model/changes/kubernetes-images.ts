@@ -51,8 +51,28 @@ export function runningTag(
   const image = isConfigured
     ? node.configuration?.images[component]
     : imageAt(node, component, version);
-  const { tag = `v${version}`, digest } = parseImageReference(image ?? "") ?? {};
-  return digest === undefined ? tag : `${tag}@${digest}`;
+  return tagOf(image ?? "", version);
+}
+
+/**
+ * The tag and digest to which a rollback returns a kubelet that reports `from`. A tag need not name the version of its
+ * kubelet. Without an image, that version is pinned, because Talos' default changes with Talos.
+ */
+export function previousKubeletTag(
+  node: Pick<Node, "configuration" | "kubernetesReady">,
+  { from, to }: Pick<PatchPart, "from" | "to">,
+): string {
+  const image = node.configuration?.images.kubelet;
+  const configured = configuredVersion(node, "kubelet");
+  // An earlier run may have set an image that has not started, and the Node then has the version of its predecessor.
+  const mayBeOfRun = configured === to || (configured !== undefined && !node.kubernetesReady);
+  return image === undefined || mayBeOfRun ? runningTag(node, "kubelet", from) : tagOf(image, from);
+}
+
+/** The record needs a tag, which a registry ignores if there is a digest. */
+function tagOf(image: string, version: Version): string {
+  const { tag, digest } = parseImageReference(image) ?? { tag: `v${version}` };
+  return digest === undefined ? (tag ?? "latest") : `${tag ?? `v${version}`}@${digest}`;
 }
 
 /** The images that apply the part. */
@@ -80,6 +100,8 @@ export function patchStateOn(
   const states = imageEntries(previousImages(part, node)).map(([component, previous]) => {
     const version = configuredVersion(node, component);
     if (version === part.to) return "applied";
+    // The previous tag of a kubelet may name no version, or not the one that it reported.
+    if (component === "kubelet" && version === part.from) return "reverted";
     return version === installerContents(previous).version ? "reverted" : "replaced";
   });
   if (states.length === 0 || states.includes("replaced")) return "replaced";

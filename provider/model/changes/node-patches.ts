@@ -3,7 +3,7 @@ import type { PendingChange, UpgradeKubernetes, UpgradeNode } from "../plan";
 import type { Request } from "../request";
 import type { ClusterSnapshot } from "../snapshot";
 import { lowestVersion, minorDistance, type Version } from "../version";
-import { imageAt, runningTag, configuredVersion } from "./kubernetes-images";
+import { configuredVersion, imageAt, previousKubeletTag, runningTag } from "./kubernetes-images";
 import type { NodePatch, PatchPart } from "./parts";
 import { patchTraits } from "./patch-traits";
 
@@ -17,7 +17,7 @@ export function kubeletPatches(to: Version, cluster: Cluster): readonly NodePatc
   return cluster.snapshot.nodes.flatMap((node) => {
     const from = node.kubeletVersion === to ? failedKubeletVersion(node) : node.kubeletVersion;
     if (from === undefined || from === to) return [];
-    const previousTags = { kubelet: runningTag(node, "kubelet", from) };
+    const previousTags = { kubelet: previousKubeletTag(node, { from, to }) };
     const patch = patchOf(node, { kind: "kubelet", from, to, previousTags });
     return { ...patch, isDrained: needsDrain(from, to, cluster) };
   });
@@ -44,7 +44,7 @@ export function ownKubelets(change: UpgradeKubernetes, cluster: Cluster): readon
 /** The kubelet that a node gets in its turn of a Talos hop, if any. */
 export function deferredParts({ kubelet }: UpgradeNode, node: Node): readonly PatchPart[] {
   if (kubelet === undefined) return [];
-  const previousTags = { kubelet: runningTag(node, "kubelet", kubelet.from) };
+  const previousTags = { kubelet: previousKubeletTag(node, kubelet) };
   return [{ kind: "kubelet", ...kubelet, previousTags }];
 }
 

@@ -8,6 +8,7 @@ import {
   withDeferredKubelet,
 } from "../../../model/changes/hop-changes";
 import { isSameWorkload } from "../../../model/changes/kubernetes-change";
+import { patchStateOn } from "../../../model/changes/kubernetes-images";
 import { isPatch, type NodePatch, plannedParts } from "../../../model/changes/parts";
 import { shortDigest, stagedDigests } from "../../../model/configuration-rollout";
 import type { Diagnosis } from "../../../model/diagnosis";
@@ -95,17 +96,19 @@ function patchedNode(
   change: NodePatch,
 ): RecordedChange {
   const { node, kind, part } = change;
-  const { systemUuid, nodeId } = snapshot.nodes.find(({ name }) => name === node) ?? {};
-  const hop = ifSameHop(hopRecord.current, { kind: "kubernetes", to: part.to });
+  const live = snapshot.nodes.find(({ name }) => name === node);
+  const { systemUuid, nodeId } = live ?? {};
+  // A kubelet that has its new image already may report a version that its node has never had before.
+  const isRepeated = part.kind === "kubelet" && live && patchStateOn(part, live) === "applied";
   // After an interrupted patch, or the first pass of a minor, only the record still has the previous tags.
-  const earlier = patchChanges(hop, part.kind).find(
-    (each) => each.node === node && each.from === part.from,
+  const earlier = patchChanges(hopRecord.current, part.kind).find(
+    (each) => each.node === node && each.to === part.to && (each.from === part.from || isRepeated),
   );
   const previousTags = { ...part.previousTags, ...earlier?.patched.previousTags };
   return {
     node,
     isControlPlane: kind === "upgrade-control-plane-node",
-    from: part.from,
+    from: (earlier ?? part).from,
     image: "",
     patched: { kind: part.kind, previousTags },
     systemUuid,
