@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../../provider/lifecycle/engine/properties";
+import type { StopReason } from "../../../provider/ports/external";
 import { installObjects, pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
 import { installLoadBalancer } from "../../../simulator/cluster/add-ons/load-balancer";
 import { workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
@@ -25,10 +26,14 @@ interface Scenario {
   readonly arrange?: (sim: SimulatedCluster) => void;
   /** The run is killed a second after this holds. By default it runs to its end. */
   readonly killAfter?: (sim: SimulatedCluster) => boolean;
+  /** The run's time is up once this holds. */
+  readonly stopAfter?: (sim: SimulatedCluster) => boolean;
 }
 
-const hasLogged = (action: string) => (sim: SimulatedCluster) =>
-  sim.log.some((entry) => entry.action === action);
+const hasLogged =
+  (action: string, times = 1) =>
+  (sim: SimulatedCluster) =>
+    sim.log.filter((entry) => entry.action === action).length >= times;
 
 const rollback: Scenario = {
   request: {
@@ -41,6 +46,22 @@ const rollback: Scenario = {
 };
 
 const patch = { kubernetesVersion: "1.35.5" };
+
+export const both = { ...patch, talosVersion: "1.13.4", rollbackOnFailure: true };
+
+/** With an application, the first kubelet is that of a worker, and so does not affect the order of the reboots. */
+const healthyTalos = {
+  request: both,
+  arrange: (sim) => void injectObjects(sim, [deployment({ name: "shop", replicas: 2 })]),
+} satisfies Scenario;
+
+const failingTalos: Scenario = {
+  request: both,
+  arrange: (sim) => {
+    healthyTalos.arrange(sim);
+    injectDefect(sim, { kind: "pod-network-down", talosVersion: both.talosVersion });
+  },
+};
 
 const hasUpgraded = (component: string) => (sim: SimulatedCluster) =>
   [...readImages(sim).values()].some(
@@ -143,6 +164,10 @@ const scenarios = {
       injectDefect(sim, { kind: "pods-crash", app: "shop", talosVersion: "1.13.4" });
     },
   },
+  "both-stopped": { ...healthyTalos, stopAfter: hasLogged("uncordon", 2) },
+  "both-killed": { ...healthyTalos, killAfter: hasLogged("up") },
+  "both-held": failingTalos,
+  "both-open-rollback": { ...failingTalos, killAfter: hasLogged("rollback") },
   drain: {
     request: { ...upgrade, drain: { surge: true } },
     arrange: (sim) => {
@@ -157,13 +182,21 @@ export type ScenarioName = keyof typeof scenarios;
 
 /** Adopts a cluster, and runs a scenario on it. Also returns the boot IDs of each node, in order. */
 export async function runScenario(name: ScenarioName) {
-  const { request, arrange, killAfter }: Scenario = scenarios[name];
+  const { request, arrange, killAfter, stopAfter }: Scenario = scenarios[name];
   const messages: unknown[] = [];
   const send = ({ body }: { readonly body?: unknown }) => {
     messages.push(body);
     return { status: 200, text: "" };
   };
-  const stack = simulatedStack({ ...versions, workers: 2, workloads: [] }, { external: { send } });
+  let stop: ((reason: StopReason) => void) | undefined;
+  const stopSource = (listener: (reason: StopReason) => void) => {
+    stop = listener;
+    return () => undefined;
+  };
+  const stack = simulatedStack(
+    { ...versions, workers: 2, workloads: [] },
+    { external: { send }, stopSource },
+  );
   const { sim, clock } = stack;
   const __urn = "urn:pulumi:prod::clusters::talos:Talos::cluster";
   // The defaults of the releases that have stored these runs.
@@ -173,12 +206,13 @@ export async function runScenario(name: ScenarioName) {
   arrange?.(sim);
   assert.equal((await up({})).code, "done");
   const boots = new Map([...sim.nodes.values()].map((node) => [node.name, new Set([node.bootId])]));
-  let isArmed = killAfter !== undefined;
+  let isArmed = true;
   sim.listeners.add(() => {
     for (const node of sim.nodes.values()) boots.get(node.name)?.add(node.bootId);
-    if (!isArmed || killAfter?.(sim) !== true) return;
+    if (!isArmed || (killAfter ?? stopAfter)?.(sim) !== true) return;
     isArmed = false;
-    clock.after(1_000, stack.kill);
+    if (killAfter === undefined) stop?.({ cause: "deadline", reason: "its time is up" });
+    else clock.after(1_000, stack.kill);
   });
   const { code } = await up();
   assert.equal(code === "killed", killAfter !== undefined, code);
