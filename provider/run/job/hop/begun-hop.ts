@@ -191,12 +191,6 @@ export function hasDeferredKubelets({ hopRecord }: Pick<RunState, "hopRecord">):
   return hopRecord.current?.kubernetes?.isVerified === true;
 }
 
-/** After a rollback, another try must apply the manifests again. */
-export function recordUnverifiedControlPlane(run: RunState): void {
-  const hop = run.hopRecord.current;
-  if (hop !== undefined) run.hopRecord.replace({ ...hop, isControlPlaneVerified: undefined });
-}
-
 /** A failure of the system is always rolled back, and is therefore not recorded. */
 export function recordFutileTests(run: RunState, tested: readonly Origin[]): void {
   const all = new Set([...(run.hopRecord.current?.futileTests ?? []), ...tested]);

@@ -162,7 +162,7 @@ async function clearKubelets(
   { outcome, problem, patches }: Tested<"keeps-failing" | "untested">,
 ): Promise<UpgradeError | undefined> {
   run.changes.forget(namesOf(patches), "kubelet");
-  withdrawKubeletHold(run);
+  withdrawRejections(run);
   if (outcome === "keeps-failing") run.regressions.kubelets = undefined;
   const upgraded = nodesWithChange(run);
   const remaining = regressions.map((each) => ({
@@ -230,7 +230,7 @@ function secondTryOfKubelets(
     hop: change && { kind: "kubernetes", to: change.to },
     wasRetried: change?.wasRetried === true,
     withdrawHold: (verdict) => {
-      withdrawKubeletHold(run);
+      withdrawRejections(run);
       if (verdict === "retried") run.hopRecord.amendKubernetes({ wasRetried: true });
       return Promise.resolve();
     },
@@ -267,9 +267,4 @@ async function releaseSuspects(run: RunState, tested: readonly PatchedNode[]): P
     if (turn.cordon === undefined) await clearAfterUpgrade(run, turn.node.name);
     await settleService(turn, false);
   }
-}
-
-function withdrawKubeletHold(run: RunState): void {
-  const change = run.hopRecord.current?.kubernetes;
-  if (change !== undefined) withdrawRejections(run, change);
 }

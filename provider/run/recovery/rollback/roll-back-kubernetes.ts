@@ -17,7 +17,7 @@ import { requireSteadyComponents } from "../../cluster/control-plane/failed-comp
 import { restoreCordon } from "../../cluster/cordon/cordon";
 import { reattachPods } from "../../cluster/drain/surge";
 import { concludeRegression, reportRegression } from "../../job/regressions";
-import { recordSuspectRollouts, recordUnverifiedControlPlane } from "../../job/hop/begun-hop";
+import { recordSuspectRollouts } from "../../job/hop/begun-hop";
 import type { RunState } from "../../job/run-state";
 import { awaitPodNetwork } from "../../upgrade/manifests/data-path";
 import { describeRestored } from "../../upgrade/manifests/restore-add-ons";
@@ -104,7 +104,7 @@ export async function rollBackKubernetes(
   else if (remaining.length > 0)
     for (const each of rollback.regressions) reopen(run, { ...each, nodes: [] });
   const withdrawHold = (verdict: Verdict): Promise<void> => {
-    withdrawRejections(run, change);
+    withdrawRejections(run);
     // A rollback that has not helped is no first recovery, so the next one cannot be the second.
     if (verdict !== "retried") return Promise.resolve();
     const rejection = done.map((round) => rejectionFor(run, rollback, round)).at(-1);
@@ -141,11 +141,13 @@ function recordRound(run: RunState, rollback: KubernetesRollback, round: Round):
     for (const node of namesOf(round.kubelets))
       run.changes.amend(node, { hasFailed: true, rollback: record });
   if (isOfCluster) run.changes.amendControlPlane(() => ({ rollback: record }));
-  withdrawRejections(run, change);
+  withdrawRejections(run);
   run.record.note({ kind: "rejected", rejection: rejectionFor(run, rollback, round) });
 }
 
-export function withdrawRejections(run: RunState, change: KubernetesChange): void {
+export function withdrawRejections(run: RunState): void {
+  const change = run.hopRecord.current?.kubernetes;
+  if (change === undefined) return;
   for (const kind of patchKinds) {
     const { node, image } = patchRejection("", { ...change, kind });
     run.record.note({ kind: "rejection-withdrawn", node, image });
@@ -274,7 +276,8 @@ function closeRecord(run: RunState, done: readonly Round[]): void {
     isVerified: undefined,
     rollouts: rollouts.filter((each) => !restored.some((other) => isSameWorkload(each, other))),
   });
-  if (reverted.length + restored.length > 0) recordUnverifiedControlPlane(run);
+  // Another try must apply the manifests again.
+  if (reverted.length + restored.length > 0) hopRecord.amend({ isControlPlaneVerified: undefined });
 }
 
 function describeRemaining({

@@ -1,5 +1,4 @@
-import { startWait } from "../../../model/progress-event";
-import { describeDuration, listed, nameOf } from "../../../model/text";
+import { listed, nameOf } from "../../../model/text";
 import { type BegunHop, ifSameHop } from "../../../model/unresolved";
 import { withRetry } from "../../../verify/wait-for";
 import { isCrashLooping } from "../../../workloads/failing-pods";
@@ -14,10 +13,10 @@ import { hopPolicy } from "../../job/hop/hop-policy";
 import { clusterNow } from "../../job/cluster-time";
 import { pendingNodeNames } from "../../job/progress";
 import type { KnownFacts, RunState } from "../../job/run-state";
-import { throwIfStopped } from "../../job/stopping";
 import { newCachedReads } from "../../cluster/workloads/cached-reads";
 import { clearBaselines, storeBaselines } from "../../cluster/workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../../cluster/workloads/workload-baseline";
+import { watchUntil } from "../node/watch-until";
 
 /**
  * The soak period that an earlier run of this hop did not complete. One that was interrupted continues, so that it may
@@ -64,8 +63,7 @@ const soakIntervalMs = 30_000;
  * @throws UpgradeError SOAK_FAILED, HEALTH_CHECK_CLOSED, RUN_STOPPED.
  */
 export async function soak(run: RunState, after: string, since?: number): Promise<void> {
-  const { ports, request, snapshot } = run;
-  const { clock, reporter } = ports;
+  const { request, snapshot } = run;
   // What is broken on the nodes that a repair has not reached yet is known already.
   const skipped = hopPolicy(run).excused === undefined ? new Set<string>() : pendingNodeNames(run);
   const nodes = snapshot.nodes.map(({ name }) => name).filter((name) => !skipped.has(name));
@@ -78,27 +76,20 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   const now = Math.round(clusterNow(run));
   const passedMs = Math.max(0, now - (since ?? now));
   recordSoak(run, { node: after, since: now - passedMs });
-  const until = clock.now() + request.soakMs - passedMs;
-  const wait = { node: after, what: "the soak period to end" };
-  const endWait = startWait(reporter, wait);
-  try {
-    for (let left = request.soakMs - passedMs; left > 0; left = until - clock.now()) {
-      throwIfStopped(run, `during the soak period after ${after}`);
-      reporter.emit({
-        kind: "waiting",
-        wait,
-        reason: `${describeDuration(left)} left`,
-        isTimer: true,
-      });
-      await clock.sleep(Math.min(soakIntervalMs, left));
+  const where = `during the soak period after ${after}`;
+  await watchUntil(run, {
+    wait: { node: after, what: "the soak period to end" },
+    until: now - passedMs + request.soakMs,
+    maxMs: request.soakMs,
+    intervalMs: soakIntervalMs,
+    where,
+    poll: async () => {
       // A pod that is merely unready has until the end of the soak.
       const includes = (pod: PodFacts): boolean => isCrashLooping(pod, clusterNow(run));
       await run.analysis.requireChangedNodesHealthy(run, { stage: "ending", includes });
-      await requireHealthChecks(run, `during the soak period after ${after}`);
-    }
-  } finally {
-    endWait();
-  }
+      await requireHealthChecks(run, where);
+    },
+  });
   await requireRecovery(run, nodes, "SOAK_FAILED");
   recordSoak(run, undefined);
   await clearBaselines(run, nodes);
@@ -106,7 +97,7 @@ export async function soak(run: RunState, after: string, since?: number): Promis
     ([pod, restarts]) => restarts > (before.get(pod) ?? 0),
   );
   if (restarted.length > 0)
-    reporter.warn(
+    run.ports.reporter.warn(
       `${after}: containers restarted during the soak period in ${listed(restarted.map(([pod]) => pod))}`,
     );
 }
