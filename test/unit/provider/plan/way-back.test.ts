@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
+import { withChanges } from "../../../../provider/model/changes/hop-changes";
+import type { Hop } from "../../../../provider/model/plan";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import type { BegunUpgrade } from "../../../../provider/model/unresolved";
 import { makePlan } from "../../../../provider/plan/make-plan";
-import { canReturnTo } from "../../../../provider/plan/way-back";
+import { canReturnTo, kubeletsToRevertFirst } from "../../../../provider/plan/way-back";
 import { buildRequest } from "../../../support/request-builder";
 import { buildComponents, buildSnapshot, withNode } from "../../../support/snapshot-builder";
+import { talosHop } from "../model/changes/recorded-hops";
 
 describe("the plan after a failed update", () => {
   const snapshot = buildSnapshot({ talosVersion: "1.13.6", kubernetesVersion: "1.35.4" });
@@ -70,5 +73,23 @@ describe("canReturnTo", () => {
   ] as const)
     it(`is ${expected} with ${title}`, () => {
       assert.equal(canReturnTo(snapshot, old), expected);
+    });
+});
+
+describe("kubeletsToRevertFirst", () => {
+  for (const [title, kind, to, failed, expected] of [
+    ["Talos goes back, the failed one first", "talos", "1.13.0", ["b"], ["b", "a"]],
+    ["Talos goes back, the newest first", "talos", "1.13.0", ["a", "b"], ["a", "b"]],
+    ["no kubelet is a suspect", "talos", "1.13.0", [], []],
+    ["a fixed Talos is requested", "talos", "1.13.5", ["b"], []],
+    ["Kubernetes goes back first", "kubernetes", "1.13.0", ["b"], []],
+  ] as const)
+    it(`returns [${expected.join()}] if ${title}`, () => {
+      const last = withChanges(talosHop, { kind: "kubelet", nodes: failed }, { hasFailed: true });
+      const next = { kind, to, changes: [{ from: talosHop.to, to }] } as unknown as Hop;
+      assert.deepEqual(
+        kubeletsToRevertFirst([next], last).map(({ node }) => node),
+        expected,
+      );
     });
 });
