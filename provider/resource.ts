@@ -110,7 +110,7 @@ export interface BackupArgs {
   proof?: pulumi.Input<VerificationLevel>;
   /**
    * Where to store backups. Each copy is read back before the first change. Default: only `directory`. If `directory`
-   * is not one of the stores, it holds the backup only until the stores have it.
+   * is not one of the stores, it keeps the backup only until the stores have it.
    */
   stores?: pulumi.Input<pulumi.Input<FolderStoreArgs | S3StoreArgs | ModuleStoreArgs>[]>;
   /** How many of the stores must have the backup before the first change. Default: all. */

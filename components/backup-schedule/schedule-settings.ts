@@ -50,7 +50,7 @@ export interface EtcdBackupScheduleArgs {
   credentialsSecret?: string;
   /** Annotations for the Kubernetes ServiceAccount, such as `eks.amazonaws.com/role-arn`. Default: none. */
   serviceAccountAnnotations?: Record<string, string>;
-  /** age public keys (`age1…`). Required, because the job's role cannot read the cluster's key. */
+  /** age public keys (`age1…`). Required, because the CronJob's role cannot read the cluster's key. */
   recipients: string[];
   /** Default: keep every backup. */
   retention?: { newest?: number; days?: number; perVersionPair?: boolean };

@@ -37,7 +37,7 @@ export interface Gate {
   notes?: string[];
 }
 
-/** A hold on all changes to a cluster, set by the command `pause`. */
+/** Stops all changes to a cluster. Set by the command `pause`. */
 export interface Pause {
   /** `user@host`. */
   by: string;

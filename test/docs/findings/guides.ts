@@ -37,7 +37,7 @@ export const findingGuides: Readonly<Record<string, readonly string[]>> = {
   "restore.md#after-a-restore": ["etcd-restored"],
   "troubleshooting.md": ["last-run-failed"],
   "troubleshooting.md#an-installation-is-pending": ["installation-pending"],
-  "troubleshooting.md#another-run-holds-the-lease": ["upgrade-under-way", "upgrader-at-work"],
+  "troubleshooting.md#another-run-owns-the-lease": ["upgrade-under-way", "upgrader-at-work"],
   "troubleshooting.md#if-you-started-the-old-system-from-the-boot-menu": ["boot-entry-not-default"],
   "troubleshooting.md#pause-upgrades": ["paused", "refused-after-pause"],
   "troubleshooting.md#the-running-release-is-broken": ["repair-declared"],
