@@ -21,7 +21,7 @@ export function describeLease(lease: LeaseFacts, now: number, etcd: RaftIndexes 
   const { acquiredAt } = lease;
   const isRunning = holderState(lease, now) === "running";
   if (!isRunning && isLeaseFromBackup(lease, etcd))
-    return `${describeRestore(lease)}\n  ${restoreAdvice}\n`;
+    return msg`${describeRestore(lease)}\n  ${restoreAdvice}\n`;
   const stop = stopRequestedOn(lease);
   const record = recordOfHolder(lease);
   const { overview } = progressOn(lease);

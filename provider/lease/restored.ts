@@ -1,3 +1,5 @@
+import { cliCommand } from "../errors/commands";
+import { type Message, msg } from "../errors/message";
 import type { EtcdView } from "../model/snapshot";
 import type { LeaseFacts } from "../ports/leases";
 import { holderOf } from "../model/holder";
@@ -25,5 +27,4 @@ export function describeRestore(lease: LeaseFacts): string {
   return `This cluster's etcd was restored from a backup, and no upgrade is running. The Lease still names ${holderOf(lease)}, because a run owns it during its backup.`;
 }
 
-export const restoreAdvice =
-  "pulumi up takes over the Lease and upgrades to the requested versions again. The restore has not changed the versions that the nodes run. To stop that upgrade, request those first.";
+export const restoreAdvice: Message = msg`The restore has not changed the versions that the nodes run. If you request others, pulumi up takes over the Lease and upgrades again. If nothing is pending, clear the Lease: ${cliCommand("unlock", { needsAccess: true })}`;

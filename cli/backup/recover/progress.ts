@@ -41,7 +41,7 @@ export function remainingSteps(
   if (etcd === "unchanged") return describeKeptData(progress, commands);
   const steps = [
     etcd === "unknown" &&
-      "If etcd is running with the snapshot's data, finish the restore by hand.",
+      "The following steps apply only if etcd is running with the snapshot's data. Otherwise, skip them.",
     !isPaused &&
       withCommand(
         "Upgrades are NOT paused. To pause them, run:",
