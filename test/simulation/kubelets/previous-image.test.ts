@@ -3,6 +3,7 @@ import { injectConfiguration } from "../../../simulator/cluster/defects/configur
 import { armFault } from "../../../simulator/cluster/faults";
 import { withField } from "../../../simulator/cluster/machine-configuration/layout";
 import { programComponents } from "../../../simulator/cluster/node/component-programs";
+import { patchImages } from "../../../simulator/in-process/talosctl/patch";
 import { hourMs, type KubeletStack, kubeletStack, old, patch } from "./kubelet-stack";
 
 const repository = "ghcr.io/siderolabs/kubelet";
@@ -58,6 +59,21 @@ describe("the rollback of a kubelet", () => {
     await stack.wait(hourMs);
     stack.onApplied("kubelet", old, 1, clearFault);
     const { code, text } = await stack.up(request);
+    assert.deepEqual([code, lastImage(stack)], ["ROLLED_BACK", image], text);
+  });
+
+  it("of a fixed release restores the image that the operator has set since the first failure", async () => {
+    const stack = await kubeletStack({ controlPlanes: 1, workers: 2 });
+    const [image, fixed] = [`${repository}:v${old}@${digest}`, "1.34.4"];
+    const isOld = (start: { readonly image: string }): boolean => start.image.includes(old);
+    programComponents(stack.sim, (start) =>
+      start.component !== "kubelet" || isOld(start) ? Infinity : 0,
+    );
+    await stack.up({ ...request, rollbackOnFailure: false });
+    const [{ node = "" } = assert.fail()] = stack.applied("kubelet", patch);
+    patchImages(stack.sim, stack.node(node), JSON.stringify({ machine: { kubelet: { image } } }));
+    await stack.wait(hourMs);
+    const { code, text } = await stack.up({ ...request, kubernetesVersion: fixed });
     assert.deepEqual([code, lastImage(stack)], ["ROLLED_BACK", image], text);
   });
 });
