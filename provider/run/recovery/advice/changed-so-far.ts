@@ -47,7 +47,9 @@ export async function observeAfterFailure(run: RunState): Promise<boolean> {
   try {
     run.snapshot = await run.observe();
     run.planned = await run.plan(run.snapshot);
-    run.progress.notes.add(...describeUnfinished(run));
+    const unreadable = run.snapshot.unreadable.map(({ name }) => name);
+    const unseen = describeUnseenPatches(run, (node) => unreadable.includes(node));
+    run.progress.notes.add(...describeUnfinished(run), ...unseen.map(mayHaveFinished));
     return true;
   } catch (error) {
     warnOfError(run, "Cannot read the final state of the cluster:", toUpgradeError(error));
@@ -103,16 +105,23 @@ function describeUnseen(run: KnownFacts): readonly string[] {
     .map(describeBegun);
   const cordoned = snapshot.nodes.length > 1 ? [...progress.nodes.inFlight] : [];
   return [
-    ...[...describeUnseenPatches(run), ...started].map((text) => `${text}, and may have finished`),
+    ...[...describeUnseenPatches(run, () => true), ...started].map(mayHaveFinished),
     ...(cordoned.length > 0 ? [`${listed(cordoned)} may still be cordoned`] : []),
   ];
 }
 
-function describeUnseenPatches({ changes, snapshot }: KnownFacts): readonly string[] {
+function mayHaveFinished(change: string): string {
+  return `${change}, and may have finished`;
+}
+
+function describeUnseenPatches(
+  { changes, snapshot }: KnownFacts,
+  includes: (node: string) => boolean,
+): readonly string[] {
   const unseen = changes.begun.filter(isPatch).filter(({ node, part }) => {
     const known = snapshot.nodes.find(({ name }) => name === node);
     const isSeen = known !== undefined && patchStateOn(part, known) === "applied";
-    return !isSeen && changes.patched.get(node) !== "revert";
+    return includes(node) && !isSeen && changes.patched.get(node) !== "revert";
   });
   const byChange = groupBy(
     unseen,
