@@ -22,6 +22,7 @@ import {
   runsChange,
   unchangedNodes,
 } from "../../job/hop/changed-nodes";
+import { hopPolicy } from "../../job/hop/hop-policy";
 import { clusterNow } from "../../job/cluster-time";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
@@ -42,22 +43,26 @@ type Nodes = ReadonlyMap<string, KubernetesNodeFacts>;
 async function observe(run: RunState, { stage }: Selection): Promise<readonly SignalReport[]> {
   const changed = [...observedNodes(run, stage), ...otherNodesOfCluster(run, stage)];
   if (changed.length === 0) return [];
+  const watched = await readNodesWithRetry(run, { source: "watch" });
+  const returned = changed.filter((each) => hasReturnedBetweenJobs(run, each, watched));
+  for (const { node } of changed) run.comparisons.observedBoots.add(node);
   const needsWait = (observed: ObservedNode, nodes: Nodes): boolean =>
     (hasRebooted(observed, nodes) && !hasOtherTalos(run, observed.node, nodes)) ||
+    returned.includes(observed) ||
     run.regressions.find({ signal, subject: observed.node }) !== undefined;
-  const watched = await readNodesWithRetry(run, { source: "watch" });
   if (!changed.some((observed) => needsWait(observed, watched))) return [];
   // The watch may lag.
   const before = await readNodesWithRetry(run, { source: "live" });
   for (const observed of changed.filter((each) => needsWait(each, before))) {
     const bootId = before.get(observed.node)?.bootId ?? observed.verified.bootId;
     recordUnrequestedBoot(run, observed, bootId);
+    const event = returned.includes(observed) ? "may have rebooted" : "has rebooted";
     if (isOverruled(run, signal)) {
-      warnOverruled(run, signal, `${observed.node} has rebooted without a request`);
+      warnOverruled(run, signal, `${observed.node} ${event} without a request`);
       reportWorking(run, { signal, subject: observed.node });
       continue;
     }
-    const regression = await awaitStableBoot(run, observed, bootId);
+    const regression = await awaitStableBoot(run, observed, { bootId, event });
     reportRegression(run, regression);
     if (regression.evidence.withChange === "works") continue;
     const after = await readNodesWithRetry(run, { source: "live" });
@@ -94,6 +99,19 @@ function otherNodesOfCluster(run: KnownFacts, stage: HopStage): readonly Observe
     const isControlPlane = role === "controlplane";
     return { ...toChange({ node, isControlPlane, from, image: "" }, hop), verified };
   });
+}
+
+/** The record has no boot of a node that the hop has not changed itself. A reboot between two jobs shows only in its Ready condition. */
+function hasReturnedBetweenJobs(run: KnownFacts, observed: ObservedNode, nodes: Nodes): boolean {
+  const { node, verified } = observed;
+  const { times, ready } = nodes.get(node) ?? {};
+  const { at } = run.unresolved.hopAtStart?.kubernetes ?? {};
+  if (isRecorded(run, node) || run.comparisons.observedBoots.has(node)) return false;
+  // A repair is meant to end those reboots.
+  if (hopPolicy(run).excused !== undefined) return false;
+  if (!ready || times === undefined || at === undefined || at !== verified.at) return false;
+  const isRecent = clusterNow(run) - times.readyChanged < requiredUptimeMs(run, observed);
+  return times.created < at && at < times.readyChanged && isRecent;
 }
 
 /** Someone else has upgraded a node that the hop has not changed, which explains its reboot. */
@@ -217,7 +235,7 @@ function requiredUptimeMs(run: KnownFacts, observed: ObservedNode): number {
 async function awaitStableBoot(
   run: RunState,
   observed: ObservedNode,
-  bootId: string,
+  { bootId, event }: { readonly bootId: string; readonly event: string },
 ): Promise<Regression> {
   const { node, verified } = observed;
   const { kubernetes, reporter } = run.ports;
@@ -240,10 +258,10 @@ async function awaitStableBoot(
     const upMs = live.ready && live.times ? clusterNow(run) - live.times.readyChanged : 0;
     if (upMs < steadyMs) {
       reportRegression(run, seen("fails"));
-      return { kind: "waiting", reason: "it has rebooted without a request" };
+      return { kind: "waiting", reason: `it ${event} without a request` };
     }
     reporter.warn(
-      `${node}: has rebooted since its upgrade, and has been Ready for ${describeDuration(upMs)}`,
+      `${node}: ${event} since its upgrade, and has been Ready for ${describeDuration(upMs)}`,
     );
     return { kind: "passed", value: seen("works") };
   };

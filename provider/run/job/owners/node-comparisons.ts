@@ -22,6 +22,8 @@ export class NodeComparisons {
   readonly paths = new PathTests();
   /** The boot of each node when this job began its current hop, or the last one that it has waited for since. */
   readonly boots = new Map<string, string>();
+  /** The nodes whose boot this job has observed at least once. */
+  readonly observedBoots = new Set<string>();
   /** The Talos version of each node when this job began its current hop. */
   readonly talosAtStart = new Map<string, string>();
   readonly #comparedAt = new Map<string, number>();

@@ -419,6 +419,10 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_600_074: ["way out"],
   // A user's manifest reboots every member every 90 s, so no job passes its health check.
   9_600_086: ["way out"],
+  // The same every eight minutes. The run that would apply the corrected manifest first waits for the nodes to stay up.
+  9_630_050: ["way out"],
+  // kube-proxy fails on one node, which is not its canary. Kubernetes finishes the rollout before the paths are tested.
+  9_630_104: ["contained"],
   // A component of a new minor loses Services or DNS. The control plane goes back only if one of its components fails.
   9_600_095: ["rolled back"],
   9_600_223: ["rolled back"],
@@ -466,6 +470,8 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_620_051: "add-ons that the operator has undone as printed are not applied again",
   9_620_085: "a health check that has failed since a success does not block the fixed release",
   9_620_136: "a kubelet that also exits in its previous version is not blamed in place of Talos",
+  9_630_050: "a job does not finish an upgrade between two reboots that its manifests cause",
+  9_630_065: "an error reports the patches of a node that has become unreachable",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
