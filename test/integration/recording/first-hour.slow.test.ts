@@ -120,7 +120,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     // The table above it may already show the final status.
     await show("Ctrl-C", /System Messages\n.*\n.*\n/, /System Messages(?:\n.+)+/);
     const stopped = await terminal.shows(ended);
-    assert.match(stopped, /Do next: .*pulumi up/);
+    assert.match(stopped, /Do next: .*\n +pulumi up/);
     run("pulumi up --yes --skip-preview");
     await terminal.shows(/exit code 0$/m);
     run("pulumi preview");
@@ -131,7 +131,9 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     assert.deepEqual(simulator.sim.violations, []);
     const seen = frames.join("\n");
     if (process.env["RECORD"] === "1") writeFileSync(recording, seen);
-    assert.equal(seen, readFileSync(recording, "utf8"));
+    // Where a diagnostic is broken depends on the length of the temporary directory's path.
+    const unwrapped = (text: string): string => text.replace(/\n {4}(?=\S)/g, " ");
+    assert.equal(unwrapped(seen), unwrapped(readFileSync(recording, "utf8")));
   });
 });
 
