@@ -36,7 +36,7 @@ import {
 import { configSetCommand } from "../errors/commands";
 import type { Component, TargetVersions } from "../model/gate";
 import { runningVersions } from "../model/target-versions";
-import { canReturnTo } from "./way-back";
+import { canReturnTo } from "./previous-minor";
 
 /** The rejections, and the fallbacks that they do not cover, sorted by node name. */
 export function heldChanges(

@@ -7,13 +7,14 @@ import type { Component } from "../model/gate";
 import type { Finding, Hop, Plan } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
-import { apiServerVersionsOf, type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
+import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import type { BegunHop, WayBack } from "../model/unresolved";
-import { highestVersion, isOlder, minorDistance, type Version } from "../model/version";
+import { highestVersion, isOlder, type Version } from "../model/version";
 import type { Downgrade } from "../model/allow";
 import { kubernetesDowngrades, takesOnlyRequestedBack, talosDowngrades } from "./path/downgrades";
 import { findPath } from "./path/find-path";
 import type { Path, PathRequest } from "./path/search-space";
+import { canReturnTo, mayAbandonMinor } from "./previous-minor";
 import { pathRequest } from "./requested";
 import { configSetCommand } from "../errors/commands";
 import { msg } from "../errors/message";
@@ -95,28 +96,6 @@ export function keptKubernetesFindings({ keptKubernetes }: Plan): readonly Findi
       remedy: msg`Later runs are refused until the stack requests it: ${configSetCommand("kubernetesVersion", keptKubernetes)}`,
     },
   ];
-}
-
-/** Whether Kubernetes can go back to this version after a failed update. */
-export function canReturnTo(snapshot: ClusterSnapshot, version: Version): boolean {
-  const hasLeftMinor = kubernetesVersionsOf(snapshot).some(
-    (each) => minorDistance(version, each) > 0,
-  );
-  return !hasLeftMinor || mayAbandonMinor(snapshot, version);
-}
-
-/**
- * Whether only some API servers have left the version's minor. The others still read everything that is stored, and
- * no component depends on the new minor (Kubernetes Version Skew Policy).
- */
-function mayAbandonMinor(snapshot: ClusterSnapshot, version: Version): boolean {
-  const others = snapshot.nodes.flatMap(({ components, kubeletVersion }) => [
-    kubeletVersion,
-    ...components.filter(({ name }) => name !== "kube-apiserver").map((pod) => pod.version),
-  ]);
-  if (others.some((other) => minorDistance(version, other) > 0)) return false;
-  const distances = apiServerVersionsOf(snapshot).map((each) => minorDistance(version, each));
-  return Math.min(...distances) === 0 && Math.max(...distances) === 1;
 }
 
 /** Whether the request has downgrades, and each of them undoes the failed update. */

@@ -15,6 +15,7 @@ export const safetyModules: readonly string[] = [
   "provider/model/record",
   "provider/model/watches.ts",
   "provider/plan/recovery.ts",
+  "provider/plan/previous-minor.ts",
   "provider/plan/way-back.ts",
   "provider/run/analysis/blame",
   "provider/run/analysis/signals/pod-regressions.ts",

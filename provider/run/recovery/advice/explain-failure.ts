@@ -11,7 +11,7 @@ import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { hasNode } from "../../../model/snapshot";
 import { listed } from "../../../model/text";
 import type { BegunHop } from "../../../model/unresolved";
-import { canReturnTo } from "../../../plan/way-back";
+import { canReturnTo } from "../../../plan/previous-minor";
 import type { KubernetesApi } from "../../../ports";
 import { isRollback } from "../../../state/repair";
 import { kindOfCode } from "../../job/error-kinds";

@@ -18,7 +18,7 @@ import {
   clusterWideChange,
   isKubeProxy,
 } from "../../../model/changes/kubernetes-change";
-import { canReturnTo } from "../../../plan/way-back";
+import { canReturnTo } from "../../../plan/previous-minor";
 import { cliCommand, placeholder } from "../../../errors/commands";
 import { type KubernetesApi, unlessPortError } from "../../../ports";
 import { revisionOf, templateOf } from "../../../workloads/templates";

@@ -15,7 +15,7 @@ import type { BegunHop } from "../../../model/unresolved";
 import { isOlder, lowestVersion, minorOf, type Version } from "../../../model/version";
 import { isRequestedNode } from "../../../plan/requested";
 import { findWayBack, upgradesOf } from "../../../state/way-back";
-import { canReturnTo } from "../../../plan/way-back";
+import { canReturnTo } from "../../../plan/previous-minor";
 import {
   etcdMinorWith,
   isEtcdReversible,
