@@ -5,6 +5,7 @@ import {
   type PatchChange,
 } from "../../../model/changes/hop-changes";
 import { begunRollouts, clusterWideChange } from "../../../model/changes/kubernetes-change";
+import { isPatch } from "../../../model/changes/parts";
 import { patchStateOn } from "../../../model/changes/kubernetes-images";
 import { type BegunHop, findMachine } from "../../../model/unresolved";
 import { configurationReader } from "../../../observe/configuration-reader";
@@ -58,8 +59,9 @@ export function regressionOfCode(code: string, nodes: readonly string[]): Observ
  */
 export async function blameKubernetesParts(run: RunState, error: UpgradeError): Promise<void> {
   const hop = run.hopRecord.current;
-  const { patched } = run.changes;
   if (hop === undefined || !isOfHealth(error)) return;
+  // The first kubelet was patched in the hop before.
+  const patched = new Set(run.changes.begun.filter(isPatch).map(({ node }) => node));
   const { to } = hop.kubernetes ?? hop;
   // What an earlier run has verified may have worked for days.
   const wasInterrupted = run.unresolved.failure === undefined;
