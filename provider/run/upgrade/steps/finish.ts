@@ -71,6 +71,10 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
   await finishKubeletWatches(run);
   await run.analysis.endObservation(run);
   await requireEarlierDataPath(run);
+  // A way back of Talos keeps the add-ons of the failed upgrade, which may be its cause.
+  const hop = run.hopRecord.current;
+  if (hop?.kind === "talos" && !hop.isUpgrade)
+    await requireRollouts(run, begunRollouts(hop.kubernetes));
   await requireExcusedPdbs(run);
   await requireHealthChecks(ignoringGracefulStops(run), "after the last change");
   if (run.request.healthChecks.length > 0)

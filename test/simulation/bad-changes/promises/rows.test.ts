@@ -472,6 +472,8 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_620_136: "a kubelet that also exits in its previous version is not blamed in place of Talos",
   9_630_050: "a job does not finish an upgrade between two reboots that its manifests cause",
   9_630_065: "an error reports the patches of a node that has become unreachable",
+  9_640_024: "the first kubelet is rolled back if it begins to exit during the Talos hop",
+  9_640_058: "a way back of Talos is no success while an add-on of the failed upgrade fails",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
