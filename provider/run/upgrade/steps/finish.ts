@@ -37,7 +37,7 @@ import { requireBackup, type RunState, type Step } from "../../job/run-state";
 import { ignoringGracefulStops, throwIfStopped } from "../../job/stopping";
 import { clearBaselines } from "../../cluster/workloads/stored-baselines";
 import { probeRecovery, requireRecovery } from "../../cluster/workloads/workload-baseline";
-import { reportToleratedFailures } from "../../cluster/workloads/tolerated-failures";
+import { judgeRemainingFailures } from "./remaining-failures";
 import { finishWatches } from "../node/last-watch";
 import { watchSecondTry } from "../node/second-try";
 import { finishKubeletWatches } from "../node/watch-kubelet";
@@ -71,15 +71,11 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
   await finishKubeletWatches(run);
   await run.analysis.endObservation(run);
   await requireEarlierDataPath(run);
-  // A way back of Talos keeps the add-ons of the failed upgrade, which may be its cause.
-  const hop = run.hopRecord.current;
-  if (hop?.kind === "talos" && !hop.isUpgrade)
-    await requireRollouts(run, begunRollouts(hop.kubernetes));
   await requireExcusedPdbs(run);
   await requireHealthChecks(ignoringGracefulStops(run), "after the last change");
   if (run.request.healthChecks.length > 0)
     await run.analysis.requirePodsHealthy(run, { stage: "ending" });
-  await reportToleratedFailures(run);
+  await judgeRemainingFailures(run);
   await forgetAddOnSettings(run);
 }
 

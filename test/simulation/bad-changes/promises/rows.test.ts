@@ -421,6 +421,10 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_600_086: ["way out"],
   // The same every eight minutes. The run that would apply the corrected manifest first waits for the nodes to stay up.
   9_630_050: ["way out"],
+  // A user's manifest reboots a node once before that node's turn, and the run ends before the next reboot.
+  9_640_252: ["true success"],
+  // A configuration fails after the run. The next job has nothing to change, and only warns.
+  9_640_165: ["way out", "true success"],
   // kube-proxy fails on one node, which is not its canary. Kubernetes finishes the rollout before the paths are tested.
   9_630_104: ["contained"],
   // A component of a new minor loses Services or DNS. The control plane goes back only if one of its components fails.
@@ -474,6 +478,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_630_065: "an error reports the patches of a node that has become unreachable",
   9_640_024: "the first kubelet is rolled back if it begins to exit during the Talos hop",
   9_640_058: "a way back of Talos is no success while an add-on of the failed upgrade fails",
+  9_640_233: "an upgrade is no success if its add-on has begun to fail between two jobs",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
