@@ -225,7 +225,7 @@ describe("withPrivateFile", () => {
       withPrivateFile(gone, "secret", () => Promise.resolve()),
       ({ message }: Error) =>
         message.includes(`cannot write a file in ${gone}: `) &&
-        message.includes(`ls -la ${join(directory, "scratch")})`),
+        message.includes(`ls -la ${join(directory, "scratch")}.`),
     );
   });
 });
