@@ -1,14 +1,15 @@
 import { UpgradeError } from "../errors/upgrade-error";
 import { attemptAnnotation, fallbackAnnotation } from "../model/fallback";
 import { cordonAnnotation } from "../model/node";
-import type {
-  Clock,
-  KubernetesApi,
-  Ports,
-  Reporter,
-  Talosctl,
-  TalosApi,
-  CommandOptions,
+import {
+  isPortError,
+  type Clock,
+  type KubernetesApi,
+  type Ports,
+  type Reporter,
+  type Talosctl,
+  type TalosApi,
+  type CommandOptions,
 } from "../ports";
 import { withRetry } from "../verify/wait-for";
 import type { HeldLease } from "./hold-lease";
@@ -71,7 +72,12 @@ function guardKubernetes(
   ): Promise<void> => {
     const changes = trackedChanges(annotations);
     recordAnnotations(node, changes.set);
-    await write();
+    await write().catch((error: unknown) => {
+      // The record holds the version of a removed node for as long as it has that node's fallback.
+      if (isPortError(error, "not-found") && "fallback" in changes.removed)
+        recordAnnotations(node, { fallback: undefined });
+      throw error;
+    });
     recordAnnotations(node, changes.removed);
     if (annotations[cordonAnnotation] === null) settle(heldLease, node);
   };

@@ -187,8 +187,9 @@ async function retest(
     interruption: () => abortError(run, `while ${node} was observed after its rollback`),
     poll: async () => {
       const live = await findNode(kubernetes, node);
-      if (live?.bootId !== before.get(node)?.bootId) return { kind: "passed", value: false };
-      if (live?.ready && clock.now() >= until) return { kind: "passed", value: true };
+      if (live === undefined) throw new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node } });
+      if (live.bootId !== before.get(node)?.bootId) return { kind: "passed", value: false };
+      if (live.ready && clock.now() >= until) return { kind: "passed", value: true };
       return { kind: "waiting", reason: "it kept rebooting before its rollback" };
     },
   });

@@ -13,6 +13,7 @@ import { recordActivation } from "../../job/hop/begun-hop";
 import { requireHealthChecks } from "../../cluster/checks/checks";
 import { findEtcdObstacle } from "../../cluster/etcd/minor-rollback";
 import { hasOldSystem } from "../../job/connection/follow-node";
+import { reportWorking } from "../../job/regressions";
 import { clusterNow } from "../../job/cluster-time";
 import { isBrokenVersion } from "../../job/hop/hop-policy";
 import { confirmSideBySide } from "../../analysis/blame/blame-nodes";
@@ -40,6 +41,8 @@ import { requireNoLoss } from "../../analysis/signals/detect-regressions";
 import { moveFailingPods, setTaints } from "../../cluster/drain/move-pods";
 import { listTemplate } from "../../analysis/signals/pod-signal";
 import {
+  isRollbackDue,
+  mayBeOfMachine,
   isConfirmed,
   isConfirmedOfPods,
   judge,
@@ -345,11 +348,28 @@ async function revertInTurn(
 }
 
 /** Call if the rollbacks have stopped half-way. */
-export async function abandonRollbacks({ all }: Rollbacks): Promise<void> {
+export async function abandonRollbacks({ all }: Rollbacks, error: unknown): Promise<void> {
   for (const { turn } of all) {
     await settleService(turn, turn.cordon !== undefined);
     await closeHooks(turn, "ROLLBACK_UNFINISHED");
   }
+  const [only, other] = all;
+  if (only && !other && hasCode(error, "NODE_LEFT_KUBERNETES")) await releaseRemovedNode(only.turn);
+}
+
+/** An autoscaler may remove the node that its rollback has emptied. If that machine may be the cause, the second try decides. */
+async function releaseRemovedNode(turn: NodeTurn): Promise<void> {
+  const { run } = turn;
+  const regressions = run.regressions.concluded().filter(isRollbackDue);
+  if (!regressions.every(mayBeOfMachine) || !isOnlySystem(turn)) return;
+  if (regressions.length === 0 || run.hopRecord.current?.wasCleared) return;
+  if ((await problemOf(withdrawHold(turn))) !== undefined) return;
+  run.changes.forget([turn.node.name]);
+  for (const each of regressions) reportWorking(run, each);
+}
+
+function isOnlySystem({ parts }: NodeTurn): boolean {
+  return parts.length === 1 && hasPart(parts, "system");
 }
 
 /** Contains the nodes that are still unhealthy. `regressions` are those that the rollbacks were for. */
@@ -371,29 +391,28 @@ export async function closeRollbacks(
   }
   const hop = run.hopRecord.current;
   const upgraded = [...nodesWithChange(run)];
-  const isOnlySystem = turns.every(({ parts }) => parts.length === 1 && hasPart(parts, "system"));
   return {
     hop,
     regressions,
     undone: [listed(all.map(({ open }) => `${open.node} to ${describeTarget(open)}`))],
     remaining: upgraded.length === 0 ? [] : [`the change on ${listed(upgraded)}`],
     wasRetried: hop?.wasCleared === true,
-    isAlwaysHeld: !isOnlySystem,
+    isAlwaysHeld: !turns.every(isOnlySystem),
     withdrawHold: async () => {
-      for (const turn of turns) await withdrawHold(turn);
+      for (const turn of turns) {
+        // The node stays unverified, so the next run waits for its recovery.
+        await recordAttempt(turn, undefined);
+        await withdrawHold(turn);
+      }
     },
   };
 }
 
-/** The node stays unverified, so the next run waits for its recovery. */
-async function withdrawHold(turn: NodeTurn): Promise<void> {
-  const { run } = turn;
-  const node = turn.node.name;
-  await recordAttempt(turn, undefined);
+async function withdrawHold({ run, parts, node: { name: node } }: NodeTurn): Promise<void> {
   const reason = await annotate(run.ports, node, { [fallbackAnnotation]: null });
   if (reason !== undefined) throw callFailedError(reason);
   run.progress.fallbacks.clear(node);
-  const image = findPart(turn.parts, "system")?.image ?? "";
+  const image = findPart(parts, "system")?.image ?? "";
   run.record.note({ kind: "rejection-withdrawn", node, image });
   run.changes.amend(node, { hasFailed: undefined, isSuspect: undefined, verified: undefined });
   run.hopRecord.amend({ wasCleared: true });

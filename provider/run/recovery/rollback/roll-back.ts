@@ -317,7 +317,7 @@ async function undoBoots(
       problem: kubernetes === undefined ? problem : kubernetes.problem,
     });
   } catch (error) {
-    await abandonRollbacks(rollbacks);
+    await abandonRollbacks(rollbacks, error);
     return unfinishedError(namesOf(rollbacks.all), rollbacks.failure, error);
   }
 }

@@ -180,6 +180,11 @@ describe("healthy releases in an untidy cluster", () => {
     );
   });
 
+  it("holds nothing if an autoscaler removes a node with a bad power supply during its test", async () => {
+    const { codes, errors } = await runUntidy(drawUntidyScenario(9_500_002, ["faulty-node"]));
+    assert.deepEqual([codes[0], errors], ["ROLLBACK_UNFINISHED", []]);
+  });
+
   it("drains a node on which a reboot has terminated a pod with a Longhorn volume", async () => {
     assert.deepEqual((await runUntidy(drawUntidyScenario(887))).errors, []);
   });
