@@ -479,6 +479,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_640_024: "the first kubelet is rolled back if it begins to exit during the Talos hop",
   9_640_058: "a way back of Talos is no success while an add-on of the failed upgrade fails",
   9_640_233: "an upgrade is no success if its add-on has begun to fail between two jobs",
+  9_640_286: "an upgrade is no success between two exits of its scheduler",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
