@@ -29,6 +29,7 @@ export const safetyModules: readonly string[] = [
   "provider/run/job/regressions.ts",
   "provider/run/upgrade/node/change-kubelet.ts",
   "provider/run/upgrade/node/undo-turn.ts",
+  "provider/run/upgrade/steps/remaining-failures.ts",
   "provider/run/cluster/conditions",
   "provider/run/cluster/etcd/backup.ts",
   "provider/run/cluster/etcd/quorum.ts",
