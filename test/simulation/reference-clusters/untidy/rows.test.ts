@@ -172,11 +172,11 @@ describe("healthy releases in an untidy cluster", () => {
     assert.deepEqual([codes[0], errors], ["ROLLBACK_DID_NOT_HELP", []]);
   });
 
-  it("holds nothing for one recovery of a bad power supply, after a rollback that has not helped", async () => {
+  it("holds nothing for a bad power supply that outlasts a rollback, and waits until it has ended", async () => {
     const { codes, errors } = await runUntidy(drawUntidyScenario(9_500_169, ["faulty-node"]));
     assert.deepEqual(
       [codes.slice(-3), errors],
-      [["ROLLBACK_DID_NOT_HELP", "ROLLED_BACK", "done"], []],
+      [["ROLLBACK_DID_NOT_HELP", "CHANGED_NODE_REBOOTED", "done"], []],
     );
   });
 
