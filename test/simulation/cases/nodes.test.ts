@@ -38,7 +38,10 @@ describe("a node that cannot be read", () => {
     const lock = () =>
       node && sim.kubernetes.update({ ...node, metadata: { ...node.metadata, annotations } });
     const os = { upgradeType: "os", kubernetesVersion: undefined };
-    assert.match(await preview(os), /upgradeType: os[^]* kubectl annotate node demo-worker-2/);
+    assert.match(
+      await preview(os),
+      /config set upgradeType os[^]* kubectl annotate node demo-worker-2/,
+    );
     assert.doesNotMatch(await preview({ ...os, nodes: others }), /WORKER_MISSING/);
     lock();
     assert.match(await preview(), /upgrade-k8s contacts every node.*upgradeType: os:\n.*\nand/);
@@ -100,7 +103,7 @@ describe("a worker with another operating system", () => {
     for (const request of [{}, { nodes: [...sim.nodes.keys(), "nas-01"] }]) {
       const output = await preview(request);
       assert.match(output, /nas-01 runs Ubuntu 22\.04\.5 LTS/);
-      assert.match(output, /upgradeType: os/);
+      assert.match(output, /config set upgradeType os/);
       assert.doesNotMatch(output, /NODE_UNREADABLE|talosctl version|remove/);
     }
   });

@@ -26,7 +26,7 @@ describe("an upgrade of only one component that is incompatible with the other",
     assert.match(reason, /\(TALOS_REFUSES_KUBERNETES\)$/);
     assert.match(
       reason,
-      / upgradeType: "both" and kubernetesVersion: "1\.31\.14":\n +pulumi config set /,
+      / upgradeType: "both" and kubernetesVersion: "1\.31\.14" with:\n +pulumi config set /,
     );
     const advised = { ...request, upgradeType: "both", kubernetesVersion: "1.31.14" };
     assert.deepEqual((await previewOn(tooOld, advised)).failures, []);
