@@ -44,7 +44,10 @@ describe("a node that cannot be read", () => {
     );
     assert.doesNotMatch(await preview({ ...os, nodes: others }), /WORKER_MISSING/);
     lock();
-    assert.match(await preview(), /upgrade-k8s contacts every node.*upgradeType: os:\n.*\nand/);
+    assert.match(
+      await preview(),
+      /upgrade-k8s contacts every node.*\n +pulumi config set upgradeType os\n/,
+    );
     const done = await up(os);
     assert.equal(done.kind, "done", JSON.stringify(done));
     assert.ok(lines.some((line) => /demo-worker-2.*stays at Talos 1\.12\.0/.test(line)));
