@@ -37,7 +37,7 @@ import { requireBackup, type RunState, type Step } from "../../job/run-state";
 import { ignoringGracefulStops, throwIfStopped } from "../../job/stopping";
 import { clearBaselines } from "../../cluster/workloads/stored-baselines";
 import { probeRecovery, requireRecovery } from "../../cluster/workloads/workload-baseline";
-import { judgeRemainingFailures } from "./remaining-failures";
+import { checkRemainingFailures } from "./remaining-failures";
 import { finishWatches } from "../node/last-watch";
 import { watchSecondTry } from "../node/second-try";
 import { finishKubeletWatches } from "../node/watch-kubelet";
@@ -75,7 +75,7 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
   await requireHealthChecks(ignoringGracefulStops(run), "after the last change");
   if (run.request.healthChecks.length > 0)
     await run.analysis.requirePodsHealthy(run, { stage: "ending" });
-  await judgeRemainingFailures(run);
+  await checkRemainingFailures(run);
   await forgetAddOnSettings(run);
 }
 

@@ -12,22 +12,26 @@ import { isOverruled } from "../../job/allow/overruling";
 import { clusterNow } from "../../job/cluster-time";
 import { exemptionOf } from "../../job/owners/excuse";
 import type { RunState } from "../../job/run-state";
+import { abortError } from "../../job/stopping";
 import { requireRollouts } from "../manifests/verify-rollouts";
 
 /**
  * Call once every check has passed. What the upgrade has rolled out must work, whenever it began to fail. Other failing
  * workloads are named, so that "Done" does not vouch for them.
  *
- * @throws UpgradeError ROLLOUT_FAILED, CHECKS_FAILED.
+ * @throws UpgradeError ROLLOUT_FAILED, CHECKS_FAILED, CLUSTER_CALL_FAILED, RUN_STOPPED.
  */
-export async function judgeRemainingFailures(run: RunState): Promise<void> {
+export async function checkRemainingFailures(run: RunState): Promise<void> {
   const failing = await awaitSteadyComponents(run);
-  if (failing.length === 0) return;
   const rollouts = begunRollouts(run.hopRecord.current?.kubernetes).filter((rollout) =>
     failing.some((pod) => isSameWorkload(workloadOf(pod), rollout)),
   );
   await requireRollouts(run, rollouts);
-  const names = listed([...new Set(failing.map(workloadName))].toSorted());
+  const others = failing.filter(
+    (pod) => !rollouts.some((rollout) => isSameWorkload(workloadOf(pod), rollout)),
+  );
+  if (others.length === 0) return;
+  const names = listed([...new Set(others.map(workloadName))].toSorted());
   run.ports.reporter.warn(
     `Pods of these workloads are failing, but nothing shows that this upgrade is the cause: ${names}.`,
   );
@@ -44,8 +48,10 @@ async function awaitSteadyComponents(run: RunState): Promise<readonly PodFacts[]
     what,
     deadlineMs: run.request.timeouts.verifyMs,
     intervalMs: checkIntervalMs,
+    interruption: () => abortError(run, "while the new control plane was verified"),
     poll: async () => {
-      const pods = (await unlessPortError(run.ports.kubernetes.listPods({}, "watch"))) ?? [];
+      const pods = await unlessPortError(run.ports.kubernetes.listPods({}, "watch"));
+      if (pods === undefined) return { kind: "no-answer", reason: "its pods cannot be listed" };
       const failing = pods
         .filter((pod) => isActive(pod) && exemptionOf(run.request, pod) === undefined)
         .filter((pod) => failureReason(pod, clusterNow(run)) !== undefined);
