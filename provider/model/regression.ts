@@ -63,6 +63,11 @@ export const signalNames = [
 
 export type SignalName = (typeof signalNames)[number];
 
+/** Whether it observes reboots or pressure, which a power supply or a full disk explains too. */
+export function isMachineSignal(signal: SignalName): boolean {
+  return signal === "boots" || signal === "node-pressure";
+}
+
 /** Something that worked before a change, and has failed with it. */
 export interface Regression {
   readonly signal: SignalName;

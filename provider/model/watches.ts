@@ -1,6 +1,6 @@
 // How long a change must work before its upgrade goes on or ends.
 import type { Hop } from "./plan";
-import { maxSecondTryMs } from "./regression";
+import { isMachineSignal, maxSecondTryMs, type RegressionKey } from "./regression";
 import type { Request } from "./request";
 import type { BegunHop, SecondTry } from "./unresolved";
 
@@ -20,6 +20,18 @@ export function secondTryOf(
   const { secondTry } = recorded ?? {};
   if (hop === undefined || secondTry?.hop === undefined) return undefined;
   return secondTry.hop.kind === hop.kind && secondTry.hop.to === hop.to ? secondTry : undefined;
+}
+
+/**
+ * Whether a failure of a second try may be the one that ended the first. The fault of a machine says nothing about a
+ * workload that has failed before, nor the reverse, so each of the two gets a second try.
+ */
+export function mayHaveReturned(
+  recorded: Pick<BegunHop, "retriedSignals"> | undefined,
+  { signal }: Pick<RegressionKey, "signal">,
+): boolean {
+  const earlier = recorded?.retriedSignals ?? [];
+  return earlier.length === 0 || earlier.map(isMachineSignal).includes(isMachineSignal(signal));
 }
 
 /** For a workload that first meets the change on the last nodes of a hop. */

@@ -92,6 +92,7 @@ function upgradeFacts(
     regressions: last?.regressions?.flatMap((each) => remainingRegression(each, others) ?? []),
     rescuedTemplates: last?.rescuedTemplates,
     secondTry: last?.secondTry,
+    retriedSignals: last?.retriedSignals,
     // What the record has lost does not return with the next change.
     isIncomplete: last?.isIncomplete,
     upgradeBeganAt: owned.upgradeBeganAt,

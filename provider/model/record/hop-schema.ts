@@ -1,7 +1,7 @@
 // What the run record stores of the last hop, grouped by how long each fact lasts.
 import { z } from "zod";
 import { components } from "../gate";
-import { maxSecondTryMs, origins } from "../regression";
+import { maxSecondTryMs, origins, signalNames } from "../regression";
 import { entrySchema } from "./entry-schema";
 import { dataPathSchema, kubernetesChangeSchema } from "./kubernetes-schema";
 import {
@@ -77,6 +77,8 @@ export const upgradeFactsSchema = z.object({
   unsteadyTemplates: unsteadyTemplatesSchema.optional(),
   /** What the next try must repeat of the last failure that was rolled back. Removed once that try has passed. */
   secondTry: orAbsent(secondTrySchema),
+  /** The signals whose failures have been rolled back without a hold. Absent if there are none, or they are unknown. */
+  retriedSignals: validItems(z.enum(signalNames)).optional(),
   /** The control-plane nodes whose own API server responded to a run before their change. */
   respondingServers: orAbsent(z.array(word)),
   /** Present from the first hop of a repair that `repair-from` has declared. */

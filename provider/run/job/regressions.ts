@@ -5,6 +5,7 @@ import {
   type RegressionKey,
   updateEvidence,
 } from "../../model/regression";
+import { mayHaveReturned } from "../../model/watches";
 import { announceEnd, announceRegression } from "./notify/announce-regression";
 import { isCleared, type ObservedRegression, originOf } from "./owners/judge";
 import { idOf } from "./owners/regressions";
@@ -61,7 +62,7 @@ export function recoveryAfterRevert(
   { hopRecord: { current: hop } }: Pick<RunState, "hopRecord">,
   regression: ObservedRegression,
 ): "works" | "recovers-late" {
-  const isRepeated = hop?.kind === "kubernetes" ? hop.kubernetes?.wasRetried : hop?.wasCleared;
+  const wasRetried = hop?.kind === "kubernetes" ? hop.kubernetes?.wasRetried : hop?.wasCleared;
   const isCertain = originOf(regression) === "system" && !regression.mayBeTransient;
-  return isCertain || isRepeated ? "works" : "recovers-late";
+  return isCertain || (wasRetried && mayHaveReturned(hop, regression)) ? "works" : "recovers-late";
 }

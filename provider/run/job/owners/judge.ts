@@ -1,6 +1,7 @@
 import {
   type Evidence,
   isFailing,
+  isMachineSignal,
   type Origin,
   type Regression,
   type RegressionKey,
@@ -75,9 +76,9 @@ export function originOf({ signal, subject }: RegressionKey): Origin {
   return signal === "workloads" || signal === "recovery" ? "workload" : "system";
 }
 
-/** Whether it is the reboots or the pressure of a single node, which a power supply or a full disk explains too. */
+/** Whether it is the reboots or the pressure of a single node. */
 export function mayBeOfMachine({ signal, mayBeTransient }: ObservedRegression): boolean {
-  return mayBeTransient === true && (signal === "boots" || signal === "node-pressure");
+  return mayBeTransient === true && isMachineSignal(signal);
 }
 
 export function isConfirmed(regression: Regression): boolean {

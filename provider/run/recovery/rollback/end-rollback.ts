@@ -3,6 +3,7 @@ import { UpgradeError } from "../../../errors/upgrade-error";
 import type { Hop } from "../../../model/plan";
 import { type Regression, withoutEvidence } from "../../../model/regression";
 import { listed } from "../../../model/text";
+import { mayHaveReturned } from "../../../model/watches";
 import { recordFutileTests } from "../../job/hop/begun-hop";
 import { reportRegression } from "../../job/regressions";
 import { isCleared, isConfirmed, type ObservedRegression, originOf } from "../../job/owners/judge";
@@ -80,7 +81,12 @@ export interface RollbackResult {
 
 /** Withdraws the holds that the evidence does not support. Returns the error with which the run ends. */
 export async function endRollback(run: RunState, result: RollbackResult): Promise<UpgradeError> {
-  const { failure, changes, problem, untested = [] } = result;
+  const { failure, problem, untested = [] } = result;
+  const hop = run.hopRecord.current;
+  const changes = result.changes.map((change) => ({
+    ...change,
+    wasRetried: change.wasRetried && change.regressions.some((each) => mayHaveReturned(hop, each)),
+  }));
   const verdicts: Verdict[] = [];
   for (const change of changes) verdicts.push(await applyVerdict(change));
   recordSecondTry(run, changes[verdicts.lastIndexOf("retried")]?.hop);
@@ -88,7 +94,11 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
     regressions.filter((each) => wasFutile(each, { wasRetried })),
   );
   const isHeld = verdicts.includes("held");
-  if (!isHeld) recordFutileTests(run, futile.map(originOf));
+  if (!isHeld) {
+    recordFutileTests(run, futile.map(originOf));
+    const signals = changes.flatMap(({ regressions }) => regressions.map(({ signal }) => signal));
+    run.hopRecord.amend({ retriedSignals: [...new Set(signals.concat(hop?.retriedSignals ?? []))] });
+  }
   const remaining = changes.flatMap((change) => change.remaining);
   const hasHelped = problem === undefined;
   run.regressions.rollback = { hasHelped, isHeld, isPartial: remaining.length > 0 };

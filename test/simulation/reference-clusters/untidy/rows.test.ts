@@ -185,6 +185,12 @@ describe("healthy releases in an untidy cluster", () => {
     assert.deepEqual([codes[0], errors], ["ROLLBACK_UNFINISHED", []]);
   });
 
+  it("holds nothing for a full disk in the second try, if a workload has ended the first", async () => {
+    const { codes, errors } = await runUntidy(drawUntidyScenario(9_500_294, ["faulty-node"]));
+    assert.deepEqual(codes.slice(0, 2), ["ROLLED_BACK", "ROLLED_BACK"]);
+    assert.ok(!errors.includes("the release is held"), errors.join());
+  });
+
   it("drains a node on which a reboot has terminated a pod with a Longhorn volume", async () => {
     assert.deepEqual((await runUntidy(drawUntidyScenario(887))).errors, []);
   });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import {
   endOfLastWatch,
   lastWatchMs,
+  mayHaveReturned,
   secondTryOf,
   secondTryWatchMs,
 } from "../../../../provider/model/watches";
@@ -51,5 +52,21 @@ describe("the last watch of a hop, whose last node returned at minute 60", () =>
         watchMs: lastWatchMs({ soakMs: soak * minuteMs }),
       });
       assert.equal(end / minuteMs, expected);
+    });
+});
+
+describe("mayHaveReturned", () => {
+  for (const [retriedSignals, signal, expected] of [
+    [undefined, "boots", true],
+    [[], "pods", true],
+    [["pods"], "pods", true],
+    [["recovery"], "health-check", true],
+    [["boots"], "node-pressure", true],
+    [["recovery"], "node-pressure", false],
+    [["boots"], "pods", false],
+    [["recovery", "boots"], "boots", true],
+  ] as const)
+    it(`is ${expected} for ${signal} after [${retriedSignals?.join() ?? "unknown"}]`, () => {
+      assert.equal(mayHaveReturned({ retriedSignals }, { signal }), expected);
     });
 });
