@@ -122,10 +122,11 @@ function reasonsOf(error: unknown): readonly Reason[] {
   // The failure of the previous run precedes the refusals, and is not one of them.
   const parts = String(values["list"]).split(/\n(?=\[[\w-]+\])/);
   const earlier = parts[0]?.startsWith("[") ? [] : parts.splice(0, 1);
+  const changed = /^Changed so far: .*/m.exec(text) ?? [];
   return parts.map((line, index) => ({
     code: /^\[([\w-]+)\]/.exec(line)?.[1] ?? ("PLAN_REFUSED" satisfies ErrorCode),
     values: {},
-    text: [...(index === 0 ? earlier : []), line].join("\n"),
+    text: (index === 0 ? [...earlier, line, ...changed] : [line]).join("\n"),
   }));
 }
 

@@ -15,13 +15,13 @@ export async function scoreSeeds(
 ): Promise<boolean> {
   const all: SeedVerdict[] = [];
   const outages: Outage[] = [];
-  let afterRun = 0;
+  const afterRun: number[] = [];
   for (const [index, seed] of seeds.entries()) {
     const row = drawRow(seed, options);
     const result = await runRow(row).catch(asCrash);
     all.push(...result.verdicts.map((verdict) => ({ ...verdict, seed, row })));
     outages.push(result.outage);
-    afterRun += Number(result.showsAfterRun);
+    if (result.showsAfterRun) afterRun.push(seed);
     onSeed?.({ seed, row: describeRow(row), ...figuresOf(result) });
     if (result.verdicts.some(isBroken))
       print(`Seed ${seed} (${describeRow(row)}): ${describeResult(result)}`);
@@ -29,7 +29,10 @@ export async function scoreSeeds(
   }
   for (const [name, title] of Object.entries(promises))
     print(["", title, ...scoreLines(all.filter(({ promise }) => promise === name))].join("\n"));
-  print(`\nFaults that first showed after the run: ${afterRun}.`);
+  const late = all.filter((each) => isBroken(each) && afterRun.includes(each.seed));
+  print(`\nFaults that first showed after the run: ${afterRun.length}.`);
+  for (const [promise, failing] of groupSeeds(late, ({ promise }) => promise))
+    print(`  Of those, these break "${promise}" in a later job: ${failing.join(", ")}`);
   print(`Workloads without a ready pod: ${describeOutage(sumOutages(outages))}.`);
   const failed = new Set(all.filter(isBroken).map(({ seed }) => seed));
   print(`${failed.size} of ${seeds.length} seeds failed.`);
