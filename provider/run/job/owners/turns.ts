@@ -106,6 +106,8 @@ export class Turns {
   readonly previousConfigurations = new Map<string, string>();
   /** The nodes whose pods have left them in their current turn. */
   readonly drained = new Set<string>();
+  /** For each node whose new kubelet does not run yet, the time of its patch on the run's clock. */
+  readonly startingKubelets = new Map<string, number>();
   readonly #ended = new Map<string, EndedTurn>();
 
   end(turn: TurnState, outcome: TurnOutcome): void {

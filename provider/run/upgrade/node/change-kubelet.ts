@@ -41,8 +41,10 @@ export async function changeKubelet(turn: NodeTurn, patch: NodePatch): Promise<v
   if (isOnlyPart) await run.analysis.recordBaseline(run, node, "kubelet");
   await applyPatch(run, node, patch);
   turn.kubelet = {};
+  run.turns.startingKubelets.set(patch.node, run.ports.clock.now());
   const problem = await awaitKubelet(run, { ...patch, address });
   if (problem !== undefined) await throwNotUpgraded(turn, patch, problem.reason);
+  run.turns.startingKubelets.delete(patch.node);
   turn.kubelet = { runningSince: run.ports.clock.now() };
   // A reboot restarts them anyway, but the steps before it need an API server.
   if (isOnlyPart || controlPlaneOf(run.snapshot).length === 1) await requireStaticPods(turn, patch);

@@ -29,6 +29,9 @@ const maxPauseMs = 10_000;
 /** While all workers wait for the same thing, one read of the watch shows whether that has ended. */
 const heldPauseMs = 2_000;
 
+/** A kubelet that takes longer to start may be failing, so no further worker starts until it runs. */
+const kubeletStartMs = 20_000;
+
 /** The state of a rolling upgrade of the workers. */
 interface Roll {
   readonly run: RunState;
@@ -173,7 +176,11 @@ async function checkTurn(
 
 function isHeld(roll: Roll, next: UpgradeNode, pods: readonly PodFacts[]): boolean {
   const { run, lanes, limit, exercised } = roll;
-  const { drained } = run.turns;
+  const { drained, startingKubelets } = run.turns;
+  const startedAt = Math.min(
+    ...nodesOf(lanes).map((node) => startingKubelets.get(node) ?? Infinity),
+  );
+  if (run.ports.clock.now() - startedAt > kubeletStartMs) return true;
   if (isAnyPaused(lanes, { drained, inFlight: run.progress.nodes.inFlight, pods })) return true;
   const done = new Set(roll.done.keys());
   const view = { limit, running: nodesOf(lanes), done, exercised, pods };
