@@ -292,9 +292,9 @@ export const rollErrors = {
       msg`Fix the pod, and run ${pulumiUp}. If it is known to be unreliable, select it in brokenPods, which exempts it in every upgrade. To see why it fails:\n  ${clusterCommand`kubectl get events --namespace ${namespace}`}`,
   },
   CHANGED_NODE_REBOOTED: {
-    title: "A node that was changed earlier in this upgrade has rebooted again.",
+    title: "A node has rebooted by itself since this upgrade changed it.",
     why: ({ node = "", change = "" }) =>
-      `${node} passed its verification with ${change}, and has since booted again without a request from this tool.`,
+      `Since the change to ${change}, ${node} has rebooted without a request from this tool.`,
     next: ({ node = "<node>" }) =>
       msg`Check the console of ${node} for a kernel panic or a watchdog reset. Once the node stays up, run: ${pulumiUp}`,
     accept: acceptAdvice,

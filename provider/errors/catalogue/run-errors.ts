@@ -108,12 +108,13 @@ export const runErrors = {
     why: ({ from = "", to = "", outcome = "", missing = "" }) =>
       `From ${from} to ${to}: ${outcome}. Missing: ${missing}.`,
     // siderolabs/talos#13109
-    next: ({
-      wayBack = optionalMessage(),
-      remedy = optionalMessage(),
-      address = optional("<node>"),
-    }) => {
+    next: ({ wayBack = optionalMessage(), remedy = optionalMessage(), address = optional() }) => {
       if (remedy !== "") return msg`${remedy} Then ${again}`;
+      // Only a kubelet's failure has an address.
+      if (address === "")
+        return wayBack === ""
+          ? msg`Fix the cause, then ${again}`
+          : "To continue instead, fix the cause.";
       return wayBack !== ""
         ? "To continue instead, fix the cause. A kubelet that hangs after its restart may need a reboot of its node."
         : msg`Fix the cause. A kubelet that hangs after its restart may need a reboot of its node; reboot one node at a time, and only while etcd is healthy: ${clusterCommand`talosctl reboot -n ${address}`}. Then ${again}`;
