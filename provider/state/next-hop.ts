@@ -154,12 +154,17 @@ export function withoutVerdict(entry: ChangedNode): ChangedNode {
   return (hasFailed ?? isSuspect ?? rollback) === undefined ? entry : rest;
 }
 
-/** A new change of a node ends that node's own regressions. Those of pods remain as something to watch for. */
+/**
+ * A new change of a node ends that node's own regressions. Those of pods remain as something to watch for, and so do reboots
+ * that the cluster may cause.
+ */
 function remainingRegression(
   regression: Regression,
   others: readonly ChangedNode[],
 ): Regression | undefined {
   const keepsChange = (name: string): boolean => others.some(({ node }) => node === name);
   if (regression.nodes.length > 0 && regression.nodes.every(keepsChange)) return regression;
-  return regression.signal === "pods" ? withoutEvidence(regression) : undefined;
+  const { signal, nodes } = regression;
+  const isWatched = signal === "pods" || (signal === "boots" && nodes.length === 0);
+  return isWatched ? withoutEvidence(regression) : undefined;
 }

@@ -1,5 +1,6 @@
 // Whatever has ended a run, a changed node may be the reason: a refusal, for example, may be about a member that keeps rebooting.
 import { UpgradeError } from "../../../errors/upgrade-error";
+import { begunRollouts } from "../../../model/changes/kubernetes-change";
 import { isHealthyNode } from "../../../model/damage";
 import { listed } from "../../../model/text";
 import { unlessPortError } from "../../../ports";
@@ -12,6 +13,7 @@ import { isRollbackDue } from "../../job/owners/judge";
 import { replan } from "../../job/replan";
 import type { RunState } from "../../job/run-state";
 import { abortError, isStop } from "../../job/stopping";
+import { requireRollouts } from "../../upgrade/manifests/verify-rollouts";
 import {
   hasMetRegression,
   requireChangedNodesHealthy,
@@ -23,7 +25,8 @@ import { blameKubernetesParts } from "./blame-patches";
 
 /** Concludes the regressions behind a failure. Returns the error that a rollback is due for, which may be another one. */
 export async function examineFailure(run: RunState, error: UpgradeError): Promise<UpgradeError> {
-  const isExamined = mayExamine(run, error);
+  const mayTest = mayExamine(run, error);
+  const isExamined = mayTest && observedNodes(run, "ending").length > 0;
   let found: UpgradeError | undefined;
   if (isExamined) {
     // Any other failure has not given the nodes time to recover.
@@ -37,6 +40,11 @@ export async function examineFailure(run: RunState, error: UpgradeError): Promis
   await blameHealthChecks(run, error);
   if (isExamined && !isDue(run) && (await areAllNodesReady(run)))
     found = await failureOf(requireChangedNodesHealthy(run, { stage: "ending" }));
+  // The add-ons of the Kubernetes hop before a Talos hop also run on the nodes that are still waiting.
+  const { kind, kubernetes } = run.hopRecord.current ?? {};
+  const isUnexplained = mayTest && kind === "talos" && isOfHealth(error) && !isDue(run);
+  if (isUnexplained && (await areAllNodesReady(run)))
+    found = await failureOf(requireRollouts(run, begunRollouts(kubernetes)));
   const isReplaced = found !== undefined && (isOfHealth(found) || found === run.regressions.error);
   return found !== undefined && isReplaced && isDue(run) ? found : error;
 }
@@ -46,7 +54,7 @@ function mayExamine(run: RunState, error: UpgradeError): boolean {
   if (isStop(error) || run.stopping.signal.aborted || hasMetRegression(run)) return false;
   const { backup } = run.progress;
   const isRecent = run.changes.begun.length > 0 || continuesRecentJob(run);
-  return backup !== undefined && isRecent && observedNodes(run, "ending").length > 0;
+  return backup !== undefined && isRecent;
 }
 
 function isDue({ regressions }: Pick<RunState, "regressions">): boolean {

@@ -1,9 +1,10 @@
 import { UpgradeError } from "../../../errors/upgrade-error";
-import { toChange } from "../../../model/changes/hop-changes";
+import { patchChanges, toChange } from "../../../model/changes/hop-changes";
+import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { isSameMachine } from "../../../model/node";
 import { type Evidence, type Regression, updateEvidence } from "../../../model/regression";
 import { describeDuration } from "../../../model/text";
-import { changedAt } from "../../../model/unresolved";
+import { type BegunHop, changedAt, ifSameHop } from "../../../model/unresolved";
 import { talosVersionIn } from "../../../observe/find-candidates";
 import type { KubernetesNodeFacts } from "../../../ports";
 import { type PollResult, waitFor } from "../../../verify/wait-for";
@@ -23,6 +24,7 @@ import {
   unchangedNodes,
 } from "../../job/hop/changed-nodes";
 import { hopPolicy } from "../../job/hop/hop-policy";
+import { pendingHop } from "../../job/progress";
 import { clusterNow } from "../../job/cluster-time";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
@@ -82,23 +84,31 @@ function ofCluster(regression: Regression): ObservedRegression {
   return { ...tested, nodes: [], impact: "cluster", mayBeTransient: true };
 }
 
-/**
- * A new kube-proxy or add-on can crash the kernel of any node, including one whose kubelet has not changed. A repair does not
- * wait for that until its end.
- */
+/** A new kube-proxy or add-on can crash the kernel of any node, including one whose turn has yet to come. */
 function otherNodesOfCluster(run: KnownFacts, stage: HopStage): readonly ObservedNode[] {
   const hop = run.hopRecord.current;
-  if (hop?.kind !== "kubernetes" || hop.kubernetes === undefined) return [];
-  if (!isClusterObserved(run) && (!hop.isRepair || stage !== "ending")) return [];
+  if (hop?.kubernetes === undefined || !observesAllBoots(run, hop, stage)) return [];
   const { from, at } = hop.kubernetes;
   const recorded = new Set(observedNodes(run, stage).map(({ node }) => node));
+  const isRebootedByHop = (node: string): boolean =>
+    hop.kind !== "kubernetes" &&
+    (run.changes.of(node) !== undefined || run.changes.upgraded.get(node)?.to === hop.to);
   return run.snapshot.nodes.flatMap(({ name: node, role, systemUuid }) => {
     const bootId = run.comparisons.boots.get(node);
-    if (bootId === undefined || recorded.has(node)) return [];
+    if (bootId === undefined || recorded.has(node) || isRebootedByHop(node)) return [];
     const verified = { at, bootId, systemUuid, unhealthy: [] };
     const isControlPlane = role === "controlplane";
     return { ...toChange({ node, isControlPlane, from, image: "" }, hop), verified };
   });
+}
+
+/** A repair or a way back is meant to end those reboots, and does not wait for them until its end. */
+function observesAllBoots(run: KnownFacts, hop: BegunHop, stage: HopStage): boolean {
+  if (hop.kind === "kubernetes")
+    return isClusterObserved(run) || (hop.isRepair && stage === "ending");
+  if (clusterWideChange(hop) === undefined) return false;
+  if (pendingHop(run.planned.plan) === undefined) return stage === "ending";
+  return hop.isUpgrade && !hop.isRepair && ifSameHop(hop, run.plannedHop) !== undefined;
 }
 
 /** The record has no boot of a node that the hop has not changed itself. A reboot between two jobs shows only in its Ready condition. */
@@ -106,7 +116,9 @@ function hasReturnedBetweenJobs(run: KnownFacts, observed: ObservedNode, nodes: 
   const { node, verified } = observed;
   const { times, ready } = nodes.get(node) ?? {};
   const { at } = run.unresolved.hopAtStart?.kubernetes ?? {};
-  if (isRecorded(run, node) || run.comparisons.observedBoots.has(node)) return false;
+  // The restart of a kubelet can change that condition too.
+  const kubelet = patchChanges(run.hopRecord.current, "kubelet").find((each) => each.node === node);
+  if (kubelet?.patched.isApplied || run.comparisons.observedBoots.has(node)) return false;
   // A repair is meant to end those reboots.
   if (hopPolicy(run).excused !== undefined) return false;
   if (!ready || times === undefined || at === undefined || at !== verified.at) return false;
@@ -124,11 +136,14 @@ function hasOtherTalos(run: KnownFacts, node: string, nodes: Nodes): boolean {
 /** Whether the hop has upgraded the node itself. */
 function isRecorded(run: KnownFacts, node: string): boolean {
   const changed = run.changes.of(node);
-  return changed !== undefined && !isDowngraded(changed);
+  if (changed === undefined || isDowngraded(changed)) return false;
+  return (
+    changed.kind === "boot" || changed.verified !== undefined || changed.patched.isApplied === true
+  );
 }
 
 function toReport(run: RunState, regression: ObservedRegression): SignalReport {
-  const { to = "" } = run.hopRecord.current ?? {};
+  const { to = "" } = run.hopRecord.current?.kubernetes ?? {};
   const changed = run.changes.own.find(({ node }) => regression.nodes.includes(node));
   const values = {
     node: regression.subject,

@@ -31,7 +31,11 @@ const ofHop = {
   wasCleared: true,
   isControlPlaneVerified: true,
 } as const;
-const ofUpgrade = { isIncomplete: true, rescuedTemplates: ["web"], retriedSignals: ["pods"] } as const;
+const ofUpgrade = {
+  isIncomplete: true,
+  rescuedTemplates: ["web"],
+  retriedSignals: ["pods"],
+} as const;
 const ofChange = {
   precedes: "1.35.0",
   misconfigured: ["a"],
