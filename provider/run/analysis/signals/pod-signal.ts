@@ -423,8 +423,12 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   const test: CounterTest = { ...placement, fault: { pod, symptom: "crashing" }, steadyMs };
   let result: TestResult = { outcome: "untested", detail: "no such pod runs without the change" };
   if (witness !== undefined) result = await watchInPlace(run, witness, steadyMs);
-  if (result.outcome === "keeps-failing")
+  if (result.outcome === "keeps-failing") {
+    const isShared = !isEverywhere && clusterWideChange(run.hopRecord.current) !== undefined;
+    if (isShared && !isSystemTemplate(subject))
+      run.workloads.store(pod, { failsWithoutChange: true });
     return report({ withoutChange: "keeps-failing" }, result.detail);
+  }
   const persists = suspect !== undefined && !(await worksAgain(run, suspect, steadyMs));
   // The cause may have ended during the rollback. A node that never had the failure does not show that.
   if (suspect !== undefined && !persists && hasFailed(suspect))

@@ -110,10 +110,7 @@ function describeCause({ code, explanation }: UpgradeError, own: UpgradeError): 
 }
 
 /** Whether the failure has outlasted a counter-test, an automatic rollback or a requested one. */
-function hasPersisted(
-  run: Pick<RunState, "hopRecord" | "regressions">,
-  error: UpgradeError,
-): boolean {
+function hasPersisted(run: KnownFacts, error: UpgradeError): boolean {
   const hop = run.hopRecord.current;
   const rollback = rollbackOf(run, error);
   const regressions = run.regressions.concluded().filter(isFailing);
@@ -130,6 +127,9 @@ function hasPersisted(
     return true;
   if (hop?.kind !== "talos" || hop.isUpgrade || hop.failure === undefined) return false;
   const isBack = upgradesOf(hop).some(({ kind, from }) => kind === "talos" && from === hop.to);
+  // Overrides take only some nodes back.
+  const failing = run.snapshot.nodes.find(({ name }) => name === error.values["node"]);
+  if (failing !== undefined && failing.talosVersion !== hop.to) return false;
   return isBack && hasKind(error, "workloads", "regression");
 }
 

@@ -105,11 +105,14 @@ async function undoBoots(
   const { failedNow = [] } = facts;
   const failed = failedNow.length > 0 ? failedNow : unhealthyNodes(facts);
   const configurations = restoreConfigurations(failed, facts);
-  const systems = hop.kind === "talos" ? restoreSystems(failed, facts) : undefined;
+  // If only overrides lead back, a workload needs them for every node that it may move to.
+  const needsAll = failed.length > 0 && isOfWorkload(facts) && isTalosIrreversible(facts);
+  const suspects = needsAll ? ownChanges(hop).map(({ node }) => node) : failed;
+  const systems = hop.kind === "talos" ? restoreSystems(suspects, facts) : undefined;
   if (systems === undefined && isTalosIrreversible(facts))
     return [configurations, ...(await explainEtcdLimit(facts, hop, kubernetes))];
-  // The failed nodes have only the new kubelet.
-  if (systems === undefined && hasSuspectKubelets(hop))
+  // The failed nodes have only the new kubelet, or the new add-ons.
+  if (systems === undefined && (hasSuspectKubelets(hop) || hasSuspectAddOn(hop)))
     return [configurations, ...(await undoKubernetes(facts, kubernetes))];
   if (configurations === undefined || systems === undefined) return [configurations, systems];
   return [configurations, msg`If that is not the cause: ${systems}`];

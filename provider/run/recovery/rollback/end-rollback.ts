@@ -97,7 +97,9 @@ export async function endRollback(run: RunState, result: RollbackResult): Promis
   if (!isHeld) {
     recordFutileTests(run, futile.map(originOf));
     const signals = changes.flatMap(({ regressions }) => regressions.map(({ signal }) => signal));
-    run.hopRecord.amend({ retriedSignals: [...new Set(signals.concat(hop?.retriedSignals ?? []))] });
+    run.hopRecord.amend({
+      retriedSignals: [...new Set(signals.concat(hop?.retriedSignals ?? []))],
+    });
   }
   const remaining = changes.flatMap((change) => change.remaining);
   const hasHelped = problem === undefined;

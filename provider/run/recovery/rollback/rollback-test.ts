@@ -1,8 +1,6 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
 import { lossSignals, type SignalName, updateEvidence } from "../../../model/regression";
-import { describeDuration, nameOf } from "../../../model/text";
 import { unlessPortError } from "../../../ports";
-import { waitFor } from "../../../verify/wait-for";
 import { stallReason } from "../../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../../workloads/pod";
 import { steadyMsFor } from "../../../workloads/pod-symptoms";
@@ -12,7 +10,7 @@ import { concludeRegression, recoveryAfterRevert, reportRegression } from "../..
 import { failsHealthCheck } from "../../analysis/blame/blame-health-checks";
 import { retestRegression } from "../../analysis/signals/detect-regressions";
 import { moveFailingPods } from "../../cluster/drain/move-pods";
-import { workingMs } from "../../cluster/workloads/pod-history";
+import { awaitPods, unsteadiness } from "../../cluster/workloads/await-pods";
 import {
   hasRecovered,
   isConfirmed,
@@ -26,7 +24,6 @@ import { problemOf } from "./outcomes";
 
 const restartMs = 120_000;
 const maxSteadyMs = 300_000;
-const intervalMs = 10_000;
 const watchIntervalMs = 30_000;
 
 /** What the signals have seen after a rollback that was a counter-test. */
@@ -168,7 +165,7 @@ export async function restartPods(run: RunState, pods: readonly PodFacts[]): Pro
   if (pods.length > 0) await moveFailingPods(run, pods);
 }
 
-/** A pod that crashes some time after each start is ready until then. Returns the error if a replacement does that. */
+/** Returns the error if a replacement crashes too. */
 export async function awaitSteadyReplacements(
   run: RunState,
   crashed: readonly PodFacts[],
@@ -177,18 +174,13 @@ export async function awaitSteadyReplacements(
   const steadyMs = Math.min(maxSteadyMs, Math.max(...crashed.map(steadyMsFor)));
   const templates = new Set(crashed.map(templateKey));
   const what = "the restarted pods to keep running";
-  const result = await waitFor(run.ports, {
+  const problem = await awaitPods(run, {
     what,
     deadlineMs: steadyMs + restartMs,
-    intervalMs,
-    poll: async () => {
-      const unsteady = (await run.ports.kubernetes.listPods({}, "watch"))
-        .filter((pod) => isActive(pod) && pod.node !== "" && templates.has(templateKey(pod)))
-        .find((pod) => excuseOf(run, pod) === undefined && workingMs(run, pod) < steadyMs);
-      if (unsteady === undefined) return { kind: "passed", value: undefined };
-      const reason = `pod ${nameOf(unsteady)} has not been ready for ${describeDuration(steadyMs)}`;
-      return { kind: "waiting", reason };
-    },
+    problemOf: (pod) =>
+      templates.has(templateKey(pod)) && excuseOf(run, pod) === undefined
+        ? unsteadiness(run, pod, steadyMs)
+        : undefined,
   });
-  return result.kind === "passed" ? undefined : checksFailedError({ what }, result.lastReason, "");
+  return problem && checksFailedError({ what }, problem.reason, "");
 }

@@ -1,35 +1,41 @@
+import { UpgradeError } from "../../../errors/upgrade-error";
 import { patchChanges } from "../../../model/changes/hop-changes";
 import { begunRollouts, isSameWorkload } from "../../../model/changes/kubernetes-change";
 import { controlPlaneNames } from "../../../model/node";
+import type { Regression } from "../../../model/regression";
 import { listed, nameOf } from "../../../model/text";
-import { unlessPortError } from "../../../ports";
-import { waitFor } from "../../../verify/wait-for";
+import { isOlder } from "../../../model/version";
 import { failureReason } from "../../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../../workloads/pod";
-import { workloadName, workloadOf } from "../../../workloads/workload";
-import { checkIntervalMs, checksFailedError } from "../../cluster/checks/checks";
+import { minSteadyMs } from "../../../workloads/pod-symptoms";
+import { templateKey, workloadName, workloadOf } from "../../../workloads/workload";
+import { checksFailedError } from "../../cluster/checks/checks";
+import { awaitPods, unsteadiness } from "../../cluster/workloads/await-pods";
 import { isOverruled } from "../../job/allow/overruling";
 import { clusterNow } from "../../job/cluster-time";
+import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { exemptionOf } from "../../job/owners/excuse";
+import { isTestable } from "../../job/regressions";
 import type { RunState } from "../../job/run-state";
-import { abortError } from "../../job/stopping";
 import { requireRollouts } from "../manifests/verify-rollouts";
 
 /**
  * Call once every check has passed. What the upgrade has rolled out must work, whenever it began to fail. Other failing
  * workloads are named, so that "Done" does not vouch for them.
  *
- * @throws UpgradeError ROLLOUT_FAILED, CHECKS_FAILED, CLUSTER_CALL_FAILED, RUN_STOPPED.
+ * @throws UpgradeError ROLLOUT_FAILED, CHECKS_FAILED, CHANGED_NODE_UNHEALTHY, CLUSTER_CALL_FAILED, RUN_STOPPED.
  */
 export async function checkRemainingFailures(run: RunState): Promise<void> {
-  const failing = await awaitSteadyComponents(run);
+  await requireSteadyControlPlane(run);
+  const failing = (await listPodsWithRetry(run, {}, "watch")).filter((pod) => isFailing(run, pod));
   const rollouts = begunRollouts(run.hopRecord.current?.kubernetes).filter((rollout) =>
     failing.some((pod) => isSameWorkload(workloadOf(pod), rollout)),
   );
   await requireRollouts(run, rollouts);
-  const others = failing.filter(
-    (pod) => !rollouts.some((rollout) => isSameWorkload(workloadOf(pod), rollout)),
-  );
+  const recovered = await requireRecoveredWorkloads(run);
+  const others = failing
+    .filter((pod) => !rollouts.some((rollout) => isSameWorkload(workloadOf(pod), rollout)))
+    .filter((pod) => !recovered.includes(templateKey(pod)));
   if (others.length === 0) return;
   const names = listed([...new Set(others.map(workloadName))].toSorted());
   run.ports.reporter.warn(
@@ -37,29 +43,66 @@ export async function checkRemainingFailures(run: RunState): Promise<void> {
   );
 }
 
-/** A component in a crash loop passes the checks between two exits. Returns the other pods that fail. */
-async function awaitSteadyComponents(run: RunState): Promise<readonly PodFacts[]> {
+function isFailing(run: RunState, pod: PodFacts): boolean {
+  if (!isActive(pod) || exemptionOf(run.request, pod) !== undefined) return false;
+  return failureReason(pod, clusterNow(run)) !== undefined;
+}
+
+/** A component in a crash loop passes the checks between two exits. */
+async function requireSteadyControlPlane(run: RunState): Promise<void> {
   const hop = isOverruled(run, "control-plane-components") ? undefined : run.hopRecord.current;
   const patched = patchChanges(hop, "control-plane").flatMap(({ node }) =>
     controlPlaneNames.map((name) => `kube-system/${name}-${node}`),
   );
   const what = "the new control plane to keep running";
-  const result = await waitFor<readonly PodFacts[]>(run.ports, {
+  const problem = await awaitPods(run, {
     what,
     deadlineMs: run.request.timeouts.verifyMs,
-    intervalMs: checkIntervalMs,
-    interruption: () => abortError(run, "while the new control plane was verified"),
-    poll: async () => {
-      const pods = await unlessPortError(run.ports.kubernetes.listPods({}, "watch"));
-      if (pods === undefined) return { kind: "no-answer", reason: "its pods cannot be listed" };
-      const failing = pods
-        .filter((pod) => isActive(pod) && exemptionOf(run.request, pod) === undefined)
-        .filter((pod) => failureReason(pod, clusterNow(run)) !== undefined);
-      const component = failing.map(nameOf).find((name) => patched.includes(name));
-      if (component === undefined) return { kind: "passed", value: failing };
-      return { kind: "waiting", reason: `pod ${component} keeps exiting` };
-    },
+    problemOf: (pod) =>
+      patched.includes(nameOf(pod)) && isFailing(run, pod)
+        ? `pod ${nameOf(pod)} keeps exiting`
+        : undefined,
   });
-  if (result.kind !== "passed") throw checksFailedError({ what }, result.lastReason, "");
-  return result.value;
+  if (problem !== undefined) throw checksFailedError({ what }, problem.reason, "");
+}
+
+/**
+ * The workloads that have failed during the upgrade, and that no signal observes: on a way back, and after a test has
+ * cleared the nodes, but not the Kubernetes that they share.
+ */
+function unobservedFailures(run: RunState): readonly Pick<Regression, "subject" | "steadyMs">[] {
+  const { to = "", from = to, unsteadyTemplates = [] } = run.hopRecord.current ?? {};
+  const ofWayBack = from !== to && isOlder(to, from) ? run.regressions.recorded() : [];
+  return [
+    ...ofWayBack.filter((each) => each.signal === "pods" && isTestable(run, each)),
+    ...unsteadyTemplates
+      .filter((each) => each.failsWithoutChange && !each.wasBroken && !each.hasFailedLate)
+      .map(({ template }) => ({ subject: template })),
+  ];
+}
+
+/** Returns their templates. */
+async function requireRecoveredWorkloads(run: RunState): Promise<readonly string[]> {
+  const failed = unobservedFailures(run);
+  for (const { subject, steadyMs = minSteadyMs } of failed) {
+    const problem = await awaitPods(run, {
+      what: "the workloads that had failed to work again",
+      deadlineMs: steadyMs + run.request.timeouts.recoveryMs,
+      problemOf: (pod) => {
+        if (templateKey(pod) !== subject || exemptionOf(run.request, pod)) return undefined;
+        if (isFailing(run, pod)) return `pod ${nameOf(pod)} keeps failing`;
+        return unsteadiness(run, pod, steadyMs);
+      },
+    });
+    if (problem === undefined) continue;
+    const { node, namespace } = problem.pod;
+    const values = {
+      node,
+      namespace,
+      symptom: problem.reason,
+      reason: "a part of the upgrade could not be tested",
+    };
+    throw new UpgradeError("CHANGED_NODE_UNHEALTHY", { values });
+  }
+  return failed.map(({ subject }) => subject);
 }

@@ -421,8 +421,9 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_600_086: ["way out"],
   // The same every eight minutes. The run that would apply the corrected manifest first waits for the nodes to stay up.
   9_630_050: ["way out"],
-  // A user's manifest reboots a node once before that node's turn, and the run ends before the next reboot.
-  9_640_252: ["true success"],
+  // A user's workload and a single machine undo no Kubernetes hop that a Talos hop has followed.
+  9_660_111: ["rolled back"],
+  9_660_208: ["rolled back"],
   // A configuration fails after the run. The next job has nothing to change, and only warns.
   9_640_165: ["way out", "true success"],
   // kube-proxy fails on one node, which is not its canary. Kubernetes finishes the rollout before the paths are tested.
@@ -479,7 +480,18 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_640_024: "the first kubelet is rolled back if it begins to exit during the Talos hop",
   9_640_058: "a way back of Talos is no success while an add-on of the failed upgrade fails",
   9_640_233: "an upgrade is no success if its add-on has begun to fail between two jobs",
+  9_640_252: "a node that a manifest reboots before its turn in the Talos hop stops the upgrade",
   9_640_286: "an upgrade is no success between two exits of its scheduler",
+  9_650_053: "a kube-proxy that begins to crash on waiting nodes in the Talos hop is rolled back",
+  9_650_230: "a way back is no success while the workload that had failed still fails",
+  9_650_244: "no worker starts its turn while the new kubelet of another one does not run",
+  9_650_263: "a failed patch of the control plane advises no reboot of an unnamed node",
+  9_650_293: "the overrides of a way back cover every worker that a failing workload can move to",
+  9_660_111: "an upgrade is no success while a workload fails that only Talos is cleared of",
+  9_660_188: "a node whose kubelet was never patched is watched for reboots between two jobs",
+  9_660_208: "a way back of Talos is no success while the new Kubernetes keeps rebooting nodes",
+  9_660_287:
+    "a way back of Kubernetes is no success while a workload still fails under its add-ons",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
