@@ -95,6 +95,8 @@ export async function requireSteadyComponents(
   const { clock } = run.ports;
   const loops = new CrashLoops();
   const what = "the components that had failed to keep running";
+  // The revert has restarted them, which also ends a failure that takes a while to begin.
+  const watchMs = Math.max(failedComponentMs, run.hopRecord.current?.secondTry?.watchMs ?? 0);
   let polledAt = clock.now();
   let steadyMs = 0;
   const poll = async (): Promise<PollResult<string | undefined>> => {
@@ -104,13 +106,12 @@ export async function requireSteadyComponents(
     const exits = (await Promise.all(nodes.map((node) => readExits(run, node)))).flat();
     const failed = noteExits(loops, exits, polledAt);
     steadyMs = exits.length > 0 ? 0 : steadyMs + elapsedMs;
-    if (failed !== undefined || steadyMs >= failedComponentMs)
-      return { kind: "passed", value: failed };
-    return { kind: "waiting", reason: `none may exit for ${describeDuration(failedComponentMs)}` };
+    if (failed !== undefined || steadyMs >= watchMs) return { kind: "passed", value: failed };
+    return { kind: "waiting", reason: `none may exit for ${describeDuration(watchMs)}` };
   };
   const result = await waitFor(run.ports, {
     what,
-    deadlineMs: 4 * failedComponentMs,
+    deadlineMs: watchMs + 3 * failedComponentMs,
     intervalMs: 3_000,
     interruption: () => abortError(run, "while the components were watched after a rollback"),
     poll,

@@ -1,5 +1,12 @@
 import assert from "node:assert/strict";
-import { hasExited } from "../../../../../../provider/run/cluster/control-plane/failed-components";
+import type { UpgradeError } from "../../../../../../provider/errors/upgrade-error";
+import { kubernetesRegression } from "../../../../../../provider/run/analysis/blame/blame-patches";
+import {
+  hasExited,
+  requireSteadyComponents,
+} from "../../../../../../provider/run/cluster/control-plane/failed-components";
+import { simulate } from "../../../../../simulation/simulate";
+import { buildHop } from "../../../state/build-record";
 
 describe("a component that exits", () => {
   for (const [state, lastEvent, expected] of [
@@ -11,5 +18,33 @@ describe("a component that exits", () => {
   ] as const)
     it(`is ${expected ? "" : "not "}recognized in ${state}: ${lastEvent}`, () => {
       assert.equal(hasExited({ state, lastEvent }), expected);
+    });
+});
+
+describe("requireSteadyComponents", () => {
+  const minuteMs = 60_000;
+  for (const [watchMinutes, exitsAfterMinutes, code] of [
+    [0, 1, "CHECKS_FAILED"],
+    [0, 3, undefined],
+    [8, 4, "CHECKS_FAILED"],
+    [8, 9, undefined],
+  ] as const)
+    it(`${code ? "fails" : "passes"} a kubelet that exits after ${exitsAfterMinutes} min, if a second try lasts ${watchMinutes}`, async () => {
+      const simulation = simulate();
+      const run = await simulation.start().begin();
+      const { name } = run.snapshot.nodes.find(({ role }) => role === "worker") ?? assert.fail();
+      run.hopRecord.replace(buildHop({ secondTry: { watchMs: watchMinutes * minuteMs } }));
+      run.regressions.conclude(kubernetesRegression("kubelet", name, [name]), { isTestable: true });
+      const { clock, talos } = run.ports;
+      const exitsAt = clock.now() + exitsAfterMinutes * minuteMs;
+      const services = async (address: string) =>
+        (await talos.services(address)).map((service) =>
+          clock.now() < exitsAt ? service : { ...service, state: "Failed" },
+        );
+      const ports = { ...run.ports, talos: { ...talos, services } };
+      const result = requireSteadyComponents({ ...run, ports }, [name]).catch(
+        (error: UpgradeError) => error.code,
+      );
+      assert.equal(await simulation.settle(result), code);
     });
 });
