@@ -8,7 +8,7 @@ import { pendingHop } from "../../job/progress";
 import { concludeRegression } from "../../job/regressions";
 import type { RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
-import { requirePaths } from "../../upgrade/manifests/data-path";
+import { awaitPodNetwork, requirePaths } from "../../upgrade/manifests/data-path";
 import { convergenceMs } from "./loss-signal";
 import { compareNode } from "./node-losses";
 
@@ -22,6 +22,9 @@ export async function requireNetworkAfterDowngrade(run: RunState): Promise<void>
   // A node's own baseline lacks what a Kubernetes hop that stays had already cost it.
   run.comparisons.paths.expire();
   await requirePaths(run);
+  // Nodes that cannot go back may still be cut off, which says nothing against Kubernetes.
+  const error = await awaitPodNetwork(run);
+  if (error !== undefined) throw error;
 }
 
 async function requireNetwork(run: RunState, { node, before }: Change): Promise<void> {

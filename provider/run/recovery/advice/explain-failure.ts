@@ -105,8 +105,9 @@ async function undoBoots(
   const { failedNow = [] } = facts;
   const failed = failedNow.length > 0 ? failedNow : unhealthyNodes(facts);
   const configurations = restoreConfigurations(failed, facts);
-  // If only overrides lead back, a workload needs them for every node that it may move to.
-  const needsAll = failed.length > 0 && isOfWorkload(facts) && isTalosIrreversible(facts);
+  // Without a counter-test, nothing has examined the other changed nodes, so overrides must take those back too.
+  const isUntested = isOfWorkload(facts) || facts.diagnosis.code === "CHANGED_NODE_DEGRADED";
+  const needsAll = failed.length > 0 && isUntested && isTalosIrreversible(facts);
   const suspects = needsAll ? ownChanges(hop).map(({ node }) => node) : failed;
   const systems = hop.kind === "talos" ? restoreSystems(suspects, facts) : undefined;
   if (systems === undefined && isTalosIrreversible(facts))

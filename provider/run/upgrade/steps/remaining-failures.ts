@@ -1,14 +1,24 @@
 import { UpgradeError } from "../../../errors/upgrade-error";
 import { patchChanges } from "../../../model/changes/hop-changes";
-import { begunRollouts, isSameWorkload } from "../../../model/changes/kubernetes-change";
+import {
+  begunRollouts,
+  clusterWideChange,
+  isSameWorkload,
+} from "../../../model/changes/kubernetes-change";
 import { controlPlaneNames } from "../../../model/node";
 import type { Regression } from "../../../model/regression";
 import { listed, nameOf } from "../../../model/text";
 import { isOlder } from "../../../model/version";
 import { failureReason } from "../../../workloads/failing-pods";
+import { hasFailedLongAfter } from "../../../workloads/past-failures";
 import { isActive, type PodFacts } from "../../../workloads/pod";
 import { minSteadyMs } from "../../../workloads/pod-symptoms";
-import { templateKey, workloadName, workloadOf } from "../../../workloads/workload";
+import {
+  isSystemTemplate,
+  templateKey,
+  workloadName,
+  workloadOf,
+} from "../../../workloads/workload";
 import { checksFailedError } from "../../cluster/checks/checks";
 import { awaitPods, unsteadiness } from "../../cluster/workloads/await-pods";
 import { isOverruled } from "../../job/allow/overruling";
@@ -32,6 +42,8 @@ export async function checkRemainingFailures(run: RunState): Promise<void> {
     failing.some((pod) => isSameWorkload(workloadOf(pod), rollout)),
   );
   await requireRollouts(run, rollouts);
+  for (const pod of failing.filter((each) => hasFailedSinceKubernetes(run, each)))
+    run.workloads.store(pod, { failsWithoutChange: true });
   const recovered = await requireRecoveredWorkloads(run);
   const others = failing
     .filter((pod) => !rollouts.some((rollout) => isSameWorkload(workloadOf(pod), rollout)))
@@ -64,6 +76,15 @@ async function requireSteadyControlPlane(run: RunState): Promise<void> {
         : undefined,
   });
   if (problem !== undefined) throw checksFailedError({ what }, problem.reason, "");
+}
+
+/** A pod that fails between two jobs, on a node that waits for its turn, passes every comparison as broken before. */
+function hasFailedSinceKubernetes(run: RunState, pod: PodFacts): boolean {
+  const { workloads, hopRecord } = run;
+  const { at } = clusterWideChange(hopRecord.current) ?? {};
+  if (at === undefined || workloads.storedFor(templateKey(pod)) !== undefined) return false;
+  if (workloads.predatesUpgrade(pod) || hasFailedLongAfter(pod, at, clusterNow(run))) return false;
+  return workloads.templateOf(pod).worked !== "never" && !isSystemTemplate(templateKey(pod));
 }
 
 /**

@@ -424,6 +424,8 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   // A user's workload and a single machine undo no Kubernetes hop that a Talos hop has followed.
   9_660_111: ["rolled back"],
   9_660_208: ["rolled back"],
+  // Talos cuts the network and cannot go back on the control plane. Once the workers are back, Kubernetes is suspected.
+  9_680_136: ["true culprit"],
   // A configuration fails after the run. The next job has nothing to change, and only warns.
   9_640_165: ["way out", "true success"],
   // kube-proxy fails on one node, which is not its canary. Kubernetes finishes the rollout before the paths are tested.
@@ -492,6 +494,8 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_660_208: "a way back of Talos is no success while the new Kubernetes keeps rebooting nodes",
   9_660_287:
     "a way back of Kubernetes is no success while a workload still fails under its add-ons",
+  9_680_089: "an upgrade is no success if a pod on a waiting node has failed between two jobs",
+  9_680_136: "a way back by overrides is no success while other nodes stay cut off",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
