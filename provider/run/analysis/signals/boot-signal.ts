@@ -236,11 +236,11 @@ function recordUnrequestedBoot(
   run.changes.amend(node, { verified: { ...verified, bootId }, reversibleWith: undefined });
 }
 
-/** The first boot has lasted at most since the node's change. A fault that repeats shows again within twice that time. */
+/** The first boot has lasted at most since the first change that affects the node. A fault that repeats shows again within twice that time. */
 function requiredUptimeMs(run: KnownFacts, observed: ObservedNode): number {
   const recorded = run.regressions.find({ signal, subject: observed.node })?.steadyMs;
   if (recorded !== undefined) return recorded;
-  const at = changedAt(observed);
+  const at = clusterWideChange(run.hopRecord.current)?.at ?? changedAt(observed);
   if (at === undefined) return maxStableMs;
   // The clock of the machine that recorded the change may be ahead.
   const sinceChangeMs = Math.abs(clusterNow(run) - at);

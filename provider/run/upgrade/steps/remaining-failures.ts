@@ -9,8 +9,9 @@ import { controlPlaneNames } from "../../../model/node";
 import type { Regression } from "../../../model/regression";
 import { listed, nameOf } from "../../../model/text";
 import { isOlder } from "../../../model/version";
+import { provenMs } from "../../../model/watches";
 import { failureReason } from "../../../workloads/failing-pods";
-import { hasFailedLongAfter } from "../../../workloads/past-failures";
+import { hasFailedLongAfter, isUnreadySince } from "../../../workloads/past-failures";
 import { isActive, type PodFacts } from "../../../workloads/pod";
 import { minSteadyMs } from "../../../workloads/pod-symptoms";
 import {
@@ -21,6 +22,7 @@ import {
 } from "../../../workloads/workload";
 import { checksFailedError } from "../../cluster/checks/checks";
 import { awaitPods, unsteadiness } from "../../cluster/workloads/await-pods";
+import { mayBeSlow } from "../../cluster/workloads/start-times";
 import { isOverruled } from "../../job/allow/overruling";
 import { clusterNow } from "../../job/cluster-time";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
@@ -37,12 +39,13 @@ import { requireRollouts } from "../manifests/verify-rollouts";
  */
 export async function checkRemainingFailures(run: RunState): Promise<void> {
   await requireSteadyControlPlane(run);
-  const failing = (await listPodsWithRetry(run, {}, "watch")).filter((pod) => isFailing(run, pod));
+  const pods = await listPodsWithRetry(run, {}, "watch");
+  const failing = pods.filter((pod) => isFailing(run, pod));
   const rollouts = begunRollouts(run.hopRecord.current?.kubernetes).filter((rollout) =>
     failing.some((pod) => isSameWorkload(workloadOf(pod), rollout)),
   );
   await requireRollouts(run, rollouts);
-  for (const pod of failing.filter((each) => hasFailedSinceKubernetes(run, each)))
+  for (const pod of pods.filter((each) => hasFailedSinceKubernetes(run, each)))
     run.workloads.store(pod, { failsWithoutChange: true });
   const recovered = await requireRecoveredWorkloads(run);
   const others = failing
@@ -78,12 +81,15 @@ async function requireSteadyControlPlane(run: RunState): Promise<void> {
   if (problem !== undefined) throw checksFailedError({ what }, problem.reason, "");
 }
 
-/** A pod that fails between two jobs, on a node that waits for its turn, passes every comparison as broken before. */
+/** A pod that begins to fail on a node that waits for its turn passes every comparison, as broken before. */
 function hasFailedSinceKubernetes(run: RunState, pod: PodFacts): boolean {
   const { workloads, hopRecord } = run;
   const { at } = clusterWideChange(hopRecord.current) ?? {};
   if (at === undefined || workloads.storedFor(templateKey(pod)) !== undefined) return false;
-  if (workloads.predatesUpgrade(pod) || hasFailedLongAfter(pod, at, clusterNow(run))) return false;
+  const now = clusterNow(run);
+  const isOverdue = isActive(pod) && pod.node !== "" && isUnreadySince(pod, now - provenMs);
+  if (!isFailing(run, pod) && (!isOverdue || mayBeSlow(run, pod))) return false;
+  if (workloads.predatesUpgrade(pod) || hasFailedLongAfter(pod, at, now)) return false;
   return workloads.templateOf(pod).worked !== "never" && !isSystemTemplate(templateKey(pod));
 }
 

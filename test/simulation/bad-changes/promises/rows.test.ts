@@ -496,6 +496,8 @@ const writtenSeeds: Readonly<Record<number, string>> = {
     "a way back of Kubernetes is no success while a workload still fails under its add-ons",
   9_680_089: "an upgrade is no success if a pod on a waiting node has failed between two jobs",
   9_680_136: "a way back by overrides is no success while other nodes stay cut off",
+  9_690_015: "an upgrade is no success if pods have lost their readiness before their nodes' turns",
+  9_690_130: "a node that has rebooted must outlast the time since the change of Kubernetes",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
