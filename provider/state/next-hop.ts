@@ -89,7 +89,7 @@ function upgradeFacts(
     ...wayBackFields(last, change, request),
     goal: { ...last?.goal, ...(goal && { [change.kind]: goal }) },
     kubernetes,
-    regressions: last?.regressions?.flatMap((each) => remainingRegression(each, others) ?? []),
+    regressions: last?.regressions?.flatMap((each) => remainingRegression(each, others, change) ?? []),
     rescuedTemplates: last?.rescuedTemplates,
     secondTry: last?.secondTry,
     retriedSignals: last?.retriedSignals,
@@ -156,15 +156,16 @@ export function withoutVerdict(entry: ChangedNode): ChangedNode {
 
 /**
  * A new change of a node ends that node's own regressions. Those of pods remain as something to watch for, and so do reboots
- * that the cluster may cause.
+ * that the cluster may cause, or that a way back must end.
  */
 function remainingRegression(
   regression: Regression,
   others: readonly ChangedNode[],
+  { from, to }: NextChange["change"],
 ): Regression | undefined {
   const keepsChange = (name: string): boolean => others.some(({ node }) => node === name);
   if (regression.nodes.length > 0 && regression.nodes.every(keepsChange)) return regression;
   const { signal, nodes } = regression;
-  const isWatched = signal === "pods" || (signal === "boots" && nodes.length === 0);
+  const isWatched = signal === "pods" || (signal === "boots" && (nodes.length === 0 || isOlder(to, from)));
   return isWatched ? withoutEvidence(regression) : undefined;
 }

@@ -51,7 +51,7 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   const needsWait = (observed: ObservedNode, nodes: Nodes): boolean =>
     (hasRebooted(observed, nodes) && !hasOtherTalos(run, observed.node, nodes)) ||
     returned.includes(observed) ||
-    run.regressions.find({ signal, subject: observed.node }) !== undefined;
+    hasRegression(run, observed.node);
   if (!changed.some((observed) => needsWait(observed, watched))) return [];
   // The watch may lag.
   const before = await readNodesWithRetry(run, { source: "live" });
@@ -78,6 +78,10 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   return [];
 }
 
+function hasRegression({ regressions }: KnownFacts, node: string): boolean {
+  return regressions.find({ signal, subject: node }) !== undefined;
+}
+
 /** A node without a new kubelet reboots. The power supply may explain that too, so the control plane is not undone for it. */
 function ofCluster(regression: Regression): ObservedRegression {
   const tested = updateEvidence(regression, { withoutChange: "needs-rollback" });
@@ -95,7 +99,8 @@ function otherNodesOfCluster(run: KnownFacts, stage: HopStage): readonly Observe
     (run.changes.of(node) !== undefined || run.changes.upgraded.get(node)?.to === hop.to);
   return run.snapshot.nodes.flatMap(({ name: node, role, systemUuid }) => {
     const bootId = run.comparisons.boots.get(node);
-    if (bootId === undefined || recorded.has(node) || isRebootedByHop(node)) return [];
+    const isWatched = !isRebootedByHop(node) || (!hop.isUpgrade && hasRegression(run, node));
+    if (bootId === undefined || recorded.has(node) || !isWatched) return [];
     const verified = { at, bootId, systemUuid, unhealthy: [] };
     const isControlPlane = role === "controlplane";
     return { ...toChange({ node, isControlPlane, from, image: "" }, hop), verified };
@@ -172,7 +177,7 @@ function failedNodes(run: KnownFacts): readonly string[] {
 
 function hasAnotherRebooted(run: KnownFacts, failing: string, wait: Wait): boolean {
   const observed = observedNodes(run, "ending").filter(
-    (each) => hasRebooted(each, wait.after) || run.regressions.find({ signal, subject: each.node }),
+    (each) => hasRebooted(each, wait.after) || hasRegression(run, each.node),
   );
   return [
     ...observed.map(({ node }) => node),

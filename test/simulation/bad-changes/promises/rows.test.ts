@@ -498,6 +498,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_680_136: "a way back by overrides is no success while other nodes stay cut off",
   9_690_015: "an upgrade is no success if pods have lost their readiness before their nodes' turns",
   9_690_130: "a node that has rebooted must outlast the time since the change of Kubernetes",
+  9_690_275: "a node that kept rebooting must stay up after a way back that keeps Kubernetes",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
