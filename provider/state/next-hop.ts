@@ -89,7 +89,9 @@ function upgradeFacts(
     ...wayBackFields(last, change, request),
     goal: { ...last?.goal, ...(goal && { [change.kind]: goal }) },
     kubernetes,
-    regressions: last?.regressions?.flatMap((each) => remainingRegression(each, others, change) ?? []),
+    regressions: last?.regressions?.flatMap(
+      (each) => remainingRegression(each, others, change) ?? [],
+    ),
     rescuedTemplates: last?.rescuedTemplates,
     secondTry: last?.secondTry,
     retriedSignals: last?.retriedSignals,
@@ -166,6 +168,7 @@ function remainingRegression(
   const keepsChange = (name: string): boolean => others.some(({ node }) => node === name);
   if (regression.nodes.length > 0 && regression.nodes.every(keepsChange)) return regression;
   const { signal, nodes } = regression;
-  const isWatched = signal === "pods" || (signal === "boots" && (nodes.length === 0 || isOlder(to, from)));
+  const isWatched =
+    signal === "pods" || (signal === "boots" && (nodes.length === 0 || isOlder(to, from)));
   return isWatched ? withoutEvidence(regression) : undefined;
 }

@@ -38,6 +38,8 @@ export interface Job extends JobResult {
   readonly installed: readonly Image[];
   /** The images that differ between its start and its end. */
   readonly changed: readonly Image[];
+  /** How often a node went down during it. */
+  readonly boots: number;
   readonly tookMs: number;
   /** For how long the symptom had been showing when it ended. */
   readonly showingMs: number;
@@ -138,6 +140,7 @@ async function observeJob(
   const preview = [...plan, ...lines];
   const before = readImages(sim);
   const startedAt = clock.now();
+  const earlierBoots = stack.logged("down").length;
   const installed: Image[] = [];
   let latest = before;
   let showingMs = 0;
@@ -171,6 +174,7 @@ async function observeJob(
     preview,
     installed,
     changed: changedImages(before, readImages(sim)),
+    boots: stack.logged("down").length - earlierBoots,
     tookMs: clock.now() - startedAt,
     showingMs: isShowing() ? showingMs : 0,
     exposure: exposure.result(),

@@ -64,7 +64,10 @@ export async function runRow(row: Row, log?: Log): Promise<RowResult> {
     verdicts.push({ promise: "rolled back", breach, exception: breach && whyOnlyStops(row) });
   }
   await stack.wait(hourMs);
-  const showsAfterRun = first.hasSucceeded && first.showingMs === 0 && open.isShowing();
+  // If the obstacle has come too late, the job after it had nothing left to do.
+  const last = jobs.findLast(({ installed, boots }) => installed.length + boots > 0) ?? first;
+  const showsAfterRun =
+    first.hasSucceeded && last.hasSucceeded && last.showingMs === 0 && open.isShowing();
   if (row.next === "hourly job") {
     if (!first.hasSucceeded && !isCoincidence(row)) await runHourlyJobs(open, request);
     if (isRollbackDue && !first.exposure.remains)

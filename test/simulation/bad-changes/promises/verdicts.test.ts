@@ -10,6 +10,7 @@ const failure: Job = {
   preview: ["DaemonSet kube-flannel: v0.28.5"],
   installed: [flannel],
   changed: [flannel],
+  boots: 0,
   tookMs: 600_000,
   showingMs: 60_000,
   endToRevertMs: undefined,
