@@ -64,6 +64,18 @@ function keepsCrashing(container: ContainerStatus, now: number): boolean {
   return runningMs < Math.max(minSteadyMs, 2 * lastRunMs);
 }
 
+/** Exits that are further apart are not waited for. */
+const maxLoopMs = 1_800_000;
+
+/** How long the pod must run to outlive exits that are too far apart for a crash loop; 0 if it has had no such exits. */
+export function slowLoopMs({ containers }: PodFacts): number {
+  const runs = containers
+    .filter(({ restartCount }) => restartCount >= crashLoopRestarts)
+    .map(({ lastRunMs = 0 }) => lastRunMs)
+    .filter((ms) => ms >= backoffResetMs && ms <= maxLoopMs);
+  return 1.2 * Math.max(0, ...runs);
+}
+
 export function isPullFailing(pod: PodFacts): boolean {
   return waitingReasons(pod).some((reason) => reason.includes("Image"));
 }

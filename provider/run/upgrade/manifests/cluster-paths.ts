@@ -18,6 +18,7 @@ import {
 import { isLossAllowed } from "../../job/allow/overruling";
 import { clusterNow } from "../../job/cluster-time";
 import { hopPolicy } from "../../job/hop/hop-policy";
+import { pendingHop } from "../../job/progress";
 import type { KnownFacts, RunState } from "../../job/run-state";
 
 /** A test holds no connection while it waits for its pod. */
@@ -67,9 +68,13 @@ export function pathsBeforeKubernetes(run: KnownFacts, node: string): PathBaseli
 
 /** Tests this node, or else those that are due. Throws PortError. */
 async function findFailures(run: RunState, only?: string): Promise<readonly NodeFailure[]> {
+  // A node that a way back has left on the failed version no longer awaits a repair.
+  const isLast = pendingHop(run.planned.plan) === undefined;
+  const isTested = (name: string): boolean =>
+    isLast ? run.progress.nodes.statusOf(name) === "in-service" : isUsable(run, name);
   const names = run.snapshot.nodes
     .map(({ name }) => name)
-    .filter((name) => isUsable(run, name) && pathsBeforeKubernetes(run, name).paths.length > 0);
+    .filter((name) => isTested(name) && pathsBeforeKubernetes(run, name).paths.length > 0);
   const kubelets = patchChanges(run.hopRecord.current, "kubelet").map(({ node }) => node);
   const now = run.ports.clock.now();
   const due = only === undefined ? run.comparisons.paths.takeDue(names, now, kubelets) : [only];

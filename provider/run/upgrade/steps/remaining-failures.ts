@@ -10,7 +10,7 @@ import type { Regression } from "../../../model/regression";
 import { listed, nameOf } from "../../../model/text";
 import { isOlder } from "../../../model/version";
 import { provenMs } from "../../../model/watches";
-import { failureReason } from "../../../workloads/failing-pods";
+import { failureReason, slowLoopMs } from "../../../workloads/failing-pods";
 import { hasFailedLongAfter, isUnreadySince } from "../../../workloads/past-failures";
 import { isActive, type PodFacts } from "../../../workloads/pod";
 import { minSteadyMs } from "../../../workloads/pod-symptoms";
@@ -22,6 +22,7 @@ import {
 } from "../../../workloads/workload";
 import { checksFailedError } from "../../cluster/checks/checks";
 import { awaitPods, unsteadiness } from "../../cluster/workloads/await-pods";
+import { workingMs } from "../../cluster/workloads/pod-history";
 import { mayBeSlow } from "../../cluster/workloads/start-times";
 import { isOverruled } from "../../job/allow/overruling";
 import { clusterNow } from "../../job/cluster-time";
@@ -38,7 +39,7 @@ import { requireRollouts } from "../manifests/verify-rollouts";
  * @throws UpgradeError ROLLOUT_FAILED, CHECKS_FAILED, CHANGED_NODE_UNHEALTHY, CLUSTER_CALL_FAILED, RUN_STOPPED.
  */
 export async function checkRemainingFailures(run: RunState): Promise<void> {
-  await requireSteadyControlPlane(run);
+  await requireSteadyControlPlane(run, await listPodsWithRetry(run, {}, "watch"));
   const pods = await listPodsWithRetry(run, {}, "watch");
   const failing = pods.filter((pod) => isFailing(run, pod));
   const rollouts = begunRollouts(run.hopRecord.current?.kubernetes).filter((rollout) =>
@@ -64,17 +65,22 @@ function isFailing(run: RunState, pod: PodFacts): boolean {
 }
 
 /** A component in a crash loop passes the checks between two exits. */
-async function requireSteadyControlPlane(run: RunState): Promise<void> {
+async function requireSteadyControlPlane(run: RunState, pods: readonly PodFacts[]): Promise<void> {
   const hop = isOverruled(run, "control-plane-components") ? undefined : run.hopRecord.current;
   const patched = patchChanges(hop, "control-plane").flatMap(({ node }) =>
     controlPlaneNames.map((name) => `kube-system/${name}-${node}`),
   );
   const what = "the new control plane to keep running";
+  // The reboot of its node is no exit of its own.
+  const steadyMs = (pod: PodFacts): number =>
+    patched.includes(nameOf(pod)) && !run.changes.upgraded.has(pod.node) ? slowLoopMs(pod) : 0;
+  const isExiting = (pod: PodFacts): boolean =>
+    isFailing(run, pod) || workingMs(run, pod) < steadyMs(pod);
   const problem = await awaitPods(run, {
     what,
-    deadlineMs: run.request.timeouts.verifyMs,
+    deadlineMs: run.request.timeouts.verifyMs + Math.max(0, ...pods.map(steadyMs)),
     problemOf: (pod) =>
-      patched.includes(nameOf(pod)) && isFailing(run, pod)
+      patched.includes(nameOf(pod)) && isExiting(pod)
         ? `pod ${nameOf(pod)} keeps exiting`
         : undefined,
   });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import semver from "semver";
 import type { Properties } from "../../../../provider/lifecycle/engine/properties";
+import { ClusterError } from "../../../../simulator/cluster/cluster-error";
 import { ownedBy } from "../../../../simulator/cluster/kubernetes/owners";
 import { templateOf } from "../../../../simulator/cluster/kubernetes/pods";
 import { findNode } from "../../../../simulator/cluster/nodes";
@@ -54,7 +55,7 @@ export async function applyRemedy(
     return applyRemedy(stack, { ...request, kubernetesVersion }, completed);
   }
   for (const command of commands.filter((each) => !each.startsWith("pulumi"))) {
-    if (command.startsWith("kubectl")) undoRollout(stack, command);
+    if (command.startsWith("kubectl")) await runKubectl(stack, command);
     else for (const address of addressesIn(command)) await runTalosctl(stack, command, address);
     await stack.wait(5 * minuteMs);
   }
@@ -81,6 +82,18 @@ async function runTalosctl(stack: Stack, command: string, address: string): Prom
       operations.applyConfiguration(sim, node, { yaml, mode: "staged", dryRun: false });
     for (const patch of patches) patchImages(sim, node, patch);
   });
+}
+
+/** The operator repeats a command for five minutes, while rebooting members leave etcd without a leader. */
+async function runKubectl(stack: Stack, command: string): Promise<void> {
+  for (let tries = 0; tries < 60; tries += 1) {
+    try {
+      return undoRollout(stack, command);
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+      await stack.wait(5_000);
+    }
+  }
 }
 
 function revisionOf({ revision, metadata }: KubernetesObject): number {

@@ -426,6 +426,10 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_660_208: ["rolled back"],
   // Talos cuts the network and cannot go back on the control plane. Once the workers are back, Kubernetes is suspected.
   9_680_136: ["true culprit"],
+  // A pause ends the run after a pod's first exit, which is routine after an API server's restart.
+  9_710_044: ["true success"],
+  // A scheduler cuts a node off from Services, which is blamed on Talos. After the way back, no remedy names the scheduler.
+  9_710_019: ["way out"],
   // A configuration fails after the run. The next job has nothing to change, and only warns.
   9_640_165: ["way out", "true success"],
   // kube-proxy fails on one node, which is not its canary. Kubernetes finishes the rollout before the paths are tested.
@@ -499,6 +503,8 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_690_015: "an upgrade is no success if pods have lost their readiness before their nodes' turns",
   9_690_130: "a node that has rebooted must outlast the time since the change of Kubernetes",
   9_690_275: "a node that kept rebooting must stay up after a way back that keeps Kubernetes",
+  9_710_019: "a way back also tests the paths of a node that keeps the failed version",
+  9_710_046: "an upgrade is no success while its scheduler exits every 15 minutes",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {

@@ -3,6 +3,7 @@ import {
   failureReason,
   isImageNotFound,
   isStalled,
+  slowLoopMs,
 } from "../../../../provider/workloads/failing-pods";
 import { podFacts } from "../../../../provider/adapters/kubernetes/pod-facts";
 
@@ -65,5 +66,19 @@ describe("whether a failed pull shows that an image is gone", () => {
         isImageNotFound(`failed to resolve reference "example.org/db:1": ${cause}`),
         expected,
       );
+    });
+});
+
+describe("slowLoopMs", () => {
+  for (const [restarts, lastRunMinutes, expectedMinutes] of [
+    [3, 15, 18],
+    [3, 30, 36],
+    [2, 15, 0],
+    [3, 9, 0],
+    [3, 31, 0],
+  ] as const)
+    it(`is ${expectedMinutes} min after ${restarts} exits and a last run of ${lastRunMinutes} min`, () => {
+      const status = { containerStatuses: [restarted(restarts, 5, lastRunMinutes * 60)] };
+      assert.equal(slowLoopMs(podFacts({ status } as never)), expectedMinutes * 60_000);
     });
 });
