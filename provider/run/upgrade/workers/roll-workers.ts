@@ -1,11 +1,13 @@
 import { hasCode, UpgradeError } from "../../../errors/upgrade-error";
 import { isSameMachine } from "../../../model/node";
 import type { UpgradeNode } from "../../../model/plan";
+import { isFailing } from "../../../model/regression";
 import { workerLimit } from "../../../model/waves";
 import { groupReader } from "../../../plan/requested";
 import type { PodFacts } from "../../../workloads/pod";
 import { releaseWorkers, releaseWorkersOrWarn } from "../../cluster/cordon/autoscalers";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
+import { hopPolicy } from "../../job/hop/hop-policy";
 import { changeKey, containedFirst, pendingTurns, requireAllowed } from "../../job/progress";
 import { recordAdded, replan } from "../../job/replan";
 import type { RunState } from "../../job/run-state";
@@ -176,15 +178,20 @@ async function checkTurn(
 
 function isHeld(roll: Roll, next: UpgradeNode, pods: readonly PodFacts[]): boolean {
   const { run, lanes, limit, exercised } = roll;
-  const { drained, startingKubelets } = run.turns;
-  const startedAt = Math.min(
-    ...nodesOf(lanes).map((node) => startingKubelets.get(node) ?? Infinity),
-  );
-  if (run.ports.clock.now() - startedAt > kubeletStartMs) return true;
+  const { drained } = run.turns;
+  if (mayBeFailing(roll)) return true;
   if (isAnyPaused(lanes, { drained, inFlight: run.progress.nodes.inFlight, pods })) return true;
   const done = new Set(roll.done.keys());
   const view = { limit, running: nodesOf(lanes), done, exercised, pods };
   return lanes.length >= allowedWidth(run, next, view);
+}
+
+/** Whether a worker in progress may be failing. A repair goes on with what had failed before it. */
+function mayBeFailing({ run, lanes }: Roll): boolean {
+  const excused = hopPolicy(run).excused?.regressions ?? [];
+  const open = run.regressions.recorded().filter(({ subject }) => !excused.includes(subject));
+  const since = nodesOf(lanes).flatMap((node) => run.turns.startingKubelets.get(node) ?? []);
+  return open.some(isFailing) || run.ports.clock.now() - Math.min(...since) > kubeletStartMs;
 }
 
 function reportWaiting({ run, waitReasons }: Roll, node: string, reason: string): void {

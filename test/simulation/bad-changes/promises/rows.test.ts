@@ -505,6 +505,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_690_275: "a node that kept rebooting must stay up after a way back that keeps Kubernetes",
   9_710_019: "a way back also tests the paths of a node that keeps the failed version",
   9_710_046: "an upgrade is no success while its scheduler exits every 15 minutes",
+  9_720_111: "no worker starts its turn while the pods of another one do not recover",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
