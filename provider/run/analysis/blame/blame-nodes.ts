@@ -1,6 +1,6 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
 import type { Change } from "../../../model/changes/hop-changes";
-import type { Evidence, SignalName } from "../../../model/regression";
+import { type Evidence, isMachineSignal, type SignalName } from "../../../model/regression";
 import { unlessPortError } from "../../../ports";
 import { minSteadyMs } from "../../../workloads/pod-symptoms";
 import { templateKey } from "../../../workloads/workload";
@@ -52,7 +52,7 @@ function ofFault(
   signal: SignalName,
   state: { readonly isBroken: boolean },
 ): ObservedRegression {
-  return { ...ofNode(node, definite, state), signal, mayBeTransient: signal === "node-pressure" };
+  return { ...ofNode(node, definite, state), signal, mayBeTransient: isMachineSignal(signal) };
 }
 
 /** What a turn that has failed shows of its own node. The cause can also be another node or a workload. */
@@ -70,8 +70,15 @@ export async function blameFailedTurn(
   const isBroken = !(await isHealthyNow(turn)) || (await hasFailedVerification(turn, error));
   if (!isOfHealth(error)) return ofNode(name, unknown, { isBroken });
   const signal = await findFault(turn);
-  if (signal !== undefined) return ofFault(name, signal, { isBroken });
-  return ofNode(name, isBroken ? failing : unknown, { isBroken });
+  if (signal === undefined) return ofNode(name, isBroken ? failing : unknown, { isBroken });
+  // The node had passed its own checks, and a power cut during the wait for its pods fails them too.
+  const isOfBoots = signal === "node" && hasKind(error, "workloads") && (await hasRebooted(turn));
+  return ofFault(name, isOfBoots ? "boots" : signal, { isBroken });
+}
+
+async function hasRebooted({ run, node, change }: NodeTurn): Promise<boolean> {
+  const live = await unlessPortError(run.ports.talos.bootId(change.address));
+  return live !== undefined && live !== (run.changes.upgraded.get(node.name)?.bootId ?? live);
 }
 
 /** One healthy probe does not refute that, since a container in a crash loop is ready now and then. */

@@ -88,6 +88,8 @@ async function requireWorking(run: RunState, test: KubeletTest, trials: Trials):
   await requireEnded(run, regressions);
   // The restart of its kubelet makes a node Ready for a while, also if Talos is the cause.
   await requireSteadyComponents(run, nodes, ["kubelet", "node"]);
+  // A pod that was restarted for this test may have failed again during that watch.
+  await requireRecovery(run, nodes);
   if (regressions.some(({ signal }) => signal === "health-check"))
     await requireHealthChecks(run, "after the rollback of the kubelet");
 }

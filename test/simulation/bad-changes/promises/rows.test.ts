@@ -506,6 +506,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_710_019: "a way back also tests the paths of a node that keeps the failed version",
   9_710_046: "an upgrade is no success while its scheduler exits every 15 minutes",
   9_720_111: "no worker starts its turn while the pods of another one do not recover",
+  9_720_237: "a kubelet's rollback is not verified if a restarted pod fails again during its watch",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {

@@ -191,6 +191,11 @@ describe("healthy releases in an untidy cluster", () => {
     assert.ok(!errors.includes("the release is held"), errors.join());
   });
 
+  it("holds nothing if a power cut ends a long wait for a node's pods", async () => {
+    const { codes, errors } = await runUntidy(drawUntidyScenario(9_500_392, ["faulty-node"]));
+    assert.deepEqual([codes[0], errors], ["ROLLBACK_DID_NOT_HELP", []]);
+  });
+
   it("drains a node on which a reboot has terminated a pod with a Longhorn volume", async () => {
     assert.deepEqual((await runUntidy(drawUntidyScenario(887))).errors, []);
   });
