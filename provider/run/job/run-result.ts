@@ -64,10 +64,9 @@ export function describeChanges(
 ): readonly string[] {
   const names = new Set([...now.nodes, ...now.unreadable].map(({ name }) => name));
   const gone = before.nodes.filter(({ name }) => !names.has(name));
-  const pairs = now.nodes.map((node) => ({
-    node,
-    earlier: before.nodes.find(({ name }) => name === node.name),
-  }));
+  const pairs = now.nodes
+    .filter((node) => !before.unreadable.some(({ name }) => name === node.name))
+    .map((node) => ({ node, earlier: before.nodes.find(({ name }) => name === node.name) }));
   const stayed = pairs.filter(
     (pair): pair is Pair => pair.earlier !== undefined && isSameMachine(pair.earlier, pair.node),
   );

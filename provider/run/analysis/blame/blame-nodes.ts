@@ -78,7 +78,8 @@ export async function blameFailedTurn(
 
 async function hasRebooted({ run, node, change }: NodeTurn): Promise<boolean> {
   const live = await unlessPortError(run.ports.talos.bootId(change.address));
-  return live !== undefined && live !== (run.changes.upgraded.get(node.name)?.bootId ?? live);
+  const requested = run.changes.upgraded.get(node.name)?.bootId;
+  return live !== undefined && requested !== undefined && live !== requested;
 }
 
 /** One healthy probe does not refute that, since a container in a crash loop is ready now and then. */

@@ -74,7 +74,8 @@ async function nextSteps(facts: FailureFacts, kubernetes: ObjectReader): Promise
       ...(await undoKubernetes(facts, kubernetes)),
     ];
   }
-  if (hop.kind === "kubernetes") return undoKubernetes(facts, kubernetes);
+  if (hop.kind === "kubernetes" || diagnosis.code === "ROLLOUT_FAILED")
+    return undoKubernetes(facts, kubernetes);
   if (diagnosis.isOfKubelets) return afterKubeletRollback(facts);
   if (hasRolledBack(diagnosis)) return completeRollback(facts, hop);
   return undoBoots(facts, hop, kubernetes);

@@ -9,6 +9,7 @@ import {
 } from "../../../model/changes/kubernetes-change";
 import { listed, nameOf } from "../../../model/text";
 import type { WorkloadRollout } from "../../../model/unresolved";
+import { provenMs } from "../../../model/watches";
 import { callFailedError, type PollResult, waitFor } from "../../../verify/wait-for";
 import { isPullFailing } from "../../../workloads/failing-pods";
 import type { PodFacts } from "../../../workloads/pod";
@@ -77,7 +78,7 @@ async function observeRollout(
     object,
     pods,
     workingMs: (pod) => workingMs(run, pod),
-    steadyMs: isNew && !isKubeProxy(rollout) ? addOnSteadyMs : minSteadyMs,
+    steadyMs: isNew ? steadyMsOfNew(rollout) : minSteadyMs,
     pace: run.ports.clock.pace,
   });
   if (!isKubeProxy(rollout) || problem?.kind === "failing") return problem;
@@ -85,6 +86,12 @@ async function observeRollout(
   return reason === undefined
     ? problem
     : { kind: "failing", reason, missing: problem?.missing ?? 0 };
+}
+
+/** A reboot restarts an add-on that has failed, which then works for a while. */
+function steadyMsOfNew(rollout: WorkloadRollout): number {
+  if (rollout.isSuspect) return provenMs;
+  return isKubeProxy(rollout) ? minSteadyMs : addOnSteadyMs;
 }
 
 type FindLasting = (failures: readonly RolloutFailure[]) => RolloutFailure | undefined;

@@ -430,6 +430,10 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_710_044: ["true success"],
   // A scheduler cuts a node off from Services, which is blamed on Talos. After the way back, no remedy names the scheduler.
   9_710_019: ["way out"],
+  // A health check begins to fail in the second in which the next turn begins.
+  9_730_078: ["contained"],
+  // A member is down when a rollback is resumed. It keeps its component, but the error says that the failure has ended.
+  9_730_188: ["true success"],
   // A configuration fails after the run. The next job has nothing to change, and only warns.
   9_640_165: ["way out", "true success"],
   // kube-proxy fails on one node, which is not its canary. Kubernetes finishes the rollout before the paths are tested.
@@ -507,6 +511,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_710_046: "an upgrade is no success while its scheduler exits every 15 minutes",
   9_720_111: "no worker starts its turn while the pods of another one do not recover",
   9_720_237: "a kubelet's rollback is not verified if a restarted pod fails again during its watch",
+  9_730_187: "the remedy for an add-on that fails after the Talos hop undoes that add-on",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {

@@ -86,6 +86,13 @@ describe("describeChanges", () => {
     assert.deepEqual(describeChanges(smaller, before), ["demo-worker-1 is new"]);
   });
 
+  it("does not report a node as new that could not be read before", () => {
+    const [first, second] = before.nodes;
+    assert.ok(first && second);
+    const unreadable = [{ ...second, reason: "it does not respond" }];
+    assert.deepEqual(describeChanges({ ...before, nodes: [first], unreadable }, before), []);
+  });
+
   it("reports removed, renamed and replaced nodes", () => {
     const smaller = { ...before, nodes: before.nodes.slice(0, 1) };
     assert.deepEqual(describeChanges(before, smaller), ["demo-worker-1 has left the cluster"]);
