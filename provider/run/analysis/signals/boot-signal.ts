@@ -98,7 +98,8 @@ function otherNodesOfCluster(run: KnownFacts, stage: HopStage): readonly Observe
     hop.kind !== "kubernetes" &&
     (run.changes.of(node) !== undefined || run.changes.upgraded.get(node)?.to === hop.to);
   return run.snapshot.nodes.flatMap(({ name: node, role, systemUuid }) => {
-    const bootId = run.comparisons.boots.get(node);
+    // A job that only verifies the upgrade begins no hop, and so has noted no boots.
+    const bootId = run.comparisons.boots.get(node) ?? (hasRegression(run, node) ? "" : undefined);
     const isWatched = !isRebootedByHop(node) || (!hop.isUpgrade && hasRegression(run, node));
     if (bootId === undefined || recorded.has(node) || !isWatched) return [];
     const verified = { at, bootId, systemUuid, unhealthy: [] };

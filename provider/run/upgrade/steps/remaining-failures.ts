@@ -91,7 +91,9 @@ async function requireSteadyControlPlane(run: RunState, pods: readonly PodFacts[
 function hasFailedSinceKubernetes(run: RunState, pod: PodFacts): boolean {
   const { workloads, hopRecord } = run;
   const { at } = clusterWideChange(hopRecord.current) ?? {};
-  if (at === undefined || workloads.storedFor(templateKey(pod)) !== undefined) return false;
+  // An incomplete record may have lost that the pod was broken before the upgrade.
+  if (at === undefined || hopRecord.current?.isIncomplete) return false;
+  if (workloads.storedFor(templateKey(pod)) !== undefined) return false;
   const now = clusterNow(run);
   const isOverdue = isActive(pod) && pod.node !== "" && isUnreadySince(pod, now - provenMs);
   if (!isFailing(run, pod) && (!isOverdue || mayBeSlow(run, pod))) return false;

@@ -512,6 +512,7 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_720_111: "no worker starts its turn while the pods of another one do not recover",
   9_720_237: "a kubelet's rollback is not verified if a restarted pod fails again during its watch",
   9_730_187: "the remedy for an add-on that fails after the Talos hop undoes that add-on",
+  9_740_135: "a job that only verifies an upgrade still watches the node that kept rebooting",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
