@@ -95,8 +95,14 @@ export async function requireSteadyComponents(
   const { clock } = run.ports;
   const loops = new CrashLoops();
   const what = "the components that had failed to keep running";
-  // The revert has restarted them, which also ends a failure that takes a while to begin.
-  const watchMs = Math.max(failedComponentMs, run.hopRecord.current?.secondTry?.watchMs ?? 0);
+  // The restart in a revert also ends a failure that takes a while to begin. Restarts have not ended a crash loop.
+  const isLate = nodes.some(
+    ({ name }) =>
+      !hasFailedOn(run, name, ["kubelet", ...controlPlaneNames]) &&
+      run.changes.of(name)?.verified !== undefined,
+  );
+  const lateMs = isLate ? run.hopRecord.current?.secondTry?.watchMs : undefined;
+  const watchMs = Math.max(failedComponentMs, lateMs ?? 0);
   let polledAt = clock.now();
   let steadyMs = 0;
   const poll = async (): Promise<PollResult<string | undefined>> => {

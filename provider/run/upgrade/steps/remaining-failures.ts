@@ -91,9 +91,7 @@ async function requireSteadyControlPlane(run: RunState, pods: readonly PodFacts[
 function hasFailedSinceKubernetes(run: RunState, pod: PodFacts): boolean {
   const { workloads, hopRecord } = run;
   const { at } = clusterWideChange(hopRecord.current) ?? {};
-  // An incomplete record may have lost that the pod was broken before the upgrade.
-  if (at === undefined || hopRecord.current?.isIncomplete) return false;
-  if (workloads.storedFor(templateKey(pod)) !== undefined) return false;
+  if (at === undefined || workloads.storedFor(templateKey(pod)) !== undefined) return false;
   const now = clusterNow(run);
   const isOverdue = isActive(pod) && pod.node !== "" && isUnreadySince(pod, now - provenMs);
   if (!isFailing(run, pod) && (!isOverdue || mayBeSlow(run, pod))) return false;
@@ -106,6 +104,9 @@ function hasFailedSinceKubernetes(run: RunState, pod: PodFacts): boolean {
  * cleared the nodes, but not the Kubernetes that they share.
  */
 function unobservedFailures(run: RunState): readonly Pick<Regression, "subject" | "steadyMs">[] {
+  const { hopAtStart } = run.unresolved;
+  // The record may have lost which of them were broken before the upgrade.
+  if (hopAtStart && (hopAtStart.isIncomplete || !hopAtStart.failingTemplates)) return [];
   const { to = "", from = to, unsteadyTemplates = [] } = run.hopRecord.current ?? {};
   const ofWayBack = from !== to && isOlder(to, from) ? run.regressions.recorded() : [];
   return [

@@ -33,7 +33,9 @@ describe("requireSteadyComponents", () => {
       const simulation = simulate();
       const run = await simulation.start().begin();
       const { name } = run.snapshot.nodes.find(({ role }) => role === "worker") ?? assert.fail();
-      run.hopRecord.replace(buildHop({ secondTry: { watchMs: watchMinutes * minuteMs } }));
+      const verified = { at: 0, bootId: "", systemUuid: "", unhealthy: [] };
+      const nodes = [{ node: name, isControlPlane: false, from: "1.13.0", image: "i", verified }];
+      run.hopRecord.replace(buildHop({ nodes, secondTry: { watchMs: watchMinutes * minuteMs } }));
       run.regressions.conclude(kubernetesRegression("kubelet", name, [name]), { isTestable: true });
       const { clock, talos } = run.ports;
       const exitsAt = clock.now() + exitsAfterMinutes * minuteMs;
