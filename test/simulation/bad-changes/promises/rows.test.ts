@@ -539,7 +539,8 @@ describe("the table of promises", () => {
       assert.deepEqual(verdicts.filter(isBroken), []);
     });
 
-  for (const seed of sample(3, seedsFrom(9_700_001, 13)))
+  const withNewerTalos = seedsFrom(9_700_001, 13);
+  for (const seed of sample(3, withNewerTalos))
     it(`npm run simulate -- --promise-seed ${seed} --with newer-talos`, async () => {
       const { verdicts } = await runRow(drawRow(seed, ["newer-talos"]));
       const broken = verdicts.filter(isBroken).map(({ promise }) => promise);
@@ -549,7 +550,7 @@ describe("the table of promises", () => {
   const written = Object.keys(writtenSeeds).map(Number);
   const failing = Object.keys(knownFailures)
     .map(Number)
-    .filter((seed) => seed < 9_700_001);
+    .filter((seed) => !withNewerTalos.includes(seed));
   for (const seed of new Set([...sample(6, [...seedsFrom(9_600_001, 15), ...failing]), ...written]))
     it(`npm run simulate -- --promise-seed ${seed} # ${writtenSeeds[seed] ?? "drawn"}`, async () => {
       const { verdicts } = await runRow(drawRow(seed));
