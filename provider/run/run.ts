@@ -288,12 +288,10 @@ async function runStep(run: RunState, step: Step): Promise<void> {
   while (step.isDue(run)) {
     const { plan } = run.planned;
     run.record.note({ kind: "step-started", step: step.name });
-    const deadlineMs = step.deadlineMs(run.request, run.snapshot.nodes.length);
-    step.precondition(run);
-    await step.action(run, deadlineMs);
-    await step.verify(run, deadlineMs);
+    step.precondition?.(run);
+    await step.action(run);
     if (step.changesCluster) await replan(run);
-    if (step.repeats === "once") return;
+    if (!step.repeats) return;
     requireAllowed(run.planned);
     requireProgress(step.name, plan, run.planned.plan);
   }

@@ -27,8 +27,8 @@ import { NewFallbacks } from "./owners/new-fallbacks";
 import { NodeStatuses } from "./owners/node-status";
 import { createOwners, type Owners } from "./owners/owners";
 import { Timings } from "./owners/timings";
-import { type NodeClocks } from "./node-clocks";
-import { type Analysis } from "./analysis";
+import type { NodeClocks } from "./node-clocks";
+import type { Analysis } from "./analysis";
 
 /** What a run leaves for the next one, in case it fails or is killed. */
 export interface RunRecord {
@@ -273,31 +273,23 @@ export function jobCache<T extends object>(
   return ({ progress }) => getOrCreate(progress.caches, key, create) as T;
 }
 
-/** One step of an upgrade: a precondition, an action and its verification. */
+/** One step of an upgrade. */
 export interface Step {
   readonly name: string;
   /** Shown to the user, and stored in reports. */
   readonly title: string;
   /** Replaces the title in a rolling reboot. */
   readonly rebootTitle?: string;
-  /** `until-done`: each execution does part of the work, and the step repeats while it is due. */
-  readonly repeats: "once" | "until-done";
-  /** Whether the loop observes and plans again after it. */
-  readonly changesCluster: boolean;
+  /** Each execution does part of the work, and the step repeats while it is due. */
+  readonly repeats?: true;
+  /** The loop observes and plans again after it. */
+  readonly changesCluster?: true;
   /** Whether the current plan needs this step. */
   readonly isDue: (run: RunState) => boolean;
   /** Throws UpgradeError if the step must not run. */
-  readonly precondition: (run: RunState) => void;
-  /** The step's timeout in a cluster with this number of nodes. */
-  readonly deadlineMs: (request: Request, nodes: number) => number;
-  readonly action: (run: RunState, deadlineMs: number) => Promise<void>;
-  /** Checks the cluster after the action, and throws UpgradeError if the postcondition does not hold. */
-  readonly verify: (run: RunState, deadlineMs: number) => Promise<unknown>;
-}
-
-/** The precondition of a step that has none. */
-export function requireNothing(): void {
-  return;
+  readonly precondition?: (run: RunState) => void;
+  /** Does the work and verifies it. Throws UpgradeError. */
+  readonly action: (run: RunState) => Promise<void>;
 }
 
 /** Throws UpgradeError NODE_UNREADABLE or NODE_UNREGISTERED if an expected node could not be read. */

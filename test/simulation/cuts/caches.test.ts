@@ -9,11 +9,11 @@ import { runHourly } from "./compare-row";
 function emptyCachesBeforeSteps(): () => number {
   let emptied = 0;
   for (const step of new Set<Step>(Object.values(steps).flat())) {
-    const { precondition } = step;
-    mock.method(step, "precondition", (run: RunState) => {
+    const { action } = step;
+    mock.method(step, "action", (run: RunState) => {
       emptied += run.progress.caches.size;
       run.progress.caches.clear();
-      precondition(run);
+      return action(run);
     });
   }
   return () => emptied;

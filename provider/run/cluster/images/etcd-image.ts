@@ -15,7 +15,6 @@ const repairMs = 60_000;
 export async function requireEtcdImage(
   run: RunState,
   { node, address, etcdImage: image, hasFailedMember }: UpgradeNode,
-  deadlineMs: number,
 ): Promise<void> {
   if (image === undefined) return;
   const { talos, talosctl } = run.ports;
@@ -26,7 +25,7 @@ export async function requireEtcdImage(
     return;
   }
   const pull = { node, address, image };
-  const outcome = await pullImage(run, pull, deadlineMs);
+  const outcome = await pullImage(run, pull);
   if (outcome === undefined) return;
   // A pull that a stop request cancelled is not a failure.
   throwIfStopped(run, `before ${node} had the image of its etcd`);

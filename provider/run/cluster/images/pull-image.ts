@@ -23,16 +23,12 @@ export interface ImagePull extends Pick<UpgradeNode, "node" | "address" | "image
  *
  * @throws UpgradeError IMAGE_NOT_PULLED, NODE_LEFT_KUBERNETES, RUN_STOPPED, CLUSTER_CALL_FAILED.
  */
-export async function requireImage(
-  run: RunState,
-  change: UpgradeNode,
-  deadlineMs: number,
-): Promise<void> {
+export async function requireImage(run: RunState, change: UpgradeNode): Promise<void> {
   const { node, address, image } = change;
   if (isRebootOnly(change)) return;
   if ((await imageStatus(image, run.ports.talos, address)) === "present") return;
   throwIfStopped(run, `before ${node} got its image`);
-  const outcome = await pullImage(run, change, deadlineMs);
+  const outcome = await pullImage(run, change);
   if (outcome === undefined) return;
   // A pull that a stop request cancelled is not a failure.
   throwIfStopped(run, `before ${node} had its image`);
@@ -51,25 +47,21 @@ export async function requireImage(
  *
  * @throws UpgradeError IMAGE_NOT_PULLED.
  */
-export async function pullIntoMemory(
-  run: RunState,
-  change: ImagePull,
-  deadlineMs: number,
-): Promise<void> {
-  const options = { deadlineMs, namespace: "inmem" } as const;
+export async function pullIntoMemory(run: RunState, change: ImagePull): Promise<void> {
+  const options = { deadlineMs: run.request.timeouts.nodeMs, namespace: "inmem" } as const;
   const result = await pullWithRetries(run.ports, change, options);
   if (result.exitCode !== 0) throw notPulled([[change, describeOutcome(result)]]);
 }
 
 /** Returns why the pull failed; undefined if the node has the image, whatever talosctl's exit code. */
 export async function pullImage(
-  { ports, stopping }: Pick<RunState, "ports" | "stopping">,
+  { ports, request, stopping }: RunState,
   { node, address, image, namespace }: ImagePull,
-  deadlineMs: number,
 ): Promise<string | undefined> {
   ports.reporter.emit({ kind: "status", node, text: "pulling its image" });
   // Only the deadline can end a stalled pull: without a terminal, talosctl prints nothing until it has finished (v1.14.0-rc.1
   // cmd/talosctl/cmd/talos/image.go).
+  const deadlineMs = request.timeouts.nodeMs;
   const options = { deadlineMs, signal: stopping.signal, ...(namespace && { namespace }) };
   const result = await pullWithRetries(ports, { address, image }, options);
   const found = namespace === "cri" ? "unknown" : await imageStatus(image, ports.talos, address);
@@ -107,11 +99,7 @@ export function notPulled(failures: readonly (readonly [ImagePull, string])[]): 
 }
 
 /** Pulls on several nodes at once. Throws UpgradeError IMAGE_NOT_PULLED, RUN_STOPPED. */
-export async function pullAll(
-  run: RunState,
-  pulls: readonly ImagePull[],
-  deadlineMs: number,
-): Promise<void> {
+export async function pullAll(run: RunState, pulls: readonly ImagePull[]): Promise<void> {
   const failures = new Map<ImagePull, string>();
   const errors = await runPool({
     items: pulls,
@@ -120,7 +108,7 @@ export async function pullAll(
       throwIfStopped(run, `before ${change.node} got its image`);
       // A pull that fails on one node is likely to fail on the others. Pulls in progress are allowed to finish.
       if (failures.size > 0 || run.stopping.signal.aborted) return;
-      const outcome = await pullImage(run, change, deadlineMs);
+      const outcome = await pullImage(run, change);
       if (outcome === undefined) return;
       // An autoscaler may have removed the node since the plan. The checks report a missing control-plane node.
       if (!(await isDeleted(run.ports.kubernetes, change.node))) failures.set(change, outcome);

@@ -45,8 +45,6 @@ export interface TurnState {
   /** The node as it was when the change was planned. */
   readonly node: Node;
   readonly expected: ExpectedSystem;
-  /** The timeout of each of the pull, the installation and the reboot. */
-  readonly deadlineMs: number;
   /** Where the turn takes the node, with the address at which it last responded. */
   change: UpgradeNode;
   /** The boot that the reboot ends; empty if the turn has none. */

@@ -91,8 +91,7 @@ export async function newRollback(
     direction: { kind: "revert", node: live.name, hasPassed: open.rollback.hasPassed, isOffline },
     planned: staged === undefined ? run.planned : { kind: "plan", plan },
   };
-  const deadlineMs = run.request.timeouts.nodeMs;
-  const turn = newTurn(reverting, node, { change, parts: revertedParts(open), deadlineMs });
+  const turn = newTurn(reverting, node, { change, parts: revertedParts(open) });
   turn.bootId = open.rollback.bootId;
   return { open, turn, isOffline };
 }

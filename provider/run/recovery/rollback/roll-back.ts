@@ -32,7 +32,6 @@ import {
   originOf,
   judge,
 } from "../../job/owners/judge";
-import { backUpEtcd } from "../../upgrade/steps/back-up";
 import { recordBaseline } from "../../cluster/workloads/workload-baseline";
 import { endRollback, unfinishedError } from "./end-rollback";
 import { assignBlame, planRounds, type Round, suspectRollouts } from "./kubernetes-suspects";
@@ -56,6 +55,7 @@ import {
 import type { NodeRollback } from "./roll-back-node";
 import { findSuspectKubelets } from "./suspect-kubelets";
 import { rollBackKubelets } from "./roll-back-kubelets";
+import { backUpUnlessRetry } from "../../cluster/etcd/backup";
 
 /** A fault that many kubelets have shows in the logs of any of them. */
 const maxSavedLogs = 3;
@@ -119,7 +119,7 @@ async function prepareForEarlierTurns(run: RunState): Promise<void> {
 
 /** `isRetry` expects what the nodes had before an earlier run changed them. */
 async function backUpForRollback(run: RunState, { isRetry = false } = {}): Promise<void> {
-  await backUpEtcd.action(run, run.request.timeouts.backupMs);
+  await backUpUnlessRetry(run);
   const nodes = run.snapshot.nodes.map(({ name }) => name);
   await recordBaseline(run, nodes, { isRetry });
 }
@@ -130,7 +130,7 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   const planned = run.planned.plan.changes.filter((change) => change.kind === "roll-back");
   if (planned.length === 0) return;
   const { nodes } = run.snapshot;
-  await backUpEtcd.action(run, run.request.timeouts.backupMs);
+  await backUpUnlessRetry(run);
   run.record.note({ kind: "step-started", step: "roll-back" });
   // No later run would, because the plan is refused from now on.
   const tainted = nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);

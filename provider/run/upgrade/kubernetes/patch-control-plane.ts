@@ -49,7 +49,7 @@ export async function patchControlPlane(
     run.snapshot.nodes.filter(({ name }) => name === change.node).map((node) => ({ node, change })),
   );
   // The kubelet stops a static pod before it pulls the new image.
-  await pullAll(run, turns.flatMap(pullsOf), run.request.timeouts.nodeMs);
+  await pullAll(run, turns.flatMap(pullsOf));
   await pullingKubeProxy(run, version, () => takeTurns(run, turns, hooks));
 }
 

@@ -51,6 +51,7 @@ import {
 } from "./verify-rollouts";
 import { allows } from "../../../model/allow";
 import { keepingStaged } from "../kubernetes/keep-staged";
+import type { Request } from "../../../model/request";
 
 const maxAttempts = 3;
 const retryDelayMs = 5_000;
@@ -58,6 +59,13 @@ const pollIntervalMs = 15_000;
 /** talosctl waits up to five minutes for a rollout. One that takes much longer hangs. */
 const attemptMs = 900_000;
 const exitMs = 30_000;
+const minTimeoutMs = 3_600_000;
+const timeoutPerNodeMs = 120_000;
+
+/** talosctl waits for kube-proxy and the network plugin, which are replaced one node at a time. */
+export function manifestsTimeoutMs({ timeouts }: Pick<Request, "timeouts">, nodes: number): number {
+  return timeouts.kubernetesMs ?? Math.max(minTimeoutMs, nodes * timeoutPerNodeMs);
+}
 
 /** `isHeld`: they would install a template that has failed, so only kube-proxy's image changes. */
 interface PreparedManifests {
@@ -95,7 +103,6 @@ export async function prepareManifests(
 export async function applyManifests(
   run: RunState,
   { change, isHeld }: PreparedManifests,
-  deadlineMs: number,
 ): Promise<void> {
   // The trial needs the new manifest, and talosctl may read it before Talos has rendered talosctl's own patch.
   if (isHeld || run.snapshot.kubeProxy.length > 0) {
@@ -104,7 +111,7 @@ export async function applyManifests(
   }
   await recordRevisions(run, await readShippedWorkloads(run));
   if (isHeld) await setOnlyKubeProxy(run, change);
-  else await applyAll(run, change, deadlineMs);
+  else await applyAll(run, change);
   await withRetry(run.ports, {
     what: "the workloads of Talos' manifests to be read",
     request: async () => {
@@ -136,11 +143,7 @@ async function requireNotUndone(
   throw refusalError(fallbackRefusals([rejection], run));
 }
 
-async function applyAll(
-  run: RunState,
-  change: UpgradeKubernetes,
-  deadlineMs: number,
-): Promise<void> {
+async function applyAll(run: RunState, change: UpgradeKubernetes): Promise<void> {
   await saveAddOnSettings(run);
   await keepingEdits(run, change, async (prune) => {
     await tryNewProxy(run, change, { isHeld: false });
@@ -148,7 +151,7 @@ async function applyAll(
     const nodes = await Promise.all(
       controlPlaneOf(run.snapshot).map((node) => readConfigured(run, node)),
     );
-    await keepingStaged(run, nodes, () => runUntilApplied(run, { ...change, prune }, deadlineMs));
+    await keepingStaged(run, nodes, () => runUntilApplied(run, { ...change, prune }));
   });
 }
 
@@ -177,14 +180,10 @@ export async function configureKubeProxy(
  * Talos has not rendered the new manifest yet. Another attempt skips what is done, and waits for no earlier rollout
  * (v1.13.0 pkg/cluster/kubernetes/talos_managed.go).
  */
-async function runUntilApplied(
-  run: RunState,
-  change: UpgradeKubernetes,
-  deadlineMs: number,
-): Promise<void> {
+async function runUntilApplied(run: RunState, change: UpgradeKubernetes): Promise<void> {
   const { clock, reporter } = run.ports;
   const { from, to } = change;
-  const until = clock.now() + deadlineMs;
+  const until = clock.now() + manifestsTimeoutMs(run.request, run.snapshot.nodes.length);
   for (let attempt = 1; ; attempt += 1) {
     await requireNotReverted(run, to);
     const command = await runTalosctl(run, change, Math.min(attemptMs, until - clock.now()));

@@ -150,7 +150,7 @@ const lingerMs = 120_000;
  * from rebooting. The node's state decides the result, not talosctl's exit code.
  */
 async function rebootOnce(turn: NodeTurn): Promise<Reboot> {
-  const { run, node, change, expected, deadlineMs } = turn;
+  const { run, node, change, expected } = turn;
   const bootId = await bootIdWithRetry(run.ports, change);
   const endpoints = await run.ports.talos.otherEndpoints(change.address);
   // The last check of quorum is stale.
@@ -179,7 +179,7 @@ async function rebootOnce(turn: NodeTurn): Promise<Reboot> {
       endCommand: () => controller.abort(),
       obstacles:
         node.role === "controlplane" ? obstacleReader(run, node.name) : () => Promise.resolve([]),
-      deadlineMs,
+      deadlineMs: run.request.timeouts.nodeMs,
       onShutdown: (elapsedMs) => (shutdownMs = elapsedMs),
     });
     reportSlowShutdown(run, node, shutdownMs);
@@ -202,7 +202,8 @@ async function requestReboot(
   { wait, endpoints }: Required<Pick<UpgradeCommand, "wait" | "endpoints">>,
   signal: AbortSignal,
 ): Promise<CommandResult> {
-  const { run, change, deadlineMs } = turn;
+  const { run, change } = turn;
+  const deadlineMs = run.request.timeouts.nodeMs;
   const { ports } = run;
   const { address, image, legacy } = change;
   const rebootMode = rebootModeFor(change, run);

@@ -34,7 +34,7 @@ export async function changeKubelet(turn: NodeTurn, patch: NodePatch): Promise<v
   // A Kubernetes hop has stored it. After a kill, the next run would take what the kubelet has broken for broken before.
   else await storeBaselines(run, [patch.node]);
   // Talos stops the old kubelet before it pulls the new one (v1.13.0 …/controllers/k8s/kubelet_service.go).
-  await requireImage(run, patch, turn.deadlineMs);
+  await requireImage(run, patch);
   const node = await preparePatch(run, turn.node, patch);
   const { address } = node;
   turn.change = { ...turn.change, address };

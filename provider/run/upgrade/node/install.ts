@@ -30,9 +30,8 @@ export async function install(turn: NodeTurn): Promise<void> {
   if (needsInstaller(turn)) await adoptLoggedInstallation(turn);
   const runsInstaller = needsInstaller(turn) && !installsWithReboot(turn);
   // The lifecycle API pulls nothing, and Talos may have removed the image during a long drain.
-  if (runsInstaller) await requireImage(run, turn.change, turn.deadlineMs);
-  if (runsInstaller && turn.node.isSelinuxEnforcing)
-    await pullIntoMemory(run, turn.change, turn.deadlineMs);
+  if (runsInstaller) await requireImage(run, turn.change);
+  if (runsInstaller && turn.node.isSelinuxEnforcing) await pullIntoMemory(run, turn.change);
   // After the pull, during which the node may have restarted.
   if (needsInstaller(turn)) turn.bootId = await bootIdWithRetry(run.ports, turn.change);
 
@@ -61,7 +60,7 @@ async function adoptLoggedInstallation(turn: NodeTurn): Promise<void> {
 }
 
 async function runInstaller(turn: NodeTurn): Promise<void> {
-  const { run, change, deadlineMs } = turn;
+  const { run, change } = turn;
   const { node } = change;
   const { talos, reporter } = run.ports;
   await recordAttempt(turn, "unconfirmed");
@@ -69,6 +68,7 @@ async function runInstaller(turn: NodeTurn): Promise<void> {
   recordChange(run, change);
   reporter.emit({ kind: "phase-started", of: "node", name: node, does: "installs" });
   reporter.emit({ kind: "status", node, text: `upgrading to Talos ${change.to}` });
+  const deadlineMs = run.request.timeouts.nodeMs;
   const options = { deadlineMs, isInMemory: turn.node.isSelinuxEnforcing === true };
   // `install` throws only before it has sent the request, so a retry is safe.
   const result = await withRetry(run.ports, {
@@ -142,7 +142,7 @@ async function awaitInstallerExit(turn: NodeTurn): Promise<void> {
   const result = await waitFor(ports, {
     node: turn.change.node,
     what: "its installer to finish",
-    deadlineMs: turn.deadlineMs,
+    deadlineMs: turn.run.request.timeouts.nodeMs,
     awaitsResponse: true,
     intervalMs: 5_000,
     poll: async () => {

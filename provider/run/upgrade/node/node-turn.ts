@@ -17,13 +17,13 @@ export interface NodeTurn extends TurnState {
 }
 
 /** @throws UpgradeError NODE_LEFT_KUBERNETES, INSTALLATION_PENDING. */
-export function startTurn(run: RunState, change: UpgradeNode, deadlineMs: number): NodeTurn {
+export function startTurn(run: RunState, change: UpgradeNode): NodeTurn {
   const node = run.snapshot.nodes.find(({ name }) => name === change.node);
   if (node === undefined)
     throw new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node: change.node } });
   const parts = [...plannedParts(change, node), ...deferredParts(change, node)];
   return {
-    ...newTurn(run, node, { change, parts, deadlineMs }),
+    ...newTurn(run, node, { change, parts }),
     installation: inheritInstallation(run, change),
   };
 }
@@ -31,14 +31,13 @@ export function startTurn(run: RunState, change: UpgradeNode, deadlineMs: number
 export function newTurn(
   run: RunState,
   node: Node,
-  { change, parts, deadlineMs }: Pick<NodeTurn, "change" | "parts" | "deadlineMs">,
+  { change, parts }: Pick<NodeTurn, "change" | "parts">,
 ): NodeTurn {
   return {
     run,
     parts,
     node,
     expected: withoutDropped(expectedSystem(node, change), run.request),
-    deadlineMs,
     change,
     bootId: isPatch(change) ? "" : node.bootId,
     installation: undefined,

@@ -20,11 +20,11 @@ import { requireEtcdImage } from "../../cluster/images/etcd-image";
 
 /** Waits until the node may change, and records what it has. Changes nothing on it. */
 export async function checkNode(turn: NodeTurn): Promise<void> {
-  const { run, node, change, deadlineMs } = turn;
-  await requireImage(run, change, deadlineMs);
+  const { run, node, change } = turn;
+  await requireImage(run, change);
   // A missing image must stop the run while the node is in service.
   const kubelet = kubeletPatch(turn);
-  if (kubelet !== undefined && kubelet !== change) await requireImage(run, kubelet, deadlineMs);
+  if (kubelet !== undefined && kubelet !== change) await requireImage(run, kubelet);
   await run.analysis.verifyEarlierTurns(run, node.name);
   const clearEarlierNodes = run.turns.prepareClearance();
   const reads = await awaitNodeConditions(turn, isInPlace(change) ? "in-place" : "before");
@@ -42,15 +42,15 @@ export async function checkNode(turn: NodeTurn): Promise<void> {
 }
 
 export async function takeOutOfService(turn: NodeTurn): Promise<void> {
-  const { run, node, change, deadlineMs } = turn;
+  const { run, node, change } = turn;
   turn.openHooks = "all";
   await runHooks(run, { moment: "beforeNode", ...factsOfNode(change) });
   await observeHookEffects(turn);
   await renewBackupBeforeDrain(run, node);
   // Talos removes an image that it has not used for an hour, and the waits may have taken longer (v1.13.0
   // controllers/cri/image_gc.go).
-  await requireImage(run, change, deadlineMs);
-  await requireEtcdImage(run, change, deadlineMs);
+  await requireImage(run, change);
+  await requireEtcdImage(run, change);
 
   while (!(await run.analysis.verifyDrain(turn, await cordonAndDrain(turn))))
     await awaitNodeConditions(turn, "before");

@@ -41,7 +41,7 @@ export async function readPreviousConfiguration(
 
 /** The turn in which an earlier run changed the node, as far as its containment or rollback needs it. */
 export function resumedTurn(run: RunState, changed: Change): NodeTurn | undefined {
-  const { snapshot, request } = run;
+  const { snapshot } = run;
   const live = snapshot.nodes.find(({ name }) => name === changed.node);
   if (live === undefined || changed.before === undefined) return undefined;
   if (!runsChange(run, changed)) return undefined;
@@ -60,7 +60,7 @@ export function resumedTurn(run: RunState, changed: Change): NodeTurn | undefine
     : live.schematic;
   const earlier = { ...live, bootId: changed.before.bootId, schematic, staged: undefined };
   const { parts } = changed;
-  const turn = newTurn(run, earlier, { change, parts, deadlineMs: request.timeouts.nodeMs });
+  const turn = newTurn(run, earlier, { change, parts });
   turn.hasBooted = true;
   turn.previousConfiguration = run.turns.previousConfigurations.get(changed.node);
   if (turn.wasContained) turn.cordon = { wasCordoned: snapshot.nodes.length > 1 };

@@ -32,20 +32,16 @@ import { undoTurn } from "./undo-turn";
  *
  * @throws UpgradeError from `awaitOtherReplicas` and `upgradeNode`.
  */
-export async function upgradeNodeAlone(
-  run: RunState,
-  change: UpgradeNode,
-  deadlineMs: number,
-): Promise<void> {
+export async function upgradeNodeAlone(run: RunState, change: UpgradeNode): Promise<void> {
   const last = isInPlace(change) ? [] : await awaitOtherReplicas(run, change.node);
-  await upgradeAndAwaitReplicas(run, change, { last, deadlineMs });
+  await upgradeAndAwaitReplicas(run, change, last);
 }
 
 /** Like `upgradeNodeAlone`, for a caller that already knows the last replicas. */
 export async function upgradeAndAwaitReplicas(
   run: RunState,
   change: UpgradeNode,
-  { last, deadlineMs }: { last: readonly WorkloadRef[]; deadlineMs: number },
+  last: readonly WorkloadRef[],
 ): Promise<void> {
   const drainedForKubelet = isPatch(change) && change.isDrained ? [change.node] : [];
   const stopLeavingPods = await leavePodsWithoutKubelet(run, change.node);
@@ -61,14 +57,14 @@ export async function upgradeAndAwaitReplicas(
         "progress",
       );
     const leaving = last.filter((workload) => !staying.has(describeWorkload(workload)));
-    return upgradeAndWatch(run, change, { last: leaving, deadlineMs });
+    return upgradeAndWatch(run, change, leaving);
   }).finally(stopLeavingPods);
 }
 
 async function upgradeAndWatch(
   run: RunState,
   change: UpgradeNode,
-  { last, deadlineMs }: { last: readonly WorkloadRef[]; deadlineMs: number },
+  last: readonly WorkloadRef[],
 ): Promise<void> {
   const { node } = change;
   const { reporter } = run.ports;
@@ -89,7 +85,7 @@ async function upgradeAndWatch(
   const endPodWatch = run.analysis.watchTurn(run, node);
   try {
     await pullReplicaImages(run, node, workloads);
-    await upgradeNode(run, change, deadlineMs);
+    await upgradeNode(run, change);
   } finally {
     run.turns.drained.delete(node);
     endWatch();
@@ -106,13 +102,9 @@ async function upgradeAndWatch(
  * @throws UpgradeError from any failed check, or RUN_STOPPED until the upgrade is requested. A node that has failed stays
  * cordoned.
  */
-export async function upgradeNode(
-  run: RunState,
-  change: UpgradeNode,
-  deadlineMs: number,
-): Promise<void> {
+export async function upgradeNode(run: RunState, change: UpgradeNode): Promise<void> {
   const { ports, progress } = run;
-  const turn = startTurn(run, change, deadlineMs);
+  const turn = startTurn(run, change);
   ports.reporter.emit({ kind: "phase-started", of: "node", name: change.node, does: "waits" });
   await pauseBefore(run, change.node);
   const started = timeOfDay(ports.clock);

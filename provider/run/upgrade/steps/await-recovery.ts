@@ -4,23 +4,18 @@ import { isOlder } from "../../../model/version";
 import { hasUnverifiedAttempt } from "../../../state/fallbacks";
 import { begunRepair } from "../../job/hop/begun-hop";
 import { hopPolicy } from "../../job/hop/hop-policy";
-import { type KnownFacts, requireNothing, type RunState, type Step } from "../../job/run-state";
+import type { KnownFacts, RunState, Step } from "../../job/run-state";
 import { clearBaselines, hasStoredBaseline } from "../../cluster/workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../../cluster/workloads/workload-baseline";
-import { backUpEtcd } from "./back-up";
+import { backUpUnlessRetry } from "../../cluster/etcd/backup";
 
 /** What an unfinished run has broken must recover before another node goes down, and before a run succeeds. */
 export const awaitRecovery: Step = {
   name: "await-belongings",
   title: "Wait for pods and resources to recover",
-  repeats: "once",
-  changesCluster: false,
   // A run with nothing pending has not read the baselines yet.
   isDue: (run) => unverifiedNodes(run).length > 0 || needsBaselines(run),
-  precondition: requireNothing,
-  deadlineMs: ({ timeouts }) => timeouts.recoveryMs,
   action: requireAll,
-  verify: () => Promise.resolve(),
 };
 
 function needsBaselines({
@@ -51,8 +46,7 @@ async function requireAll(run: RunState): Promise<void> {
   // A pod may have crashed during that wait.
   if (observesPods) await run.analysis.requirePodsHealthy(run, { stage: "ending" });
   // Removing an annotation is a change too, and a run with nothing pending has taken no backup.
-  if (run.progress.backup === undefined)
-    await backUpEtcd.action(run, run.request.timeouts.backupMs);
+  if (run.progress.backup === undefined) await backUpUnlessRetry(run);
   await clearBaselines(run, nodes);
 }
 

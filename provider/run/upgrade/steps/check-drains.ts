@@ -14,7 +14,7 @@ import { leavingStrandedPods } from "../../cluster/drain/stranded-pods";
 import { pendingDamage } from "../../job/hop/damage";
 import { hopPolicy } from "../../job/hop/hop-policy";
 import { clusterNow } from "../../job/cluster-time";
-import { type KnownFacts, requireNothing, type RunState, type Step } from "../../job/run-state";
+import type { KnownFacts, RunState, Step } from "../../job/run-state";
 import { awaitRebuilds } from "../../cluster/workloads/protect-storage";
 import { requireConditions } from "../../cluster/workloads/require-conditions";
 import { addOnsAreSafeAtStart } from "../../cluster/workloads/workload-safety";
@@ -23,13 +23,8 @@ import { addOnsAreSafeAtStart } from "../../cluster/workloads/workload-safety";
 export const checkDrains: Step = {
   name: "check-drains",
   title: "Check that the nodes can be drained",
-  repeats: "once",
-  changesCluster: false,
   isDue: (run) => drainedNodes(run).length > 0,
-  precondition: requireNothing,
-  deadlineMs: ({ drain }) => drain.waitMs,
   action: (run) => leavingStrandedPods(run, drainedOnlyForKubelets(run), () => checkAll(run)),
-  verify: () => Promise.resolve(),
 };
 
 function drainedNodes(run: Pick<RunState, "planned" | "request" | "snapshot">): readonly string[] {

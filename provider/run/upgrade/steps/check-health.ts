@@ -63,31 +63,29 @@ const repairableChecks = [
 export const checkHealth: Step = {
   name: "check-health",
   title: "Check the health of the cluster",
-  repeats: "once",
-  changesCluster: false,
   isDue: ({ planned }) => hasClusterChanges(planned.plan),
   precondition: requireReadableCluster,
-  deadlineMs: ({ timeouts }) => timeouts.healthMs,
-  action: (run, deadlineMs) => offeringEntries(run, checkWithTalosctl(run, deadlineMs)),
-  verify: (run, deadlineMs) =>
-    offeringEntries(run, waitUntilHealthy(run, deadlineMs, builtInChecks)),
+  action: async (run) => {
+    await offeringEntries(run, checkWithTalosctl(run));
+    await offeringEntries(run, waitUntilHealthy(run, builtInChecks));
+  },
 };
 
-async function checkWithTalosctl(run: RunState, deadlineMs: number): Promise<void> {
+async function checkWithTalosctl(run: RunState): Promise<void> {
   // talosctl cannot leave out what the failed version has broken, or a single check.
   if (
     !hopPolicy(run).requiresHealthyStart ||
     overruledIn(run).some((name) => name in checkOverruling)
   ) {
-    await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
+    await waitUntilHealthy(run, insteadOfTalosctl);
     return;
   }
-  const unsupported = await runTalosctlHealth(run, deadlineMs);
+  const unsupported = await runTalosctlHealth(run);
   if (unsupported === undefined) return;
   run.ports.reporter.info(
     `talosctl health cannot be used on this cluster: ${unsupported}. Using the built-in checks instead.`,
   );
-  await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
+  await waitUntilHealthy(run, insteadOfTalosctl);
 }
 
 /** Adds the entries of `allow` that get past a failure. It runs all checks, because talosctl names only the first. */
@@ -107,22 +105,19 @@ async function offeringEntries(run: RunState, checking: Promise<unknown>): Promi
   }
 }
 
-function waitUntilHealthy(
-  run: RunState,
-  deadlineMs: number,
-  checks: readonly Check[],
-): Promise<unknown> {
+function waitUntilHealthy(run: RunState, checks: readonly Check[]): Promise<unknown> {
   return waitForChecks(run, {
     what: "the cluster to be healthy before the first change",
     checks,
-    deadlineMs,
+    deadlineMs: run.request.timeouts.healthMs,
     consecutivePasses: 1,
     interruption: () => stopError(run, beforeAnything),
   });
 }
 
 /** Returns why `talosctl health` cannot be used, or undefined if it passed. Throws HEALTH_CHECK_FAILED if it failed. */
-async function runTalosctlHealth(run: RunState, deadlineMs: number): Promise<string | undefined> {
+async function runTalosctlHealth(run: RunState): Promise<string | undefined> {
+  const { healthMs } = run.request.timeouts;
   const nodes = await atListedAddresses(run);
   const unsupported = whyUnsupported({ ...run.snapshot, nodes }) ?? (await describeUnmanaged(run));
   if (unsupported !== undefined) return unsupported;
@@ -130,7 +125,7 @@ async function runTalosctlHealth(run: RunState, deadlineMs: number): Promise<str
   const { address } = requireControlPlaneNode(run);
   const result = await run.ports.talosctl.health(address, {
     signal: run.stopping.signal,
-    deadlineMs: cordoned.length === 0 ? deadlineMs : Math.min(deadlineMs, cordonedMs),
+    deadlineMs: cordoned.length === 0 ? healthMs : Math.min(healthMs, cordonedMs),
     onLine: (line) => {
       run.ports.reporter.detail?.(line.trim());
       const waiting = failingHealthCheck(line);

@@ -41,24 +41,19 @@ import { checkRemainingFailures } from "./remaining-failures";
 import { finishWatches } from "../node/last-watch";
 import { watchSecondTry } from "../node/second-try";
 import { finishKubeletWatches } from "../node/watch-kubelet";
+import type { NamedResult } from "../../../verify/check";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
   title: "Verify the cluster",
-  repeats: "once",
-  changesCluster: false,
   // A run takes a backup only if it has something to change.
   isDue: ({ progress, unresolved }) => progress.backup !== undefined || unresolved.isUnverified,
   precondition: requireNothingPending,
-  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
-  action: () => Promise.resolve(),
-  verify: passAll,
+  action: passAll,
 };
 
-async function passAll(run: RunState, deadlineMs: number): Promise<void> {
-  await finishWatches(run);
-  const what = "the whole cluster to pass every check";
-  const all = await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
+async function passAll(run: RunState): Promise<void> {
+  const all = await awaitAllChecks(run, "the whole cluster to pass every check");
   const results = all.filter(({ result }) => result.kind !== "skipped" || !result.isInapplicable);
   run.progress.checks = results.map(({ name, result }) =>
     result.kind === "skipped" ? { name, skipped: result.reason } : { name },
@@ -77,6 +72,12 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
     await run.analysis.requirePodsHealthy(run, { stage: "ending" });
   await checkRemainingFailures(run);
   await forgetAddOnSettings(run);
+}
+
+async function awaitAllChecks(run: RunState, what: string): Promise<readonly NamedResult[]> {
+  await finishWatches(run);
+  const deadlineMs = run.request.timeouts.verifyMs;
+  return waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
 }
 
 /** An earlier run may have failed on it after its last change of Kubernetes. */
@@ -99,14 +100,10 @@ function requireNothingPending(run: RunState): void {
 export const verifyControlPlane: Step = {
   name: "verify-control-plane",
   title: "Verify the workloads on the new control plane",
-  repeats: "once",
-  changesCluster: false,
   isDue: (run) => pendingKubelets(run).length > 0 && !continuedHop(run)?.isControlPlaneVerified,
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.recoveryMs,
-  action: () => Promise.resolve(),
   // The health checks are a condition of the first kubelet's turn.
-  verify: async (run) => {
+  action: async (run) => {
     await run.analysis.requirePodsHealthy(run, { stage: "under-way" });
     await requireRecovery(run, [...run.progress.workloadBaselines.keys()]);
     // A pod may have crashed during that wait.
@@ -118,13 +115,9 @@ export const verifyControlPlane: Step = {
 export const verifyKubernetes: Step = {
   name: "verify-kubernetes",
   title: "Verify every component and kubelet",
-  repeats: "once",
-  changesCluster: false,
   isDue: ({ progress }) => progress.verification.isPending("kubernetes"),
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
-  action: () => Promise.resolve(),
-  verify: async (run, deadlineMs) => {
+  action: async (run) => {
     const { hopRecord, progress, planned, plannedHop: hop, snapshot } = run;
     const pending = planned.plan.hops.filter(({ kind }) => kind === "kubernetes");
     // If a kubelet is ahead, the new plan leaves all kubelets to the next hop, instead of downgrading that one.
@@ -153,7 +146,7 @@ export const verifyKubernetes: Step = {
         etcdMembers,
         etcdAlarms,
       ],
-      deadlineMs,
+      deadlineMs: run.request.timeouts.verifyMs,
     });
     await requireHealthChecks(run, "after the upgrade of Kubernetes, before the next change");
     // The kubelets have restarted, so every device plugin has to register again.
@@ -177,20 +170,14 @@ export const verifyKubernetes: Step = {
 export const verifyTalos: Step = {
   name: "verify-talos",
   title: "Verify the cluster before the next hop",
-  repeats: "once",
-  changesCluster: false,
   isDue: ({ progress, planned }) =>
     progress.verification.isPending("talos") && pendingHop(planned.plan) !== undefined,
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
-  action: () => Promise.resolve(),
-  verify: requireHealthyCluster,
+  action: requireHealthyCluster,
 };
 
-async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise<void> {
-  await finishWatches(run);
-  const what = "the whole cluster to pass every check before the next hop";
-  await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
+async function requireHealthyCluster(run: RunState): Promise<void> {
+  await awaitAllChecks(run, "the whole cluster to pass every check before the next hop");
   await finishKubeletWatches(run);
   await run.analysis.endObservation(run);
   run.progress.verification.complete("talos");
@@ -200,16 +187,9 @@ async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise
 export const updateProfileAfterHop: Step = {
   name: "update-profile-after-hop",
   title: "Write the hop's version into the cluster profile",
-  repeats: "once",
-  changesCluster: false,
   isDue: (run) => profileAfterHop(run) !== undefined,
   precondition: requireBackup,
-  deadlineMs: () => 0,
   action: (run) => writeProfile(run, profileAfterHop(run)),
-  // The plan compares the file with the request, so it must be read again.
-  verify: async (run) => {
-    run.planned = await run.plan(run.snapshot);
-  },
 };
 
 /** Only a version that the plan would write anyway: any other one in the profile may be the request itself. */
@@ -237,39 +217,29 @@ function profileAfterHop({
 export const updateProfile: Step = {
   name: "update-profile",
   title: "Write the versions into the cluster profile",
-  repeats: "once",
-  changesCluster: false,
   isDue: (run) => pendingProfile(run.planned.plan) !== undefined,
-  precondition: requireReachedRequest,
-  deadlineMs: () => 0,
-  action: (run) => writeProfile(run, pendingProfile(run.planned.plan)),
-  verify: requireWritten,
+  // The profile must never list a version that the cluster does not run.
+  precondition: requireNothingPending,
+  action: async (run) => {
+    await writeProfile(run, pendingProfile(run.planned.plan));
+    const path = pendingProfile(run.planned.plan)?.path;
+    if (path !== undefined) throw new UpgradeError("PROFILE_NOT_UPDATED", { values: { path } });
+  },
 };
 
 function pendingProfile(plan: Plan): UpdateProfile | undefined {
   return plan.changes.find((change) => change.kind === "update-profile");
 }
 
-// The profile must never list a version that the cluster does not run.
-function requireReachedRequest({ planned }: RunState): void {
-  if (!hasClusterChanges(planned.plan)) return;
-  throw new UpgradeError("STILL_PENDING", { values: { lines: planned.plan.lines.join("; ") } });
-}
-
 async function writeProfile(run: RunState, change: UpdateProfile | undefined): Promise<void> {
   if (change === undefined) return;
   await run.updateProfile(change.path, versionsOf(change));
   run.progress.notes.addOnce(`updated the profile ${change.path}`);
+  // The plan compares the file with the request, so it must be read again.
+  run.planned = await run.plan(run.snapshot);
 }
 
 function versionsOf({ moves }: UpdateProfile): Partial<ProfileVersions> {
   const names = { Talos: "talosVersion", Kubernetes: "kubernetesVersion" };
   return Object.fromEntries(moves.map(({ component, to }) => [names[component], to]));
-}
-
-async function requireWritten(run: RunState): Promise<void> {
-  const path = pendingProfile(run.planned.plan)?.path;
-  run.planned = await run.plan(run.snapshot);
-  if (path === undefined || pendingProfile(run.planned.plan) === undefined) return;
-  throw new UpgradeError("PROFILE_NOT_UPDATED", { values: { path } });
 }

@@ -16,14 +16,8 @@ import { requireEtcdImage } from "../../cluster/images/etcd-image";
 export const pullUncheckedImages: Step = {
   name: "pull-unchecked-images",
   title: "Pull the images that this machine could not check",
-  repeats: "once",
-  changesCluster: false,
   isDue: (run) => uncheckedPulls(run).length > 0,
-  precondition: () => undefined,
-  deadlineMs: ({ timeouts }) => timeouts.nodeMs,
-  action: (run, deadlineMs) => pullAll(run, uncheckedPulls(run), deadlineMs),
-  // `pullImage` verifies each pull.
-  verify: () => Promise.resolve(),
+  action: (run) => pullAll(run, uncheckedPulls(run)),
 };
 
 function uncheckedPulls({ planned, snapshot, uncheckedImages = [] }: RunState): ImagePull[] {
@@ -62,28 +56,27 @@ function kubernetesPulls(version: Version, snapshot: ClusterSnapshot): readonly 
 export const prepareInstallerImages: Step = {
   name: "prepare-installer-images",
   title: "Resolve the installer images",
-  repeats: "once",
-  changesCluster: false,
   isDue: (run) => pendingImages(run).length > 0,
   precondition: requireBackup,
-  deadlineMs: () => 0,
-  action: reportImages,
-  verify: requireKeptSchematics,
+  action: (run) => {
+    reportImages(run);
+    requireKeptSchematics(run);
+    return Promise.resolve();
+  },
 };
 
 const maxNames = 10;
 
-function reportImages(run: RunState): Promise<void> {
+function reportImages(run: RunState): void {
   const nodesOf = new Map<string, string[]>();
   for (const { node, image } of pendingImages(run))
     nodesOf.set(image, [...(nodesOf.get(image) ?? []), node]);
   for (const [image, nodes] of nodesOf)
     run.ports.reporter.info(`${listed(nodes, maxNames)}: will install ${image}`, "progress");
-  return Promise.resolve();
 }
 
 /** Each image must have its node's schematic, unless the user chose an image or schematic. */
-function requireKeptSchematics(run: RunState): Promise<void> {
+function requireKeptSchematics(run: RunState): void {
   for (const { node, image, expectedSchematic } of pendingImages(run)) {
     const observed = run.snapshot.nodes.find(({ name }) => name === node);
     if (observed === undefined || isImageChosen(desiredSystem(observed, run.request))) continue;
@@ -91,7 +84,6 @@ function requireKeptSchematics(run: RunState): Promise<void> {
     if (schematic === undefined || schematic === schematicIn(image)) continue;
     throw new UpgradeError("SCHEMATIC_NOT_KEPT", { values: { node, image, schematic } });
   }
-  return Promise.resolve();
 }
 
 /**
@@ -102,21 +94,14 @@ function requireKeptSchematics(run: RunState): Promise<void> {
 export const pullInstallerImages: Step = {
   name: "pull-installer-images",
   title: "Pull the installer images",
-  repeats: "once",
-  changesCluster: false,
   isDue: (run) => pendingImages(run).length > 0,
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.nodeMs,
-  action: async (run, deadlineMs) => {
-    await pullAll(run, pendingImages(run), deadlineMs);
-    await pullEtcdImages(run, deadlineMs);
-  },
-  // `pullImage` verifies each pull.
-  verify: () => Promise.resolve(),
+  action: pullInstallersAndEtcd,
 };
 
-async function pullEtcdImages(run: RunState, deadlineMs: number): Promise<void> {
-  const pulls = pendingImages(run).map((change) => requireEtcdImage(run, change, deadlineMs));
+async function pullInstallersAndEtcd(run: RunState): Promise<void> {
+  await pullAll(run, pendingImages(run));
+  const pulls = pendingImages(run).map((change) => requireEtcdImage(run, change));
   for (const result of await Promise.allSettled(pulls))
     if (result.status === "rejected") throw result.reason;
 }

@@ -9,17 +9,13 @@ import { throwIfStopped } from "../../job/stopping";
 export const prepareReboots: Step = {
   name: "prepare-reboots",
   title: "Prepare the reboots",
-  repeats: "once",
   changesCluster: true,
   isDue: (run) => hasCause(run, "requested") || hasCause(run, "staged"),
   precondition: requireBackup,
-  deadlineMs: () => 0,
   action: async (run) => {
     if (hasCause(run, "requested")) await recordRequest(run);
     if (hasCause(run, "staged")) await outlastTryMode(run);
   },
-  // Kubernetes has accepted each patch, and the loop plans again afterwards.
-  verify: () => Promise.resolve(),
 };
 
 function hasCause({ planned }: Pick<RunState, "planned">, cause: RebootCause): boolean {

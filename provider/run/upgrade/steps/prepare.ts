@@ -1,7 +1,7 @@
 import { hasCode, quoteWithAdvice, UpgradeError, withValues } from "../../../errors/upgrade-error";
 import type { ClusterSnapshot } from "../../../model/snapshot";
 import { highestVersion, minorDistance, minorOf, type Version } from "../../../model/version";
-import { requireBackup, requireNothing, type RunState, type Step } from "../../job/run-state";
+import { requireBackup, type RunState, type Step } from "../../job/run-state";
 import { recordBaseline } from "../../cluster/workloads/workload-baseline";
 import { hasClusterChanges } from "../../../model/plan";
 import { recordHooks, factsOfRun, runHooks } from "../../job/notify/hooks";
@@ -12,13 +12,8 @@ import { isOfGuards } from "../../job/error-kinds";
 export const checkTalosctl: Step = {
   name: "check-talosctl",
   title: "Compare the talosctl client with the cluster",
-  repeats: "once",
-  changesCluster: false,
   isDue: () => true,
-  precondition: requireNothing,
-  deadlineMs: () => 0,
   action: compare,
-  verify: () => Promise.resolve(),
 };
 
 // A missing or broken talosctl must not fail an upgrade that has already finished.
@@ -50,13 +45,8 @@ function adviceFor(client: Version, snapshot: ClusterSnapshot): string {
 export const recordVersions: Step = {
   name: "record-versions",
   title: "Record the running versions",
-  repeats: "once",
-  changesCluster: false,
   isDue: ({ planned }) => hasClusterChanges(planned.plan),
-  precondition: requireNothing,
-  deadlineMs: () => 0,
   action: recordAll,
-  verify: () => Promise.resolve(),
 };
 
 async function recordAll(run: RunState): Promise<void> {
@@ -82,16 +72,11 @@ async function recordAll(run: RunState): Promise<void> {
 export const runUserHealthChecks: Step = {
   name: "ask-own-checks",
   title: "Run the configured health checks",
-  repeats: "once",
-  changesCluster: false,
   isDue: ({ request, planned, unresolved, progress }) =>
     request.healthChecks.length > 0 &&
     (progress.nodes.outOfService.size === 0 || planned.plan.hops[0]?.kind === "kubernetes") &&
     (hasClusterChanges(planned.plan) || unresolved.isUnverified),
-  precondition: () => undefined,
-  deadlineMs: () => 0,
   action: requireChecksOrRepair,
-  verify: () => Promise.resolve(),
 };
 
 /** The running release may be what fails a check, which must not keep its fix out. */
@@ -108,12 +93,9 @@ async function requireChecksOrRepair(run: RunState): Promise<void> {
 export const beginHooks: Step = {
   name: "begin-hooks",
   title: "Run the beforeRun hooks",
-  repeats: "once",
-  changesCluster: false,
   isDue: ({ request: { hooks }, planned }) =>
     hooks.beforeRun.length + hooks.afterRun.length > 0 && hasClusterChanges(planned.plan),
   precondition: requireBackup,
-  deadlineMs: () => 0,
   action: async (run) => {
     // Undo a killed run's hooks first. Otherwise a hook that saves the current state would save their changes.
     if (run.progress.areHooksOpen)
@@ -123,5 +105,4 @@ export const beginHooks: Step = {
     await run.record.flush();
     await runHooks(run, { moment: "beforeRun", ...factsOfRun(run) });
   },
-  verify: () => Promise.resolve(),
 };

@@ -22,18 +22,17 @@ import { awaitRecovery } from "./await-recovery";
 export const restoreCordons: Step = {
   name: "restore-cordons",
   title: "Undo the cordons of an interrupted run",
-  repeats: "once",
   changesCluster: true,
   isDue: (run) => leftoverCordons(run).length > 0,
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
-  action: restoreAll,
-  verify: (run, deadlineMs) =>
-    waitForChecks(run, {
+  action: async (run) => {
+    await restoreAll(run);
+    await waitForChecks(run, {
       what: "evicted pods to be scheduled again",
       checks: [nodesReady, machinesRunning, coredns, cordonsRestored],
-      deadlineMs,
-    }),
+      deadlineMs: run.request.timeouts.verifyMs,
+    });
+  },
 };
 
 function leftoverCordons({ planned }: Pick<RunState, "planned">): readonly RestoreCordon[] {
@@ -64,7 +63,7 @@ async function restoreAll(run: RunState): Promise<void> {
     // The error must name every node that is still broken, or its rollback commands would miss some.
     const mayHaveOthers = contained.length > 1 || run.unresolved.failure === "SOAK_FAILED";
     if (mayHaveOthers && hasCode(error, "NODE_HAS_LESS"))
-      await awaitRecovery.action(afterRecoveryTime(run), confirmationMs);
+      await awaitRecovery.action(afterRecoveryTime(run));
     throw error;
   }
 }
@@ -83,20 +82,17 @@ function afterRecoveryTime(run: RunState): RunState {
 export const removeLeftoverTaints: Step = {
   name: "remove-taints",
   title: "Remove the taints of an interrupted run",
-  repeats: "once",
   changesCluster: true,
   isDue: (run) => leftoverTaints(run).length > 0,
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: async (run) => {
     const nodes = leftoverTaints(run);
+    // A taint that stays has been reported, and is no reason to stop.
     if (await removeTaints(run, nodes))
       run.progress.notes.add(
         `removed the taint of an interrupted run from ${counted(nodes.length, "node")}`,
       );
   },
-  // A taint that stays has been reported, and is no reason to stop.
-  verify: () => Promise.resolve(),
 };
 
 function leftoverTaints({ planned }: Pick<RunState, "planned">): readonly string[] {
@@ -108,35 +104,27 @@ function leftoverTaints({ planned }: Pick<RunState, "planned">): readonly string
 export const restoreAutoscalerAnnotations: Step = {
   name: "restore-autoscaler-annotations",
   title: "Restore the autoscaler annotations of an interrupted run",
-  repeats: "once",
   changesCluster: true,
   // If a worker is pending, its drain fills the protected ones first, and then releases them.
   isDue: (run) =>
     run.planned.plan.changes.some(({ kind }) => kind === "restore-autoscaler-annotations") &&
     pendingTurns(run, "upgrade-worker").length === 0,
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: async (run) => {
     await releaseWorkers(run);
     run.progress.notes.add("restored the autoscaler annotations of an interrupted run");
   },
-  // Kubernetes has accepted each patch, and the loop plans again afterwards.
-  verify: () => Promise.resolve(),
 };
 
 /** Removes the annotations of a killed run's attempts, and of fallbacks that are resolved or cleared by name. */
 export const clearFallbacks: Step = {
   name: "lift-fallbacks",
   title: "Clear the annotations of earlier upgrades",
-  repeats: "once",
   changesCluster: true,
   // The baseline of a node that has not recovered must outlast the repair of another.
   isDue: (run) => pendingClears(run).length > 0 && hopPolicy(run).verifiesEarlierRunsFirst,
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: clearAll,
-  // Kubernetes has accepted each patch, and the loop plans again afterwards.
-  verify: () => Promise.resolve(),
 };
 
 function pendingClears({ planned }: Pick<RunState, "planned">): readonly ClearFallback[] {

@@ -32,31 +32,27 @@ import { tryNewPods } from "../node/try-new-pods";
 export const upgradeKubelets: Step = {
   name: "upgrade-kubelets",
   title: "Upgrade the kubelets",
-  repeats: "once",
   changesCluster: true,
   isDue: (run) => pendingKubelets(run).length > 0 || hasLoneKubelet(run),
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.nodeMs,
   action: upgradeAll,
-  // Each turn verifies its node.
-  verify: () => Promise.resolve(),
 };
 
-async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
+async function upgradeAll(run: RunState): Promise<void> {
   const started = run.ports.clock.now();
   const isSecondTry = run.hopRecord.current?.secondTry !== undefined;
   const isDrained = pendingKubelets(run).some((change) => change.isDrained);
   await watchSecondTry(run);
-  await startWithCanary(run, deadlineMs);
+  await startWithCanary(run);
   for (;;) {
     await watchSecondTry(run);
     const pending = pendingKubelets(run);
     const [next] = pending;
     if (next === undefined) break;
     if (pending.some(isWorker)) {
-      await upgradeAllWorkers(run, deadlineMs);
+      await upgradeAllWorkers(run);
     } else {
-      await upgradeAlone(run, findFirstFailed(run, pending) ?? next, deadlineMs);
+      await upgradeAlone(run, findFirstFailed(run, pending) ?? next);
       recordSoak(run, undefined);
     }
   }
@@ -85,17 +81,16 @@ export async function repairFailedKubelets(run: RunState): Promise<void> {
   const isSupported = ({ to }: NodePatch): boolean =>
     apiServerVersionsOf(run.snapshot).every((version) => minorDistance(version, to) <= 0);
   for (const change of pendingKubelets(run))
-    if (names.includes(change.node) && isSupported(change))
-      await upgradeAlone(run, change, run.request.timeouts.nodeMs);
+    if (names.includes(change.node) && isSupported(change)) await upgradeAlone(run, change);
 }
 
 /** The run that this one resumes may have ended before its last kubelets were observed for long enough. */
-async function startWithCanary(run: RunState, deadlineMs: number): Promise<void> {
+async function startWithCanary(run: RunState): Promise<void> {
   const pending = pendingNodeNames(run);
   const last = ownChanges(continuedHop(run)).findLast(
     (each) => each.kind === "kubelet" && !pending.has(each.node) && isPresent(run, each),
   );
-  if (last === undefined) await upgradeCanary(run, deadlineMs);
+  if (last === undefined) await upgradeCanary(run);
   else await resumeKubeletWatches(run);
   // No record says whether its trial has ended, and no later turn of this hop would repeat it.
   if (last !== undefined && hasLoneKubelet(run)) await tryNewPods(run, last.node);
@@ -115,23 +110,23 @@ function isPresent({ snapshot }: Pick<RunState, "snapshot">, changed: Change): b
  * A worker that is removed during its turn has shown nothing, so another node takes its place. That happens only once,
  * because autoscalers also remove a worker whose kubelet does not work.
  */
-async function upgradeCanary(run: RunState, deadlineMs: number): Promise<void> {
+async function upgradeCanary(run: RunState): Promise<void> {
   try {
-    await tryCanary(run, deadlineMs);
+    await tryCanary(run);
   } catch (error) {
     if (!hasCode(error, "NODE_LEFT_KUBERNETES")) throw error;
     await replan(run);
     requireAllowed(run.planned);
-    await tryCanary(run, deadlineMs);
+    await tryCanary(run);
   }
 }
 
-async function tryCanary(run: RunState, deadlineMs: number): Promise<void> {
+async function tryCanary(run: RunState): Promise<void> {
   const canary = await findCanary(run);
   if (canary === undefined) return;
-  if (!isWorker(canary)) return upgradeAlone(run, canary, deadlineMs);
+  if (!isWorker(canary)) return upgradeAlone(run, canary);
   await detectingRemoval(run, canary.node, async () => {
-    await upgradeAlone(run, canary, deadlineMs);
+    await upgradeAlone(run, canary);
     await throwIfDeleted(run.ports.kubernetes, canary);
   });
 }
@@ -156,8 +151,8 @@ async function findCanary(run: RunState): Promise<NodePatch | undefined> {
   return chooseCanary([...firstGroup, ...pending.filter((each) => !isWorker(each))], lasting);
 }
 
-async function upgradeAlone(run: RunState, change: NodePatch, deadlineMs: number): Promise<void> {
-  await upgradeNodeAlone(run, change, deadlineMs);
+async function upgradeAlone(run: RunState, change: NodePatch): Promise<void> {
+  await upgradeNodeAlone(run, change);
   await replan(run);
   requireAllowed(run.planned);
   // A kubelet that keeps returning to its old version must not keep the run going forever.

@@ -3,7 +3,7 @@ import type { Node } from "../../../model/node";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../../../model/snapshot";
 import { minorDistance, type Version } from "../../../model/version";
 import { awaitNodeConditions } from "../../cluster/conditions/node-conditions";
-import { renewBackup } from "../../cluster/etcd/backup";
+import { renewBackup, backUpUnlessRetry } from "../../cluster/etcd/backup";
 import { awaitEtcdHealth, guardEtcd } from "../../cluster/etcd/quorum";
 import { continuedHop, recordChange, hasDeferredKubelets } from "../../job/hop/begun-hop";
 import { runsChange } from "../../job/hop/changed-nodes";
@@ -14,7 +14,6 @@ import {
   type KnownFacts,
   requireBackup,
   requireControlPlaneNode,
-  requireNothing,
   type RunState,
   type Step,
 } from "../../job/run-state";
@@ -27,29 +26,24 @@ import { recordedRollouts } from "../manifests/record-rollouts";
 import { requireUpgradeChecks } from "../manifests/upgrade-k8s";
 import { storeBaselines } from "../../cluster/workloads/stored-baselines";
 import { listMissingKeys, extendBaseline } from "../../cluster/workloads/workload-baseline";
-import { backUpEtcd } from "./back-up";
 import { recordEarlierProblems } from "./check-drains";
 import { repairFailedKubelets } from "./upgrade-kubelets";
-
-// talosctl waits for kube-proxy and the network plugin, which are replaced one node at a time.
-const minTimeoutMs = 3_600_000;
-const nodeMs = 120_000;
 
 /** The control plane and the manifests. The kubelets follow in their own step. */
 export const upgradeKubernetes: Step = {
   name: "upgrade-kubernetes",
   title: "Upgrade Kubernetes",
-  repeats: "once",
   changesCluster: true,
   isDue: (run) => pendingKubernetes(run) !== undefined,
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }, nodes) =>
-    timeouts.kubernetesMs ?? Math.max(minTimeoutMs, nodes * nodeMs),
-  action: changeControlPlane,
-  verify: scheduleVerification,
+  action: async (run) => {
+    await changeControlPlane(run);
+    // Each component and rollout is ready by now. `verify-kubernetes` checks them together.
+    run.progress.verification.schedule("kubernetes");
+  },
 };
 
-async function changeControlPlane(run: RunState, deadlineMs: number): Promise<void> {
+async function changeControlPlane(run: RunState): Promise<void> {
   const change = pendingKubernetes(run);
   if (change === undefined) return;
   await renewBackup(run);
@@ -61,7 +55,7 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   run.progress.dataPath = hopPolicy(run).excused?.dataPath ?? (await measureDataPath(run));
   forgetOverwrittenNodes(run);
   // A missing image must stop the hop before its control plane changes.
-  await pullAll(run, pendingKubelets(run), run.request.timeouts.nodeMs);
+  await pullAll(run, pendingKubelets(run));
   const manifests = await prepareManifests(run, change);
   await repairFailedKubelets(run);
   const started = run.ports.clock.now();
@@ -82,7 +76,7 @@ async function changeControlPlane(run: RunState, deadlineMs: number): Promise<vo
   await checkBeforeChange(run, requireControlPlaneNode(run));
   throwIfStopped(run, `before the manifests of Kubernetes ${change.to} were applied`);
   recordChange(run, change);
-  await applyManifests(run, manifests, deadlineMs);
+  await applyManifests(run, manifests);
   if (isFullUpgrade)
     run.progress.timings.add({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });
 }
@@ -133,23 +127,17 @@ function hasOnlyKubeletsLeft(run: KnownFacts, version: Version): boolean {
 export const applyLeftManifests: Step = {
   name: "apply-manifests",
   title: "Apply the manifests of an interrupted run",
-  repeats: "once",
   changesCluster: true,
   isDue: (run) => versionOfLeftManifests(run) !== undefined,
-  precondition: requireNothing,
-  deadlineMs: upgradeKubernetes.deadlineMs,
-  action: async (run, deadlineMs) => {
+  action: async (run) => {
     const to = versionOfLeftManifests(run);
     if (to === undefined) return;
-    if (run.progress.backup === undefined)
-      await backUpEtcd.action(run, run.request.timeouts.backupMs);
+    if (run.progress.backup === undefined) await backUpUnlessRetry(run);
     run.record.note({ kind: "step-started", step: applyLeftManifests.name });
     const change = { kind: "upgrade-kubernetes", from: to, to, prune: false } as const;
-    await applyManifests(run, await prepareManifests(run, change), deadlineMs);
+    await applyManifests(run, await prepareManifests(run, change));
     throwIfStopped(run, "while it applied the manifests");
   },
-  // The action verifies the rollouts.
-  verify: () => Promise.resolve(),
 };
 
 /**
@@ -167,12 +155,6 @@ function versionOfLeftManifests({
   const [version, ...others] = new Set(kubernetesVersionsOf(snapshot));
   const isReached = others.length === 0 && version === (unresolved.hopAtStart?.to ?? version);
   return isReached ? version : undefined;
-}
-
-/** The action has waited for each component and rollout. `verify-kubernetes` checks them together. */
-function scheduleVerification(run: RunState): Promise<void> {
-  run.progress.verification.schedule("kubernetes");
-  return Promise.resolve();
 }
 
 function countLagging({ nodes, kubeProxy }: ClusterSnapshot, version: Version): number {

@@ -23,17 +23,14 @@ export const upgradeControlPlaneNodes: Step = {
   name: "upgrade-control-plane-nodes",
   title: "Upgrade the next control-plane node",
   rebootTitle: "Reboot the next control-plane node",
-  repeats: "until-done",
+  repeats: true,
   changesCluster: true,
   isDue: (run) => pendingControlPlaneNodes(run).length > 0,
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.nodeMs,
   action: upgradeNextControlPlaneNode,
-  // `upgradeNode` verifies the cluster itself.
-  verify: () => Promise.resolve(),
 };
 
-async function upgradeNextControlPlaneNode(run: RunState, deadlineMs: number): Promise<void> {
+async function upgradeNextControlPlaneNode(run: RunState): Promise<void> {
   const [first, ...others] = pendingControlPlaneNodes(run);
   if (first === undefined) return;
   const needsSoak = soaksOnControlPlane(run) && !hasUpgradedNodeTo(run, first.to);
@@ -42,7 +39,7 @@ async function upgradeNextControlPlaneNode(run: RunState, deadlineMs: number): P
 
   await watchSecondTry(run);
   const change = await chooseNext(run, [first, ...others]);
-  await upgradeNodeAlone(run, change, deadlineMs);
+  await upgradeNodeAlone(run, change);
 
   // A hop soaks after its first node, if another node follows.
   const isCanary = needsSoak && unfinishedSoak === undefined && others.length > 0;
@@ -90,22 +87,18 @@ export const upgradeWorkers: Step = {
   name: "upgrade-workers",
   title: "Upgrade the workers",
   rebootTitle: "Reboot the workers",
-  repeats: "until-done",
-  // `rollWorkers` plans again after each worker, including the last.
-  changesCluster: false,
+  repeats: true,
   isDue: (run) =>
     pendingNodes(run, "upgrade-worker").length > 0 &&
     pendingHop(run.planned.plan)?.changes[0]?.kind === "upgrade-worker",
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }) => timeouts.nodeMs,
+  // It plans again by itself after each worker, including the last.
   action: upgradeAllWorkers,
-  // `upgradeNode` verifies the cluster itself.
-  verify: () => Promise.resolve(),
 };
 
 /** Throws the failure of a worker, or WORKERS_FAILED if there are several with different causes. */
-export async function upgradeAllWorkers(run: RunState, deadlineMs: number): Promise<void> {
-  const results = await rollWorkers(run, deadlineMs);
+export async function upgradeAllWorkers(run: RunState): Promise<void> {
+  const results = await rollWorkers(run);
   // After a stop, every worker that had not gone down yet reports it. A failure matters more.
   const failures = results.filter(({ error }) => !isStop(error));
   // A regression stops every worker with the same error.

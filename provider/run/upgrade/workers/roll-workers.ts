@@ -37,8 +37,6 @@ const kubeletStartMs = 20_000;
 /** The state of a rolling upgrade of the workers. */
 interface Roll {
   readonly run: RunState;
-  /** Per node, from the start of its upgrade until it is back. */
-  readonly deadlineMs: number;
   /** The most workers in flight. It is read again whenever none is. */
   limit: number;
   lanes: readonly Lane[];
@@ -65,13 +63,9 @@ interface Roll {
  * only nodes of the latest plan. After a failure or a stop request no new worker is started, and running ones are
  * allowed to finish. Returns every failure.
  */
-export async function rollWorkers(
-  run: RunState,
-  deadlineMs: number,
-): Promise<readonly RollFailure[]> {
+export async function rollWorkers(run: RunState): Promise<readonly RollFailure[]> {
   const roll: Roll = {
     run,
-    deadlineMs,
     limit: 1,
     lanes: [],
     failures: [],
@@ -293,10 +287,8 @@ function start(roll: Roll, member: WaveMember): void {
   roll.pauseMs = minPauseMs;
 }
 
-function upgradeWorker({ run, deadlineMs }: Roll, { change, last }: WaveMember): Promise<void> {
-  return detectingRemoval(run, change.node, () =>
-    upgradeAndAwaitReplicas(run, change, { last, deadlineMs }),
-  );
+function upgradeWorker({ run }: Roll, { change, last }: WaveMember): Promise<void> {
+  return detectingRemoval(run, change.node, () => upgradeAndAwaitReplicas(run, change, last));
 }
 
 async function waitForChange(roll: Roll, isBlocked: boolean): Promise<void> {

@@ -65,7 +65,7 @@ describe("steps", () => {
     const broken = { ...run, snapshot: { ...run.snapshot, unreadable: [unreachable] } };
     const codeOf = (step: Step, of: RunState): string => {
       try {
-        step.precondition(of);
+        step.precondition?.(of);
         return "";
       } catch (error) {
         return error instanceof UpgradeError ? error.code : String(error);
@@ -92,11 +92,5 @@ describe("steps", () => {
     run.progress.backup = { path: "/srv/a.snapshot", size: 1, sha256: "00", etcdRevision: 1 };
     for (const step of [...steps.first.slice(5), ...steps.eachHop])
       assert.equal(codeOf(step, run), "", step.name);
-  });
-
-  it("verify that the backup was recorded", async () => {
-    const run = await simulate().start().begin();
-    const { verify } = steps.first[5];
-    await assert.rejects(async () => verify(run, 0), /BACKUP_MISSING/);
   });
 });

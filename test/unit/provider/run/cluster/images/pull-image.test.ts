@@ -44,7 +44,7 @@ describe("pullImage", () => {
     for (const { kind, outcome } of scenarios) {
       const { simulation, run, change } = await beginRoll();
       armFault(simulation.sim, { kind, command: "image-pull" });
-      const given = await simulation.settle(pullImage(run, change, deadlineMs));
+      const given = await simulation.settle(pullImage(run, change));
       if (outcome === undefined) assert.equal(given, undefined);
       else assert.match(given ?? "", outcome);
     }
@@ -52,7 +52,7 @@ describe("pullImage", () => {
 
   it("trusts talosctl if the node cannot list its images", async () => {
     const { simulation, run, change } = await beginRoll();
-    const given = await simulation.settle(pullImage(withoutList(run), change, deadlineMs));
+    const given = await simulation.settle(pullImage(withoutList(run), change));
     assert.equal(given, undefined);
   });
 
@@ -71,7 +71,7 @@ describe("pullImage", () => {
       return talosctl.pullImage(node, image, options);
     };
     const ports = { ...run.ports, talosctl: { ...talosctl, pullImage: pull } };
-    const given = await simulation.settle(pullImage({ ...run, ports }, change, deadlineMs));
+    const given = await simulation.settle(pullImage({ ...run, ports }, change));
     assert.equal(given, undefined);
   });
 
@@ -79,7 +79,8 @@ describe("pullImage", () => {
     const { simulation, run, change } = await beginRoll();
     armFault(simulation.sim, { kind: "pull-stalls", node: change.node });
     const started = simulation.clock.now();
-    assert.notEqual(await simulation.settle(pullImage(run, change, 300_000)), undefined);
+    const request = { ...run.request, timeouts: { ...run.request.timeouts, nodeMs: 300_000 } };
+    assert.notEqual(await simulation.settle(pullImage({ ...run, request }, change)), undefined);
     assert.ok(simulation.clock.now() - started < 330_000);
   });
 });
@@ -88,7 +89,7 @@ describe("requireImage", () => {
   it("pulls the image only if the node does not have it", async () => {
     const { simulation, run, change } = await beginRoll();
     for (const expected of [1, 1]) {
-      await simulation.settle(requireImage(run, change, deadlineMs));
+      await simulation.settle(requireImage(run, change));
       const lines = mutations(simulation.sim);
       assert.equal(lines.length, expected);
       assert.match(lines[0] ?? "", /^demo-worker-1 pull-image system /);
@@ -97,7 +98,7 @@ describe("requireImage", () => {
 
   it("pulls the image if the node cannot list its images", async () => {
     const { simulation, run, change } = await beginRoll();
-    await simulation.settle(requireImage(withoutList(run), change, deadlineMs));
+    await simulation.settle(requireImage(withoutList(run), change));
     assert.equal(mutations(simulation.sim).length, 1);
   });
 
@@ -105,7 +106,7 @@ describe("requireImage", () => {
     const { simulation, run, change } = await beginRoll();
     armFault(simulation.sim, { kind: "image-missing", reference: change.image });
     await assert.rejects(
-      simulation.settle(requireImage(run, change, deadlineMs)),
+      simulation.settle(requireImage(run, change)),
       /demo-worker-1[^]*Code: IMAGE_NOT_PULLED$/,
     );
   });
@@ -114,7 +115,7 @@ describe("requireImage", () => {
     const { simulation, run, change } = await beginRoll();
     armFault(simulation.sim, { kind: "operator-removes-worker", node: change.node });
     await assert.rejects(
-      simulation.settle(requireImage(run, change, deadlineMs)),
+      simulation.settle(requireImage(run, change)),
       /demo-worker-1[^]*Code: NODE_LEFT_KUBERNETES$/,
     );
   });
@@ -124,7 +125,7 @@ describe("requireImage", () => {
     const early = await beginRoll();
     early.run.stopping.requestStop(request);
     await assert.rejects(
-      early.simulation.settle(requireImage(early.run, early.change, deadlineMs)),
+      early.simulation.settle(requireImage(early.run, early.change)),
       /before demo-worker-1 got its image[^]*Code: RUN_STOPPED$/,
     );
     assert.deepEqual(mutations(early.simulation.sim), []);
@@ -134,7 +135,7 @@ describe("requireImage", () => {
       run.stopping.requestStop(request);
     });
     await assert.rejects(
-      simulation.settle(requireImage(run, change, deadlineMs)),
+      simulation.settle(requireImage(run, change)),
       /before demo-worker-1 had its image[^]*Code: RUN_STOPPED$/,
     );
   });

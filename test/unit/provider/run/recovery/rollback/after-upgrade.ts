@@ -40,7 +40,7 @@ export async function afterUpgrade({ node = worker, request, isStaged }: Upgrade
   run.progress.backup = backup;
   const change = run.planned.plan.changes.find((each) => "image" in each && each.node === node);
   assert.ok(change !== undefined && "image" in change);
-  await settle(upgradeNodeAlone(run, change, 1_800_000));
+  await settle(upgradeNodeAlone(run, change));
   await settle(replan(run));
   const earlier = sim.log.length;
   return {

@@ -65,7 +65,7 @@ async function bootWith(
   await simulation.settle(
     drain(ports, { node: node.name, settings, brokenPods: undefined, allow, ...emptied }),
   );
-  await simulation.settle(bootImage({ ...startTurn(run, change, 1_800_000), replaced }));
+  await simulation.settle(bootImage({ ...startTurn(run, change), replaced }));
   return { commands, run, simulation };
 }
 
@@ -269,7 +269,7 @@ describe("bootImage", () => {
       return talosctl.upgrade(...given);
     };
     const ports = { ...run.ports, talosctl: { ...talosctl, upgrade } };
-    const turn = startTurn({ ...run, ports }, change, 1_800_000);
+    const turn = startTurn({ ...run, ports }, change);
     run.progress.nodes.startUpgrade(node.name);
     await simulation.settle(withCordon(ports, node.name, () => bootImage(turn)));
     assert.ok(leaderAtUpgrade !== undefined && leaderAtUpgrade !== node.name);

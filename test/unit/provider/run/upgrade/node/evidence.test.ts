@@ -18,7 +18,7 @@ async function backedUp(stores: readonly (typeof remote)[] = []) {
   const engine = start({}, { backupStorage: { ...request.backupStorage, stores } });
   const { ports } = engine;
   const run = await engine.begin();
-  await settle(backUpEtcd.action(run, 0));
+  await settle(backUpEtcd.action(run));
   const directory = stores[0]?.directory ?? request.backupDirectory;
   const saved = async (): Promise<string[]> =>
     (await ports.files.list(directory))
@@ -92,7 +92,7 @@ describe("saveEvidence", () => {
       const { ports, run, settle, save, saved } = await backedUp(stores);
       await save();
       await settle(ports.clock.sleep(7 * 3_600_000));
-      await settle(backUpEtcd.action(run, 0));
+      await settle(backUpEtcd.action(run));
       for (const newest of [2, 1]) {
         await retainBackups(ports, {
           clusterUid: run.snapshot.clusterUid,

@@ -32,7 +32,7 @@ async function workerTurn({ start }: Simulation) {
     legacy: false,
   };
   const expected = { extensions: ["gvisor"], schematic: "ab" };
-  return { ...startTurn(await start().begin(), change, 60_000), expected, bootId: "before" };
+  return { ...startTurn(await start().begin(), change), expected, bootId: "before" };
 }
 
 describe("recordAttempt", () => {

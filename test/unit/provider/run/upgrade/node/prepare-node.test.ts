@@ -26,7 +26,7 @@ describe("a turn with both parts, when another worker meets a regression", () =>
       const run: RunState = { ...upgraded, analysis: { ...upgraded.analysis, verifyDrain } };
       const change = run.planned.plan.changes.find((each) => each.kind === "upgrade-worker");
       assert.ok(change?.kind === "upgrade-worker");
-      const code = await settle(codeOf(upgradeNode(run, { ...change, kubelet }, 600_000)));
+      const code = await settle(codeOf(upgradeNode(run, { ...change, kubelet })));
       assert.deepEqual(
         [code, count("apply-configuration"), count("lifecycle-upgrade"), count("uncordon")],
         ["CHANGED_NODE_REBOOTED", patches, 0, 1],

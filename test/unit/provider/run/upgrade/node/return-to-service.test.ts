@@ -36,7 +36,7 @@ describe("a node whose DaemonSet pod is ready only after the cluster checks", ()
       run.progress.backup = backup;
       const [change] = pendingNodes(run, "upgrade-worker");
       assert.ok(change !== undefined);
-      await settle(upgradeNode(run, change, 1_800_000));
+      await settle(upgradeNode(run, change));
       const uncordon = sim.log.findLast(({ action }) => action === "uncordon");
       assert.ok(uncordon !== undefined);
       assert.equal(clock.now() - uncordon.at >= confirmationMs, waits);

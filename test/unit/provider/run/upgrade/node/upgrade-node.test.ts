@@ -30,7 +30,7 @@ describe("upgradeNodeAlone", () => {
     run.progress.backup = backup;
     const [change] = pendingNodes(run, "upgrade-worker");
     assert.ok(change !== undefined);
-    await settle(upgradeNodeAlone(run, change, 1_800_000));
+    await settle(upgradeNodeAlone(run, change));
     assert.match(
       engine.ports.reporter.lines.map(({ text }) => text).join("\n"),
       /^demo-worker-1: .*last ready replica of Deployment default\/solo, .*unavailable/m,
@@ -56,7 +56,7 @@ describe("upgradeNodeAlone", () => {
     run.progress.backup = backup;
     const [change] = pendingNodes(run, "upgrade-worker");
     assert.ok(change !== undefined);
-    await settle(upgradeNodeAlone(run, change, 1_800_000));
+    await settle(upgradeNodeAlone(run, change));
     const warnings = engine.ports.reporter.lines.filter(({ kind }) => kind === "warn");
     assert.deepEqual(warnings, []);
   });
@@ -71,7 +71,7 @@ describe("upgradeNodeAlone", () => {
     run.progress.backup = backup;
     const [change] = pendingNodes(run, "upgrade-worker");
     assert.ok(change !== undefined);
-    await settle(upgradeNodeAlone(run, change, 1_800_000));
+    await settle(upgradeNodeAlone(run, change));
     assert.deepEqual(
       engine.ports.reporter.lines.filter(({ kind }) => kind === "warn"),
       [],
@@ -92,7 +92,7 @@ async function upgradeFirst(simulation: Simulation, run: RunState, kind: Kind): 
 async function upgradeUnprepared({ settle }: Simulation, run: RunState, kind: Kind): Promise<void> {
   const [change] = pendingNodes(run, kind);
   assert.ok(change !== undefined);
-  await settle(upgradeNode(run, change, 1_800_000));
+  await settle(upgradeNode(run, change));
 }
 
 const stop = { cause: "cancelled", reason: "the user cancelled it" } as const;

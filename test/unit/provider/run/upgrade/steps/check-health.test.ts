@@ -92,7 +92,7 @@ describe("step check-health", () => {
     const nodes = run.snapshot.nodes.map((node, at) => ({ ...node, address: `100.64.0.${at}` }));
     const ports = { ...run.ports, talosctl: { ...talosctl, health } };
     const byVpn = { ...run, ports, snapshot: { ...run.snapshot, nodes } };
-    await simulation.settle(checkHealth.action(byVpn, 300_000));
+    await simulation.settle(checkHealth.action(byVpn));
     const [controlPlane, workers] = [
       ["10.5.0.2", "10.5.0.3", "10.5.0.4"],
       ["10.5.0.5", "10.5.0.6"],

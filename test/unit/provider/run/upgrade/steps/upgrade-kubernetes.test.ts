@@ -11,6 +11,7 @@ import { mutations } from "../../../../../simulation/assertions";
 import { simulate, type Simulation } from "../../../../../simulation/simulate";
 import { backup, perform } from "./perform";
 import { injectDefect } from "../../../../../../simulator/cluster/defects/inject-defect";
+import { manifestsTimeoutMs } from "../../../../../../provider/run/upgrade/manifests/apply-manifests";
 
 type Upgrade = Talosctl["upgradeKubernetes"];
 
@@ -89,10 +90,10 @@ describe("step upgrade-kubernetes", () => {
   it("times out after an hour, two minutes per node in large clusters, or the configured time", async () => {
     const { request } = await simulate().start().begin();
     const hour = 3_600_000;
-    assert.equal(upgradeKubernetes.deadlineMs(request, 30), hour);
-    assert.equal(upgradeKubernetes.deadlineMs(request, 500), 1_000 * 60_000);
+    assert.equal(manifestsTimeoutMs(request, 30), hour);
+    assert.equal(manifestsTimeoutMs(request, 500), 1_000 * 60_000);
     const timeouts = { ...request.timeouts, kubernetesMs: 5_000 };
-    assert.equal(upgradeKubernetes.deadlineMs({ ...request, timeouts }, 500), 5_000);
+    assert.equal(manifestsTimeoutMs({ ...request, timeouts }, 500), 5_000);
   });
 
   it("runs on one control-plane node, with the version, the user's images and no pruning", async () => {

@@ -52,7 +52,7 @@ async function roll(simulation: Simulation, before: (run: RunState) => void = ()
     downs.push(down.map(({ name }) => name).toSorted());
   });
   before(run);
-  const failures = await settle(rollWorkers(run, 1_800_000));
+  const failures = await settle(rollWorkers(run));
   const reasons = failures.map(({ error }) => (error instanceof Error ? error.message : ""));
   return {
     run,
