@@ -83,6 +83,28 @@ export async function waitFor<T>(ports: WaitPorts, wait: Wait<T>): Promise<WaitR
 
 type WaitPorts = Pick<Ports, "clock" | "reporter" | "connection">;
 
+interface ProblemWait extends Omit<Wait<undefined>, "poll"> {
+  /** A clause that says why the wait goes on; undefined once it is over. It may throw as `poll` does. */
+  readonly findProblem: () => Promise<string | undefined>;
+}
+
+/** `waitFor` without a result. Returns the problem that is left at the deadline, if any. */
+export async function waitUntilResolved(
+  ports: WaitPorts,
+  { findProblem, ...wait }: ProblemWait,
+): Promise<string | undefined> {
+  const result = await waitFor(ports, {
+    ...wait,
+    poll: async (): Promise<PollResult<undefined>> => {
+      const reason = await findProblem();
+      return reason === undefined
+        ? { kind: "passed", value: undefined }
+        : { kind: "waiting", reason };
+    },
+  });
+  return result.kind === "passed" ? undefined : result.lastReason;
+}
+
 /** What a wait gets at least after an outage, in which its polls may have failed for that reason alone. */
 const afterOutageMs = 60_000;
 /** Control-plane nodes that keep rebooting would otherwise extend a wait forever. */

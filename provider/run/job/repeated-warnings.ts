@@ -11,6 +11,15 @@ interface NodeWarning extends Pick<Finding, "message" | "objects"> {
 
 const memory = jobCache(() => ({ firstNodes: new Map<string, string>(), later: [] as Finding[] }));
 
+const mentioned = jobCache(() => new Set<string>());
+
+/** True once per job for each subject, so that its message is not repeated. */
+export function isFirstMention(run: Pick<RunState, "progress">, subject: string): boolean {
+  const isFirst = !mentioned(run).has(subject);
+  mentioned(run).add(subject);
+  return isFirst;
+}
+
 /** For what the preview has said of many nodes. After the first node, it is a progress line until `warnOfOtherNodes`. */
 export function warnOncePerKind(run: RunState, warning: NodeWarning): void {
   const { kind, node, message } = warning;

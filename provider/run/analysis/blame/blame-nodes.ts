@@ -10,7 +10,7 @@ import { concludeRegression } from "../../job/regressions";
 import { continuesRecentJob } from "../../job/hop/begun-hop";
 import { nodesWithChange, nodesWithOnlyKubelet, runsChange } from "../../job/hop/changed-nodes";
 import type { RunState } from "../../job/run-state";
-import { isRollbackDue, needsRollbackTest, type ObservedRegression } from "../../job/owners/judge";
+import { needsRollbackTest, type ObservedRegression } from "../../job/owners/judge";
 import type { TurnOutcome } from "../../job/owners/turns";
 import { changedTurn, outcomeOf } from "../../upgrade/node/changed-turns";
 import {
@@ -124,7 +124,7 @@ async function blameBrokenMembers(run: RunState): Promise<void> {
 
 /** A DaemonSet whose failure a rollback is about to test may also fail on the nodes that passed earlier. */
 async function blameSameFailures(run: RunState): Promise<void> {
-  const due = run.regressions.concluded().filter(isRollbackDue);
+  const due = run.regressions.due();
   if (due.some(({ signal }) => signal !== "workloads")) return;
   const tested = run.regressions.judgedNodes("reverted");
   const templates = new Set((await listFailingOwnPods(run, tested)).map(templateKey));

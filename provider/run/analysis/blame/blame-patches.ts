@@ -22,7 +22,7 @@ import type { RunState } from "../../job/run-state";
 import { patchEffects } from "../../upgrade/kubernetes/patch-effects";
 import { concludeRollout, observeRollouts } from "../../upgrade/manifests/verify-rollouts";
 import { pollPods } from "../signals/pod-regressions";
-import { isRollbackDue, type ObservedRegression } from "../../job/owners/judge";
+import type { ObservedRegression } from "../../job/owners/judge";
 import { excuseOf } from "../../cluster/workloads/excuses";
 import { mayBeSlow } from "../../cluster/workloads/start-times";
 import { findLosses } from "../../cluster/workloads/workload-baseline";
@@ -89,7 +89,7 @@ export async function blameKubernetesParts(run: RunState, error: UpgradeError): 
   const isOfKubelets =
     kubelets.length > 0 &&
     losses.every(({ node, isOfSystem }) => !isOfSystem || kubelets.includes(node));
-  if (!isOfKubelets && !run.regressions.concluded().some(isRollbackDue))
+  if (!isOfKubelets && run.regressions.due().length === 0)
     for (const failure of (await unlessPortError(observeRollouts(run, rollouts))) ?? [])
       if (failure.kind === "failing") concludeRollout(run, failure);
 

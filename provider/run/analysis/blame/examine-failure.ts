@@ -4,12 +4,11 @@ import { begunRollouts } from "../../../model/changes/kubernetes-change";
 import { isHealthyNode } from "../../../model/damage";
 import { listed } from "../../../model/text";
 import { unlessPortError } from "../../../ports";
-import { waitFor } from "../../../verify/wait-for";
+import { waitUntilResolved } from "../../../verify/wait-for";
 import { checksFailedError } from "../../cluster/checks/checks";
 import { isOfHealth } from "../../job/error-kinds";
 import { continuesRecentJob } from "../../job/hop/begun-hop";
 import { observedNodes } from "../../job/hop/changed-nodes";
-import { isRollbackDue } from "../../job/owners/judge";
 import { replan } from "../../job/replan";
 import type { RunState } from "../../job/run-state";
 import { abortError, isStop } from "../../job/stopping";
@@ -58,7 +57,7 @@ function mayExamine(run: RunState, error: UpgradeError): boolean {
 }
 
 function isDue({ regressions }: Pick<RunState, "regressions">): boolean {
-  return regressions.concluded().some(isRollbackDue);
+  return regressions.due().length > 0;
 }
 
 /** A pod or a path may need a node that is down, so its failure would say nothing. */
@@ -70,21 +69,20 @@ async function areAllNodesReady({ ports }: RunState): Promise<boolean> {
 async function requireHealthyNodes(run: RunState): Promise<void> {
   const changed = observedNodes(run, "ending").map(({ node }) => node);
   const what = "the changed nodes to be healthy";
-  const result = await waitFor(run.ports, {
+  const problem = await waitUntilResolved(run.ports, {
     what,
     deadlineMs: run.request.timeouts.verifyMs,
     intervalMs: 5_000,
     interruption: () => abortError(run, "while it examined the changed nodes"),
-    poll: async () => {
+    findProblem: async () => {
       const { nodes, unreadable } = await run.observe();
       const unhealthy = [...unreadable, ...nodes.filter((node) => !isHealthyNode(node))]
         .map(({ name }) => name)
         .filter((name) => changed.includes(name));
-      if (unhealthy.length === 0) return { kind: "passed", value: undefined };
-      return { kind: "waiting", reason: `not healthy: ${listed(unhealthy)}` };
+      return unhealthy.length === 0 ? undefined : `not healthy: ${listed(unhealthy)}`;
     },
   });
-  if (result.kind === "timed-out") throw checksFailedError({ what }, result.lastReason, "");
+  if (problem !== undefined) throw checksFailedError({ what }, problem, "");
   // A rollback needs the present state of the node that the refusal was about.
   if (run.planned.kind === "refused") await replan(run);
 }

@@ -15,10 +15,10 @@ import { continuedHop } from "../../job/hop/begun-hop";
 import { isDowngraded, runsChange } from "../../job/hop/changed-nodes";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
-import { lossError } from "./loss-error";
+import { lossReport } from "./loss-error";
 import type { Signal, SignalReport } from "./signal";
 import { isLossAllowed } from "../../job/allow/overruling";
-import { type HopStage, type Selection } from "../../job/analysis";
+import type { HopStage, Selection } from "../../job/analysis";
 
 /** An API server that responded before its node's change must respond after it. */
 export const apiServerSignal: Signal = { observe, retest };
@@ -199,16 +199,7 @@ function toReport(
   changed: Change,
   withoutChange: Evidence["withoutChange"],
 ): SignalReport {
-  const regression = toRegression(changed);
-  const lasting = {
-    changed,
-    signal: loss,
-    symptom: regression.symptom,
-    detail: "it responds again after the rollback",
-  } as const;
-  return {
-    ...regression,
-    evidence: { withChange: "keeps-failing", withoutChange },
-    toError: (state) => lossError(run, lasting, state),
-  };
+  const evidence = { withChange: "keeps-failing", withoutChange } as const;
+  const detail = "it responds again after the rollback";
+  return lossReport(run, { ...toRegression(changed), evidence }, { changed, signal: loss, detail });
 }

@@ -1,15 +1,15 @@
 import type { Change } from "../../../model/changes/hop-changes";
 import type { Evidence, Regression } from "../../../model/regression";
 import type { KubernetesEndpoint } from "../../../ports/endpoints";
-import { waitFor } from "../../../verify/wait-for";
+import { waitUntilResolved } from "../../../verify/wait-for";
 import { reportRegression, reportWorking } from "../../job/regressions";
 import { observedNodes } from "../../job/hop/changed-nodes";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
-import { lossError } from "./loss-error";
+import { lossReport } from "./loss-error";
 import type { Signal, SignalReport } from "./signal";
 import { isLossAllowed } from "../../job/allow/overruling";
-import { type Selection } from "../../job/analysis";
+import type { Selection } from "../../job/analysis";
 
 /** A Kubernetes endpoint that worked before a hop must work between its nodes, and at its end. */
 export const endpointSignal: Signal = { observe, retest };
@@ -66,18 +66,18 @@ async function awaitResponse(
   regression: Regression,
 ): Promise<boolean> {
   if (await endpoint.responds()) return true;
-  const result = await waitFor(run.ports, {
+  const problem = await waitUntilResolved(run.ports, {
     what: "the Kubernetes endpoint",
     deadlineMs: run.request.timeouts.recoveryMs,
     intervalMs,
     interruption: () => abortError(run, "while the Kubernetes endpoint was down"),
-    poll: async () => {
-      if (await endpoint.responds()) return { kind: "passed", value: undefined };
+    findProblem: async () => {
+      if (await endpoint.responds()) return undefined;
       reportRegression(run, regression);
-      return { kind: "waiting", reason: `${endpoint.host} does not respond` };
+      return `${endpoint.host} does not respond`;
     },
   });
-  return result.kind === "passed";
+  return problem === undefined;
 }
 
 function toReport(
@@ -86,11 +86,7 @@ function toReport(
   regression: Regression,
   withoutChange: Evidence["withoutChange"],
 ): SignalReport {
-  const { symptom } = regression;
+  const evidence = { withChange: "keeps-failing", withoutChange } as const;
   const detail = "it responds again after the rollback";
-  return {
-    ...regression,
-    evidence: { withChange: "keeps-failing", withoutChange },
-    toError: (state) => lossError(run, { changed, signal, symptom, detail }, state),
-  };
+  return lossReport(run, { ...regression, evidence }, { changed, signal, detail });
 }

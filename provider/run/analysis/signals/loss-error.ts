@@ -4,20 +4,30 @@ import type { AcceptableLoss } from "../../../model/unresolved";
 import { overruleCommand } from "../../job/allow/overruling";
 import { describeChange, runsChange } from "../../job/hop/changed-nodes";
 import type { KnownFacts } from "../../job/run-state";
+import type { ObservedRegression } from "../../job/owners/judge";
+import type { SignalReport } from "./signal";
 
 interface LastingLoss {
   readonly changed: Change;
   readonly signal: AcceptableLoss;
-  readonly symptom: string;
   /** A clause that says why the change is the likely cause. */
   readonly detail: string;
   /** Only a pod on the node can show that it has recovered. */
   readonly needsPod?: boolean;
 }
 
-export function lossError(
+export function lossReport(
   run: KnownFacts,
-  { changed, signal, symptom, detail, needsPod }: LastingLoss,
+  regression: ObservedRegression,
+  loss: LastingLoss,
+): SignalReport {
+  return { ...regression, toError: (state) => lossError(run, regression, loss, state) };
+}
+
+function lossError(
+  run: KnownFacts,
+  { symptom }: ObservedRegression,
+  { changed, signal, detail, needsPod }: LastingLoss,
   state: "open" | "confirmed",
 ): UpgradeError {
   const isOfChange = state === "confirmed" || runsChange(run, changed);

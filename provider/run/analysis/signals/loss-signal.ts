@@ -19,7 +19,7 @@ import { isReverting, jobCache, type KnownFacts, type RunState } from "../../job
 import { abortError } from "../../job/stopping";
 import { isCleared, isConfirmed } from "../../job/owners/judge";
 import { readLossControl } from "./loss-controls";
-import { lossError } from "./loss-error";
+import { lossReport } from "./loss-error";
 import { listKnownTargets } from "../../cluster/network/network-paths";
 import { withoutBaseline } from "../../cluster/network/pod-paths";
 import {
@@ -32,7 +32,7 @@ import {
 import type { Signal, SignalReport } from "./signal";
 import { withAssumedBaselines } from "./assumed-baselines";
 import { isLossAllowed } from "../../job/allow/overruling";
-import { type Selection } from "../../job/analysis";
+import type { Selection } from "../../job/analysis";
 
 /** A changed node must keep its pod network and its inventory. */
 export const lossSignal: Signal = { observe };
@@ -144,8 +144,8 @@ async function examineAll(
   const exposed = confirmed.length > 0 ? await findExposed(run, confirmed) : [];
   return reported.map(({ subject, loss, regression, detail }) => {
     const needsPod = loss.signal === "pod-network" && !isOfPodNetwork(loss);
-    const lasting = { ...loss, changed: subject, detail, needsPod };
-    return { ...regression, exposed, toError: (state) => lossError(run, lasting, state) };
+    const lasting = { signal: loss.signal, changed: subject, detail, needsPod };
+    return lossReport(run, { ...regression, exposed }, lasting);
   });
 }
 

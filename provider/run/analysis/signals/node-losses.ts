@@ -15,7 +15,7 @@ import { type FailedPath, failedPaths } from "../../../verify/pod-paths";
 import { withRetry } from "../../../verify/wait-for";
 import { clusterNow } from "../../job/cluster-time";
 import { isLossAllowed } from "../../job/allow/overruling";
-import { jobCache, type RunState } from "../../job/run-state";
+import type { RunState } from "../../job/run-state";
 import {
   isProxyForbidden,
   measureNetwork,
@@ -27,6 +27,7 @@ import { reportUncheckedPaths } from "../../cluster/network/unchecked-paths";
 import { recordPaths } from "./lost-paths";
 import { readInventory } from "./read-inventory";
 import { requireCheckableNetwork } from "../../cluster/network/checkable-network";
+import { isFirstMention } from "../../job/repeated-warnings";
 
 /** Something that a node had before its change, and lacks now. */
 export interface NodeLoss {
@@ -47,8 +48,6 @@ export interface Comparison {
   /** Present if a request got no response, so that the comparison must be repeated: the reason. */
   readonly noAnswer?: string | undefined;
 }
-
-const reportedLines = jobCache(() => new Set<string>());
 
 /** What the node lacked of its baseline when it was last compared. */
 export function recordedLoss(
@@ -219,7 +218,5 @@ function whyNetworkIsUnchecked(run: Pick<RunState, "comparisons" | "progress">):
 }
 
 function reportOnce(run: RunState, level: "info" | "warn", line: string): void {
-  const reported = reportedLines(run);
-  if (!reported.has(line)) run.ports.reporter[level](line);
-  reported.add(line);
+  if (isFirstMention(run, line)) run.ports.reporter[level](line);
 }

@@ -14,10 +14,10 @@ import {
   observedNodes,
   unchangedNodes,
 } from "../../job/hop/changed-nodes";
-import { lossError } from "./loss-error";
+import { lossReport } from "./loss-error";
 import type { Signal, SignalReport } from "./signal";
 import { isLossAllowed } from "../../job/allow/overruling";
-import { type Selection } from "../../job/analysis";
+import type { Selection } from "../../job/analysis";
 
 /** A changed node must be able to keep its pods. */
 export const pressureSignal: Signal = { observe, retest };
@@ -81,12 +81,8 @@ async function retest(
   };
   const withoutChange =
     result.kind === "passed" ? recoveryAfterRevert(run, tested) : "keeps-failing";
-  const loss = { changed, signal, symptom: regression.symptom, detail: "it has ended" } as const;
-  return {
-    ...updateEvidence(tested, { withoutChange }),
-    exposed,
-    toError: (state) => lossError(run, loss, state),
-  };
+  const retested = { ...updateEvidence(tested, { withoutChange }), exposed };
+  return lossReport(run, retested, { changed, signal, detail: "it has ended" });
 }
 
 /** Also reports the other nodes as working. Throws PortError. */
@@ -181,10 +177,6 @@ async function toReport(
   const pods = await unlessPortError(run.ports.kubernetes.podsOnNode(changed.node));
   const symptom = `it ${describePressure(conditions, pods)}`;
   const detail = "that has lasted, and no unchanged node has it";
-  return {
-    ...regression,
-    symptom,
-    mayBeTransient: isAlone,
-    toError: (state) => lossError(run, { changed, signal, symptom, detail }, state),
-  };
+  const seen = { ...regression, symptom, mayBeTransient: isAlone };
+  return lossReport(run, seen, { changed, signal, detail });
 }

@@ -1,7 +1,7 @@
 import { lossSignals, type Regression, updateEvidence } from "../../../model/regression";
 import { changesSince } from "../../job/hop/changed-nodes";
 import type { RunState } from "../../job/run-state";
-import { lossError } from "./loss-error";
+import { lossReport } from "./loss-error";
 import { observeLoss } from "./loss-signal";
 import type { SignalReport } from "./signal";
 
@@ -15,13 +15,10 @@ export async function retestLoss(
   if (signal === undefined || changed === undefined) return undefined;
   const failing = run.regressions.concluded().filter((each) => each.signal === signal);
   const persists = (await observeLoss(run, changed.node)).some((each) => each.signal === signal);
-  const loss = { changed, signal, symptom: regression.symptom, detail: "it has ended" };
-  return {
-    ...updateEvidence(regression, { withoutChange: persists ? "keeps-failing" : "works" }),
-    exposed: changesSince(
-      run,
-      failing.flatMap(({ nodes }) => nodes),
-    ),
-    toError: (state) => lossError(run, loss, state),
-  };
+  const tested = updateEvidence(regression, {
+    withoutChange: persists ? "keeps-failing" : "works",
+  });
+  const nodes = failing.flatMap((each) => each.nodes);
+  const exposed = changesSince(run, nodes);
+  return lossReport(run, { ...tested, exposed }, { changed, signal, detail: "it has ended" });
 }

@@ -1,6 +1,6 @@
 import { reasonOf, UpgradeError } from "../../../errors/upgrade-error";
 import { unlessPortError } from "../../../ports";
-import { type PollResult, waitFor } from "../../../verify/wait-for";
+import { waitUntilResolved } from "../../../verify/wait-for";
 import { listed } from "../../../model/text";
 import { jobCache, type RunState } from "../../job/run-state";
 import { beforeDown, stopError } from "../../job/stopping";
@@ -48,23 +48,20 @@ export function watchPodsDuringTurn(run: RunState, node: string): () => void {
  */
 export async function awaitTestablePods(run: RunState, node: string): Promise<void> {
   const { inFlight } = run.progress.nodes;
-  const passed = { kind: "passed", value: undefined } as const;
-  const poll = async (): Promise<PollResult<undefined>> => {
-    if (inFlight.size === 0 || hasMetRegression(run)) return passed;
-    const { faults } = await pollPods(run, "under-way");
-    const failing = faults.filter((fault) => !isUsualStart(run, fault));
-    if (failing.length === 0) return passed;
-    return { kind: "waiting", reason: listed(failing.map(describeFault)) };
-  };
   if (inFlight.size === 0 || hostsOfChange(run).length === 0) return;
-  const result = await waitFor(run.ports, {
+  const symptom = await waitUntilResolved(run.ports, {
     node,
     what: "the pods on the changed nodes to work",
     deadlineMs: run.request.drain.waitMs + run.request.timeouts.nodeMs,
     intervalMs: 5_000,
     interruption: () => stopError(run, beforeDown(node)),
-    poll,
+    findProblem: async () => {
+      if (inFlight.size === 0 || hasMetRegression(run)) return undefined;
+      const { faults } = await pollPods(run, "under-way");
+      const failing = faults.filter((fault) => !isUsualStart(run, fault));
+      return failing.length === 0 ? undefined : listed(failing.map(describeFault));
+    },
   });
-  if (result.kind === "timed-out")
-    throw new UpgradeError("CHANGED_NODE_UNHEALTHY", { values: { symptom: result.lastReason } });
+  if (symptom !== undefined)
+    throw new UpgradeError("CHANGED_NODE_UNHEALTHY", { values: { symptom } });
 }

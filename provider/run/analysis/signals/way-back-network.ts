@@ -1,6 +1,6 @@
 // No comparison holds up a downgrade, which is the way back. That it has brought the pod network back is verified at its end.
 import type { Change } from "../../../model/changes/hop-changes";
-import { type PollResult, waitFor } from "../../../verify/wait-for";
+import { waitUntilResolved } from "../../../verify/wait-for";
 import { checksFailedError } from "../../cluster/checks/checks";
 import { overruleCommand } from "../../job/allow/overruling";
 import { isDowngraded } from "../../job/hop/changed-nodes";
@@ -33,26 +33,23 @@ async function requireNetwork(run: RunState, { node, before }: Change): Promise<
   const target = { name: node, address: run.addresses.of(live) };
   // The previous Talos may well lack a link or a service of the new one.
   const baseline = { ...before, inventory: undefined };
-  const poll = async (): Promise<PollResult<undefined>> => {
-    const { loss } = await compareNode(run, target, baseline, { isPathTestDue: true });
-    return loss ? { kind: "waiting", reason: loss.symptom } : { kind: "passed", value: undefined };
-  };
-  const result = await waitFor(run.ports, {
+  const symptom = await waitUntilResolved(run.ports, {
     node,
     what,
     deadlineMs: convergenceMs,
     intervalMs: 5_000,
     interruption: () => abortError(run, `while ${node} was degraded`),
-    poll,
+    findProblem: async () =>
+      (await compareNode(run, target, baseline, { isPathTestDue: true })).loss?.symptom,
   });
-  if (result.kind === "passed") return;
+  if (symptom === undefined) return;
   concludeRegression(run, {
     signal: "pod-network",
     subject: node,
     nodes: [node],
-    symptom: result.lastReason,
+    symptom,
     impact: "pod-network",
     evidence: { withChange: "keeps-failing", withoutChange: "keeps-failing" },
   });
-  throw checksFailedError({ what }, result.lastReason, "", overruleCommand(run, ["pod-network"]));
+  throw checksFailedError({ what }, symptom, "", overruleCommand(run, ["pod-network"]));
 }

@@ -9,14 +9,13 @@ import { PortError } from "../../../ports";
 import { nodesThatRookWouldSkip } from "../../../storage/rook-taints";
 import { waitFor } from "../../../verify/wait-for";
 import { changeKey, pendingTurns, deferredKubelets } from "../../job/progress";
-import { jobCache, type KnownFacts, type RunState } from "../../job/run-state";
+import type { KnownFacts, RunState } from "../../job/run-state";
+import { isFirstMention } from "../../job/repeated-warnings";
 
 const removeDeadlineMs = 60_000;
 const intervalMs = 2_000;
 const concurrentNodes = 8;
 const maxNames = 10;
-
-const warning = jobCache(() => ({ isGiven: false }));
 
 /** The snapshot to plan from: a run's own taints are not pending changes. */
 export function withoutOwnTaints(
@@ -32,7 +31,7 @@ export function observedTaints(run: Pick<RunState, "snapshot" | "taints">): read
   return run.taints.areOwned ? taintedNodes(run) : [];
 }
 
-function taintedNodes({ snapshot }: Pick<RunState, "snapshot">): readonly string[] {
+export function taintedNodes({ snapshot }: Pick<RunState, "snapshot">): readonly string[] {
   return snapshot.nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);
 }
 
@@ -59,8 +58,7 @@ export async function taintWaitingNodes(run: RunState): Promise<void> {
     });
   } catch (error) {
     if (!(error instanceof PortError) && !(error instanceof UpgradeError)) throw error;
-    if (warning(run).isGiven || run.stopping.reason() !== undefined) return;
-    warning(run).isGiven = true;
+    if (run.stopping.reason() !== undefined || !isFirstMention(run, waitingTaint.key)) return;
     run.ports.reporter.warn(
       `Cannot update the taint ${waitingTaint.key}, so pods may be evicted more than once: ${reasonOf(error)}`,
     );

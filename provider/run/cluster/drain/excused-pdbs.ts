@@ -1,6 +1,6 @@
 import { listed, nameOf } from "../../../model/text";
 import type { PdbFacts } from "../../../ports";
-import { waitFor } from "../../../verify/wait-for";
+import { waitUntilResolved } from "../../../verify/wait-for";
 import type { PodFacts } from "../../../workloads/pod";
 import { checkIntervalMs, checkPasses, checksFailedError } from "../checks/checks";
 import type { RunState } from "../../job/run-state";
@@ -24,20 +24,17 @@ export function recordExcusedPdbs(run: RunState, pdbs: readonly PdbFacts[]): voi
 export async function requireExcusedPdbs(run: RunState): Promise<void> {
   if (run.repair.excusedPdbs.size === 0) return;
   const what = "the failing workloads to recover after the repair";
-  const result = await waitFor(run.ports, {
+  const problem = await waitUntilResolved(run.ports, {
     what,
     deadlineMs: run.request.timeouts.recoveryMs,
     intervalMs: checkIntervalMs,
     consecutivePasses: checkPasses,
-    poll: async () => {
+    findProblem: async () => {
       const violated = (await run.ports.kubernetes.pdbs()).filter(isViolated).map(nameOf);
       const names = violated.filter((name) => run.repair.excusedPdbs.has(name));
-      if (names.length === 0) return { kind: "passed", value: undefined };
-      return {
-        kind: "waiting",
-        reason: `these PodDisruptionBudgets lack ready pods: ${listed(names)}`,
-      };
+      if (names.length === 0) return undefined;
+      return `these PodDisruptionBudgets lack ready pods: ${listed(names)}`;
     },
   });
-  if (result.kind !== "passed") throw checksFailedError({ what }, result.lastReason, "");
+  if (problem !== undefined) throw checksFailedError({ what }, problem, "");
 }

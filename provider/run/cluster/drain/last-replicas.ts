@@ -2,7 +2,7 @@ import { assessNode, hasRemainingPeer, isServiceReplica } from "../../../disrupt
 import { readPodOwners } from "../../../disruption/pod-owners";
 import { groupBy } from "../../../model/text";
 import { watched } from "../../../ports/requests";
-import { waitFor, withRetry } from "../../../verify/wait-for";
+import { withRetry, waitUntilResolved } from "../../../verify/wait-for";
 import { isStalled } from "../../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../../workloads/pod";
 import {
@@ -36,13 +36,13 @@ export async function awaitOtherReplicas(
   node: string,
 ): Promise<readonly WorkloadRef[]> {
   let missing: readonly LastReplica[] = [];
-  await waitFor(run.ports, {
+  await waitUntilResolved(run.ports, {
     node,
     what: "another ready replica of its workloads",
     deadlineMs: run.request.timeouts.verifyMs,
     intervalMs,
     interruption: () => stopError(run, `before ${node} went down`),
-    poll: async () => {
+    findProblem: async () => {
       const last = await findLastReplicas(run, node, []);
       const wanting = last.filter(
         (each) => each.hasMore && !run.waits.hasGivenUp("replica", describeWorkload(each)),
@@ -51,8 +51,7 @@ export async function awaitOtherReplicas(
         wanting.map((each) => isStartingElsewhere(run, each, node)),
       );
       missing = wanting.filter((_, index) => starting[index]);
-      if (missing.length === 0) return { kind: "passed", value: undefined };
-      return { kind: "waiting", reason: `${namesOf(missing)}: no other replica is ready` };
+      return missing.length === 0 ? undefined : `${namesOf(missing)}: no other replica is ready`;
     },
   });
   for (const workload of missing) run.waits.giveUp("replica", describeWorkload(workload));

@@ -5,12 +5,12 @@ import { isSelected } from "../../../model/kubernetes-objects";
 import { waitingTaint } from "../../../model/node";
 import { listed, nameOf } from "../../../model/text";
 import { unlessPortError } from "../../../ports";
-import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
+import { withRetry, waitUntilResolved } from "../../../verify/wait-for";
 import { needsEviction, type PodFacts } from "../../../workloads/pod";
 import { templateKey } from "../../../workloads/workload";
 import { liveScheduler } from "./assess";
 import { evictFailingPod } from "./evict-failing";
-import { removeTaints } from "../cordon/taints";
+import { removeTaints, taintedNodes } from "../cordon/taints";
 import type { RunState } from "../../job/run-state";
 import { changingNodes, unchangedNodes } from "../../job/hop/changed-nodes";
 import { readUnacceptedLosses } from "./local-data";
@@ -75,10 +75,9 @@ export async function whyProtected(run: RunState, pod: PodFacts): Promise<string
 export async function steerPodsAway(run: RunState, nodes: readonly string[]): Promise<void> {
   const unchanged = unchangedNodes(run);
   // A killed run may have left its taints too.
-  const tainted = run.snapshot.nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);
   await removeTaints(
     run,
-    tainted.filter((node) => unchanged.includes(node)),
+    taintedNodes(run).filter((node) => unchanged.includes(node)),
   );
   await setTaints(run, nodes, "present");
 }
@@ -88,15 +87,15 @@ export async function moveFailingPods(run: RunState, pods: readonly PodFacts[]):
   const isHandled = async (pod: PodFacts): Promise<boolean> =>
     (await whyProtected(run, pod)) !== undefined ||
     (await evictFailingPod(run.ports, pod)).kind === "gone";
-  const poll = async (): Promise<PollResult<undefined>> => {
+  const findProblem = async (): Promise<string | undefined> => {
     const remaining: string[] = [];
     for (const pod of pods)
       if ((await unlessPortError(isHandled(pod))) !== true) remaining.push(nameOf(pod));
-    if (remaining.length === 0) return { kind: "passed", value: undefined };
-    return { kind: "waiting", reason: `${listed(remaining)} remaining` };
+    return remaining.length === 0 ? undefined : `${listed(remaining)} remaining`;
   };
   const what = "the failing pods to leave the changed nodes";
-  await waitFor(run.ports, { what, deadlineMs: run.request.drain.timeoutMs, intervalMs, poll });
+  const deadlineMs = run.request.drain.timeoutMs;
+  await waitUntilResolved(run.ports, { what, deadlineMs, intervalMs, findProblem });
 }
 
 /** @throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST. */

@@ -8,7 +8,7 @@ import { exclusionLabel, ownExclusionKeys, ownExclusionLabel } from "../../../mo
 import { listed, nameOf } from "../../../model/text";
 import { type KubernetesNodeFacts, unlessPortError } from "../../../ports";
 import { watched } from "../../../ports/requests";
-import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
+import { withRetry, waitUntilResolved } from "../../../verify/wait-for";
 import type { PodFacts } from "../../../workloads/pod";
 import { withoutExclusion } from "../cordon/cordon";
 import { jobCache, type KnownFacts, type RunState } from "../../job/run-state";
@@ -187,22 +187,21 @@ function isHeld(withdrawal: Withdrawal, pod: PodFacts, remaining: readonly PodFa
 async function finish(withdrawal: Withdrawal): Promise<void> {
   const { run, node } = withdrawal;
   const { clock, reporter } = run.ports;
-  const result = await waitFor(run.ports, {
+  const problem = await waitUntilResolved(run.ports, {
     node,
     what: "load balancers to stop sending it traffic",
     deadlineMs,
     intervalMs: 2_000,
-    poll: async (): Promise<PollResult<undefined>> => {
+    findProblem: async () => {
       await reconcile(withdrawal);
-      if (withdrawal.isWarmingUp)
-        return { kind: "waiting", reason: "another target has only just become ready" };
+      if (withdrawal.isWarmingUp) return "another target has only just become ready";
       const leftMs = (withdrawal.excludedAt ?? -Infinity) + beforeInstallationMs - clock.now();
       if (leftMs > 0) await clock.sleep(leftMs);
-      return { kind: "passed", value: undefined };
+      return undefined;
     },
   });
-  if (result.kind === "timed-out") {
-    reporter.warn(`${node}: may still be a target of load balancers: ${result.lastReason}`);
+  if (problem !== undefined) {
+    reporter.warn(`${node}: may still be a target of load balancers: ${problem}`);
   } else if (withdrawal.lastOf.length > 0) {
     const names = listed(withdrawal.lastOf.map(nameOf));
     reporter.warn(

@@ -4,7 +4,7 @@ import type { Node } from "../../../model/node";
 import type { UpgradeNode } from "../../../model/plan";
 import type { EtcdView } from "../../../model/snapshot";
 import { type Ports, type TalosApi, unlessPortError } from "../../../ports";
-import { type PollResult, waitFor } from "../../../verify/wait-for";
+import { waitUntilResolved } from "../../../verify/wait-for";
 import { describeOutcome } from "../../job/connection/talosctl-command";
 
 const commandMs = 30_000;
@@ -45,28 +45,26 @@ export async function handOffLeadership(ports: HandOffPorts, handOff: HandOff): 
       text: "is the etcd leader; transferring leadership to another member",
     });
     const outcome = await ports.talosctl.forfeitLeadership(address, { deadlineMs: commandMs });
-    const result = await waitFor(ports, {
+    const problem = await waitUntilResolved(ports, {
       node: name,
       what: "every member to follow a new leader",
       awaitsResponse: true,
       deadlineMs: transferTimeoutMs,
       intervalMs,
-      poll: async () => checkNewLeader(await readEtcd(ports.talos, handOff.controlPlane), name),
+      findProblem: async () =>
+        findLeaderProblem(await readEtcd(ports.talos, handOff.controlPlane), name),
     });
-    if (result.kind === "passed") return;
-    reason = result.lastReason + (outcome.exitCode === 0 ? "" : `; ${describeOutcome(outcome)}`);
+    if (problem === undefined) return;
+    reason = problem + (outcome.exitCode === 0 ? "" : `; ${describeOutcome(outcome)}`);
   }
   throw new UpgradeError("LEADER_NOT_HANDED_OFF", { values: { node: name, reason } });
 }
 
-function checkNewLeader(views: readonly EtcdView[], node: string): PollResult<undefined> {
+function findLeaderProblem(views: readonly EtcdView[], node: string): string | undefined {
   const leaders = new Set(views.map(({ leaderId }) => leaderId));
-  if (leaders.size > 1) return { kind: "waiting", reason: "the members follow different leaders" };
-  if (!views.every(hasLeader)) {
-    return { kind: "waiting", reason: "etcd has no leader" };
-  }
-  if (leads(views, node)) return { kind: "waiting", reason: "it is still the leader" };
-  return { kind: "passed", value: undefined };
+  if (leaders.size > 1) return "the members follow different leaders";
+  if (!views.every(hasLeader)) return "etcd has no leader";
+  return leads(views, node) ? "it is still the leader" : undefined;
 }
 
 /**

@@ -6,11 +6,10 @@ import { groupBy, listed } from "../../../model/text";
 import { unlessPortError } from "../../../ports";
 import { isServing } from "../../../workloads/pod";
 import { isLossAllowed } from "../../job/allow/overruling";
-import { jobCache, type RunState } from "../../job/run-state";
+import type { RunState } from "../../job/run-state";
+import { isFirstMention } from "../../job/repeated-warnings";
 
 const titles = { dns: "DNS", service: "Services", pod: "traffic to other nodes' pods" } as const;
-
-const reported = jobCache(() => new Set<string>());
 
 /** Names the paths that no pod on these nodes has shown to work, in one line for each reason. Call after their last test. */
 export async function reportUncheckedPaths(run: RunState, nodes: readonly string[]): Promise<void> {
@@ -47,8 +46,7 @@ export async function reportUncheckedPaths(run: RunState, nodes: readonly string
 }
 
 function reportOnce(run: RunState, line: Message): void {
-  if (!reported(run).has(render(line))) run.ports.reporter.info(line);
-  reported(run).add(render(line));
+  if (isFirstMention(run, render(line))) run.ports.reporter.info(line);
 }
 
 /** Its pods are ready only while DNS and Services work. */

@@ -3,7 +3,7 @@ import { applicationName, findAddOn, findPrimaryRule } from "../../../add-ons/ma
 import type { UpgradeError } from "../../../errors/upgrade-error";
 import { groupBy, listed } from "../../../model/text";
 import { PortError } from "../../../ports";
-import { waitFor } from "../../../verify/wait-for";
+import { waitUntilResolved } from "../../../verify/wait-for";
 import { jobCache, type RunState } from "../../job/run-state";
 import { isActive, type PodFacts } from "../../../workloads/pod";
 
@@ -60,13 +60,13 @@ export async function awaitSwitchovers(
     return switches ? [application] : [];
   });
   if (moving.length === 0) return;
-  await waitFor(run.ports, {
+  await waitUntilResolved(run.ports, {
     node,
     what: "the switchover",
     deadlineMs: switchoverMs,
     intervalMs: 1_000,
     interruption,
-    poll: async () => {
+    findProblem: async () => {
       const applications = await readApplications(run);
       const waiting = moving.filter((application) => {
         const ready = applications.get(application)?.filter((pod) => pod.ready) ?? [];
@@ -74,9 +74,7 @@ export async function awaitSwitchovers(
         recordPrimaries(run, application, primaries);
         return ready.length > 0 && primaries.length === 0;
       });
-      return waiting.length === 0
-        ? { kind: "passed", value: undefined }
-        : { kind: "waiting", reason: `no primary of ${listed(waiting)} is ready` };
+      return waiting.length === 0 ? undefined : `no primary of ${listed(waiting)} is ready`;
     },
   });
 }

@@ -20,7 +20,7 @@ import {
 } from "../../../storage/storage-risks";
 import { readUncheckedStorage } from "../../../storage/unchecked-storage";
 import type { Condition, Verdict } from "../../../verify/await-conditions";
-import { firstLineOf, waitFor, withRetry } from "../../../verify/wait-for";
+import { firstLineOf, withRetry, waitUntilResolved } from "../../../verify/wait-for";
 import { nodesRunningChange } from "../../job/hop/changed-nodes";
 import { nodesAwaitingRepair } from "../../job/hop/damage";
 import { clusterNow } from "../../job/cluster-time";
@@ -192,18 +192,16 @@ function isTemporary({ kind }: StorageRisk): boolean {
  */
 export async function awaitDetached({ ports, request }: RunState, node: string): Promise<void> {
   if (request.storage === "off") return;
-  const result = await waitFor(ports, {
+  const volumes = await waitUntilResolved(ports, {
     node,
     what: "its volumes to be detached",
     deadlineMs: detachMs,
     intervalMs: storageIntervalMs,
-    poll: async () => {
+    findProblem: async () => {
       const attached = (await attachedVolumes(ports.kubernetes, node).catch(unlessForbidden)) ?? [];
-      return attached.length === 0
-        ? { kind: "passed", value: undefined }
-        : { kind: "waiting", reason: attached.join(", ") };
+      return attached.length === 0 ? undefined : attached.join(", ");
     },
   });
-  if (result.kind === "passed") return;
-  ports.reporter.warn(`${node}: going down with volumes still attached: ${result.lastReason}`);
+  if (volumes === undefined) return;
+  ports.reporter.warn(`${node}: going down with volumes still attached: ${volumes}`);
 }

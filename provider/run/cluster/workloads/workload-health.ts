@@ -13,7 +13,7 @@ import { metadataOf } from "../../../model/kubernetes-objects";
 import { groupBy, listed, nameOf } from "../../../model/text";
 import { unlessForbidden } from "../../../storage/attached-volumes";
 import { withRetry } from "../../../verify/wait-for";
-import { jobCache, type RunState } from "../../job/run-state";
+import type { RunState } from "../../job/run-state";
 import type { UnhealthyResource } from "./workload-recovery";
 import { isActive, isServing, type PodFacts } from "../../../workloads/pod";
 import {
@@ -45,6 +45,7 @@ import {
   safeBaseline,
   toStoredHealth,
 } from "./health-expectations";
+import { isFirstMention } from "../../job/repeated-warnings";
 
 function isCompared(addOns: readonly AddOn[], owner: WorkloadRef): boolean {
   const group = apiGroup(owner);
@@ -144,13 +145,10 @@ async function readExpected(
     .filter(({ owner }) => !expectation.except.includes(nameOf(owner)));
 }
 
-const reportedKinds = jobCache(() => new Set<string>());
-
 /** Warns once per run and kind. */
 export function warnUnreadable(run: RunState, unreadable: AddOnResources["unreadable"]): void {
   for (const { kind, error } of unreadable) {
-    if (reportedKinds(run).has(kind)) continue;
-    reportedKinds(run).add(kind);
+    if (!isFirstMention(run, `unreadable ${kind}`)) continue;
     run.ports.reporter.warn(
       `Not waiting for the health of ${kind} resources, which cannot be read: ${error.message}`,
     );

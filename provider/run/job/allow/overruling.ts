@@ -1,12 +1,11 @@
 import type { Message } from "../../../errors/message";
 import { repairFindings } from "../../../plan/declared-repair";
 import { commandToOverrule, type CurrentUpgrade, overruledFindings } from "../../../plan/overruled";
-import { jobCache, type RunState } from "../run-state";
+import type { RunState } from "../run-state";
 import { overrulePrefix, allowedSubjects, allows } from "../../../model/allow";
 import { noteEffect } from "./allow-effects";
-import { type AcceptableLoss } from "../../../model/unresolved";
-
-const warned = jobCache(() => new Set<string>());
+import type { AcceptableLoss } from "../../../model/unresolved";
+import { isFirstMention } from "../repeated-warnings";
 
 function upgradeOf({
   request,
@@ -40,8 +39,7 @@ export function announceOverruled(run: RunState): void {
 
 /** Reports the first failure of something that is overruled. `reason` is a clause. */
 export function warnOverruled(run: RunState, name: string, reason: string): void {
-  if (warned(run).has(name)) return;
-  warned(run).add(name);
+  if (!isFirstMention(run, `${overrulePrefix}${name}`)) return;
   noteEffect(run, `${overrulePrefix}${name}`, reason);
   run.ports.reporter.warn(`Continuing, because allow overrules ${name}: ${reason}.`);
 }

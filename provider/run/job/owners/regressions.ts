@@ -17,6 +17,7 @@ import {
   needsRollbackTest,
   type ObservedRegression,
   originOf,
+  isRollbackDue,
 } from "./judge";
 
 /** How the run's rollback has ended. */
@@ -108,6 +109,11 @@ export class Regressions {
 
   concluded(): readonly ObservedRegression[] {
     return [...this.#concluded.values()];
+  }
+
+  /** The concluded regressions that call for a rollback. */
+  due(): readonly ObservedRegression[] {
+    return this.concluded().filter(isRollbackDue);
   }
 
   /** The nodes on which any concluded regression has this effect. */

@@ -2,7 +2,6 @@ import { allChanges } from "../../../model/changes/hop-changes";
 import { changedAt } from "../../../model/unresolved";
 import { secondTryWatchMs } from "../../../model/watches";
 import { clusterNow } from "../../job/cluster-time";
-import { isRollbackDue } from "../../job/owners/judge";
 import type { KnownFacts } from "../../job/run-state";
 
 /** Call before a rollback. Stores where and how late the change has failed, in case it gets a second try. */
@@ -10,8 +9,7 @@ export function noteFirstFailure(run: KnownFacts): void {
   const { hopRecord, regressions } = run;
   const now = run.ports.clock.now();
   const [first] = regressions
-    .concluded()
-    .filter(isRollbackDue)
+    .due()
     .toSorted((left, right) => regressions.openMs(right, now) - regressions.openMs(left, now));
   if (first === undefined || !run.request.rollbackOnFailure) return;
   const [node] = first.nodes;

@@ -41,7 +41,6 @@ import { requireNoLoss } from "../../analysis/signals/detect-regressions";
 import { moveFailingPods, setTaints } from "../../cluster/drain/move-pods";
 import { listTemplate } from "../../analysis/signals/pod-signal";
 import {
-  isRollbackDue,
   mayBeOfMachine,
   isConfirmed,
   isConfirmedOfPods,
@@ -360,7 +359,7 @@ export async function abandonRollbacks({ all }: Rollbacks, error: unknown): Prom
 /** An autoscaler may remove the node that its rollback has emptied. If that machine may be the cause, the second try decides. */
 async function releaseRemovedNode(turn: NodeTurn): Promise<void> {
   const { run } = turn;
-  const regressions = run.regressions.concluded().filter(isRollbackDue);
+  const regressions = run.regressions.due();
   if (!regressions.every(mayBeOfMachine) || !isOnlySystem(turn)) return;
   if (regressions.length === 0 || run.hopRecord.current?.wasCleared) return;
   if ((await problemOf(withdrawHold(turn))) !== undefined) return;

@@ -10,7 +10,7 @@ import { openRollbacks } from "../../../state/rollbacks";
 import { callFailedError } from "../../../verify/wait-for";
 import { controlPlaneNames } from "../../../model/node";
 import { hasFailedOn } from "../../cluster/control-plane/failed-components";
-import { removeTaints } from "../../cluster/cordon/taints";
+import { removeTaints, taintedNodes } from "../../cluster/cordon/taints";
 import { setTaints } from "../../cluster/drain/move-pods";
 import { nodesWithOnlyKubelet } from "../../job/hop/changed-nodes";
 import { isOfBoot } from "../../job/error-kinds";
@@ -26,7 +26,6 @@ import { readPreviousConfigurations } from "../../upgrade/node/resumed-turn";
 import { awaitNodeReady } from "../../upgrade/node/verify-node";
 import {
   isConfirmed,
-  isRollbackDue,
   mayBeOfMachine,
   type ObservedRegression,
   originOf,
@@ -85,7 +84,7 @@ async function undoFailedChange(run: RunState, error: UpgradeError): Promise<Upg
   if (run.hopRecord.current?.kind === "kubernetes") {
     for (const node of run.regressions.judgedNodes("suspected").slice(0, maxSavedLogs))
       await saveEvidence(run, node);
-    return (await undoKubernetes(run, cause, dueRegressions(run))) ?? error;
+    return (await undoKubernetes(run, cause, run.regressions.due())) ?? error;
   }
   await prepareForEarlierTurns(run);
   const kubelets = await findSuspectKubelets(run, suspectRegressions(run), {
@@ -100,12 +99,12 @@ async function undoTalosHop(
   cause: Cause,
   kubelets: readonly PatchChange[],
 ): Promise<UpgradeError | undefined> {
-  const failure = { ...cause, kubelets, regressions: dueRegressions(run) };
+  const failure = { ...cause, kubelets, regressions: run.regressions.due() };
   const ofKubelets = kubelets.length > 0 ? await rollBackKubelets(run, failure) : undefined;
   if (ofKubelets !== undefined) return ofKubelets;
   const rollbacks = await applyRemedies(run, cause);
   if (rollbacks.length > 0) return undoBoots(run, cause, rollbacks);
-  const ofCluster = dueRegressions(run).filter(({ nodes }) => nodes.length === 0);
+  const ofCluster = run.regressions.due().filter(({ nodes }) => nodes.length === 0);
   return undoKubernetes(run, cause, ofCluster);
 }
 
@@ -133,8 +132,7 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   await backUpUnlessRetry(run);
   run.record.note({ kind: "step-started", step: "roll-back" });
   // No later run would, because the plan is refused from now on.
-  const tainted = nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);
-  await removeTaints(run, tainted);
+  await removeTaints(run, taintedNodes(run));
   await recordBaseline(
     run,
     nodes.map(({ name }) => name),
@@ -150,7 +148,11 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   const rollbacks = boots.length > 0 ? await resumeRollbacks(run, boots) : [];
   for (const regression of run.regressions.recorded()) concludeRegression(run, regression);
   const unrecorded = regressionOfCode(cause.code, namesOf(rollbacks));
-  if (rollbacks.length > 0 && dueRegressions(run).length === 0 && originOf(unrecorded) !== "system")
+  if (
+    rollbacks.length > 0 &&
+    run.regressions.due().length === 0 &&
+    originOf(unrecorded) !== "system"
+  )
     concludeRegression(run, unrecorded);
   if (rollbacks.length > 0) throw await undoBoots(run, cause, rollbacks);
   throw (
@@ -171,12 +173,12 @@ function resumePatches(
   const isOfCluster = isClusterRollbackOpen(run);
   if (isOfCluster || run.hopRecord.current?.kind === "kubernetes") {
     const kubelets = isOfCluster ? [] : opened.map(({ node }) => node);
-    const regressions = asKubernetesRegressions(dueRegressions(run), cause.code, kubelets);
+    const regressions = asKubernetesRegressions(run.regressions.due(), cause.code, kubelets);
     return undoKubernetes(run, cause, regressions);
   }
   const tested = opened.filter((each) => each.kind !== "boot").filter(({ hasFailed }) => hasFailed);
   const names = tested.map(({ node }) => node);
-  if (dueRegressions(run).length === 0)
+  if (run.regressions.due().length === 0)
     concludeRegression(run, regressionOfCode(cause.code, names));
   return undoTalosHop(run, cause, tested);
 }
@@ -192,13 +194,9 @@ interface Cause {
   readonly failure: Message;
 }
 
-function dueRegressions(run: Pick<RunState, "regressions">): readonly ObservedRegression[] {
-  return run.regressions.concluded().filter(isRollbackDue);
-}
-
 /** Without a rollback, the advice is for any that still fail. */
 function suspectRegressions(run: Pick<RunState, "regressions">): readonly ObservedRegression[] {
-  const due = dueRegressions(run);
+  const due = run.regressions.due();
   if (due.length > 0) return due;
   return run.regressions.concluded().filter((each) => judge(each).suspected.length > 0);
 }
@@ -296,7 +294,7 @@ async function undoBoots(
   };
   announce(run);
   try {
-    const due = dueRegressions(run);
+    const due = run.regressions.due();
     const problem = await revertAndVerify(run, first, rollbacks);
     let regressions = run.regressions
       .concluded()

@@ -123,7 +123,7 @@ export async function requireLossesStayAway(
   await watchUntil(run, {
     wait: { what },
     until: since + watchMs,
-    maxMs: watchMs,
+    durationMs: watchMs,
     intervalMs: watchIntervalMs,
     where: "while it observed the rollback",
     poll: async () => {

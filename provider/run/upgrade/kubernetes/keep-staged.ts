@@ -26,7 +26,8 @@ interface Configurations {
   readonly address: string;
   readonly active: string;
   /** Undefined if nothing is staged. */
-  readonly staged: { readonly text: string; readonly fields: string } | undefined;
+  readonly staged:
+    { readonly text: string; readonly facts: NonNullable<Node["staged"]> } | undefined;
 }
 
 /**
@@ -58,22 +59,21 @@ export async function keepingStaged<Result>(
   return result;
 }
 
-/** @throws UpgradeError CLUSTER_CALL_FAILED. */
+/** Needs only the Talos API, and follows a node that has moved. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export function readConfigurations(
   { ports }: RunState,
   { name: node, address: known }: Pick<Node, "name" | "address">,
-): Promise<Configurations> {
+): Promise<Configurations & { readonly bootId: string }> {
   const { talos } = ports;
-  const request = async (): Promise<Configurations> => {
+  const request = async () => {
     const target = await followNode(ports, { node, address: known });
     const { address } = target;
     // Another node may have taken the address.
-    await ownBootId(talos, target);
+    const bootId = await ownBootId(talos, target);
     const active = await talos.machineConfiguration(address);
     const persistent = (await talos.persistentConfiguration(address)) ?? active;
-    const found = readStaged(talos, { active, persistent }).staged;
-    const staged = found && { text: persistent, fields: describeFields(found) };
-    return { node, address, active, staged };
+    const facts = readStaged(talos, { active, persistent }).staged;
+    return { node, address, bootId, active, staged: facts && { text: persistent, facts } };
   };
   return withRetry(ports, { node, what: "its machine configuration to be read", request });
 }
@@ -91,6 +91,7 @@ export async function restage(
   const { node, address, staged } = before;
   if (staged === undefined) return;
   const { talos, talosctl, clock, reporter } = run.ports;
+  const fields = describeFields(staged.facts);
   const commandOptions = { ...options, deadlineMs: commandMs };
   for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
     const now = await readConfigurations(run, { name: node, address });
@@ -109,7 +110,7 @@ export async function restage(
         ? undefined
         : await talosctl.stageConfiguration(now.address, text, commandOptions);
     if (result?.exitCode === 0) {
-      reporter.info(`${node}: staged its change of ${staged.fields} again`, "progress");
+      reporter.info(`${node}: staged its change of ${fields} again`, "progress");
       const stored = await readConfigurations(run, { name: node, address: now.address });
       return noteRestaged(run, node, stored.staged?.text ?? stored.active);
     }
@@ -117,7 +118,7 @@ export async function restage(
   }
   // talosctl's output may quote the configuration.
   throw callFailedError(
-    `${node} did not accept its staged change of ${staged.fields} again. The backup has it`,
+    `${node} did not accept its staged change of ${fields} again. The backup has it`,
   );
 }
 

@@ -4,13 +4,12 @@ import { imageEntries, newImages } from "../../../model/changes/kubernetes-image
 import type { NodePatch } from "../../../model/changes/parts";
 import { type KubernetesImages, lockAnnotation, type Node } from "../../../model/node";
 import type { RecordedPatch } from "../../../model/unresolved";
-import { configurationReader, readStaged } from "../../../observe/configuration-reader";
+import { configurationReader } from "../../../observe/configuration-reader";
 import { whyPatchIsIrreversible } from "../../../plan/irreversible";
 import type { CommandOptions } from "../../../ports";
 import { withRetry } from "../../../verify/wait-for";
 import { recordChange } from "../../job/hop/begun-hop";
 import { readNode } from "../../cluster/cordon/cordon";
-import { followNode, ownBootId } from "../../job/connection/follow-node";
 import { isBrokenVersion } from "../../job/hop/hop-policy";
 import { requirePatchKept } from "../../job/hop/other-writers";
 import type { RunState } from "../../job/run-state";
@@ -18,7 +17,7 @@ import { throwIfStopped } from "../../job/stopping";
 import { describeRedactedOutcome } from "../../job/connection/talosctl-command";
 import { guardedPatch } from "./guarded-patch";
 import { countServingApiServers } from "../../cluster/control-plane/serving-api-servers";
-import { keepingStaged } from "./keep-staged";
+import { keepingStaged, readConfigurations } from "./keep-staged";
 
 interface PatchFailure {
   readonly outcome: string;
@@ -30,23 +29,10 @@ const maxAttempts = 3;
 const retryDelayMs = 5_000;
 
 /** The node with its current address and configurations, from the Talos API. Throws UpgradeError CLUSTER_CALL_FAILED. */
-export function readConfigured({ ports }: RunState, known: Node): Promise<Node> {
-  const { talos } = ports;
-  const request = async (): Promise<Node> => {
-    const target = await followNode(ports, { node: known.name, address: known.address });
-    const { address } = target;
-    const bootId = await ownBootId(talos, target);
-    const active = await talos.machineConfiguration(address);
-    const persistent = await talos.persistentConfiguration(address);
-    const { configuration } = configurationReader(talos)(active);
-    const { staged } = readStaged(talos, { active, persistent });
-    return { ...known, address, bootId, configuration, staged };
-  };
-  return withRetry(ports, {
-    node: known.name,
-    what: "its machine configuration to be read",
-    request,
-  });
+export async function readConfigured(run: RunState, known: Node): Promise<Node> {
+  const { address, bootId, active, staged } = await readConfigurations(run, known);
+  const { configuration } = configurationReader(run.ports.talos)(active);
+  return { ...known, address, bootId, configuration, staged: staged?.facts };
 }
 
 /**

@@ -4,7 +4,6 @@ import { cliCommand } from "../../../errors/commands";
 import { UpgradeError } from "../../../errors/upgrade-error";
 import type { Restaging } from "../../../model/unresolved";
 import { readStaged } from "../../../observe/configuration-reader";
-import { describeFields } from "../../../model/node";
 import { pendingRepair } from "../../job/hop/hop-policy";
 import { replan } from "../../job/replan";
 import type { RunState } from "../../job/run-state";
@@ -62,7 +61,7 @@ async function recover(run: RunState, { node: name, digest, backup }: Restaging)
   // At the next boot, the saved one would undo what someone has applied since.
   if (!differsOnlyInImages(run, active, now.active)) return false;
   const facts = readStaged(ports.talos, { active, persistent: text }).staged;
-  const staged = facts && { text, fields: describeFields(facts) };
+  const staged = facts && { text, facts };
   await restage(run, { node: name, address: now.address, active, staged });
   return true;
 }

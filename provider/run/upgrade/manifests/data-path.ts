@@ -5,7 +5,7 @@ import { groupBy } from "../../../model/text";
 import type { DataPathBaseline } from "../../../model/unresolved";
 import { unlessPortError } from "../../../ports";
 import { type Probe, requireAnswer, summarizeProbes } from "../../../verify/pod-network";
-import { waitFor, withRetry } from "../../../verify/wait-for";
+import { withRetry, waitUntilResolved } from "../../../verify/wait-for";
 import { isServing, type PodFacts } from "../../../workloads/pod";
 import { workloadName, workloadOf } from "../../../workloads/workload";
 import { overruleCommand, isLossAllowed } from "../../job/allow/overruling";
@@ -177,18 +177,13 @@ export async function awaitPodNetwork(
 }
 
 async function awaitHostPaths(run: RunState, node?: string): Promise<UpgradeError | undefined> {
-  const result = await waitFor(run.ports, {
+  const problem = await waitUntilResolved(run.ports, {
     what,
     deadlineMs: recoveryMs,
     intervalMs: 5_000,
-    poll: async () => {
-      const reason = await unlessPortError(findNetworkFailure(run, node), "not-permitted");
-      return reason === undefined
-        ? { kind: "passed", value: undefined }
-        : { kind: "waiting", reason };
-    },
+    findProblem: () => unlessPortError(findNetworkFailure(run, node), "not-permitted"),
   });
-  return result.kind === "passed" ? undefined : networkError(run, result.lastReason);
+  return problem === undefined ? undefined : networkError(run, problem);
 }
 
 /** Requires the pod network of a node with a new kubelet, or in a Kubernetes hop that of all nodes. Throws UpgradeError CHECKS_FAILED. */

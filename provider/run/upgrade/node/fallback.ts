@@ -9,7 +9,7 @@ import {
   type InstallationState,
 } from "../../../model/fallback";
 import { PortError, type Ports } from "../../../ports";
-import { waitFor } from "../../../verify/wait-for";
+import { waitUntilResolved } from "../../../verify/wait-for";
 import type { RunState } from "../../job/run-state";
 import { stopError } from "../../job/stopping";
 import {
@@ -176,13 +176,13 @@ export async function annotate(
   annotations: Readonly<Record<string, string | null>>,
 ): Promise<string | undefined> {
   try {
-    const result = await waitFor(ports, {
+    return await waitUntilResolved(ports, {
       node,
       what: "its annotations to be updated",
       awaitsResponse: true,
       deadlineMs: annotateTimeoutMs,
       intervalMs,
-      poll: async () => {
+      findProblem: async () => {
         await ports.kubernetes.annotateNode(node, annotations).catch((error: unknown) => {
           if (!(error instanceof PortError) || error.kind !== "not-found") throw error;
           // A Node that was deleted has no annotations left to remove.
@@ -190,10 +190,9 @@ export async function annotate(
           if (Object.values(annotations).some((value) => value !== null))
             throw new UpgradeError("NODE_LEFT_KUBERNETES", { values });
         });
-        return { kind: "passed", value: undefined };
+        return undefined;
       },
     });
-    return result.kind === "passed" ? undefined : result.lastReason;
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
     // The Lease is lost. The run's final error and Pulumi's state carry the same information as the annotation.

@@ -7,7 +7,7 @@ import {
 import { lastErrorLines } from "../../../ports/file-error";
 import type { InstallResult } from "../../../ports/installer";
 import { redactValues } from "../../../preflight/read-rejected";
-import { waitFor, withRetry } from "../../../verify/wait-for";
+import { withRetry, waitUntilResolved } from "../../../verify/wait-for";
 import { recordChange } from "../../job/hop/begun-hop";
 import { throwIfDeleted } from "../../cluster/cordon/cordon";
 import { recordAttempt, recordFallback } from "./fallback";
@@ -139,22 +139,21 @@ async function handleExit(
 /** An installer outlives its client, and a reboot could interrupt it while it writes the boot loader. */
 async function awaitInstallerExit(turn: NodeTurn): Promise<void> {
   const { ports } = turn.run;
-  const result = await waitFor(ports, {
+  const problem = await waitUntilResolved(ports, {
     node: turn.change.node,
     what: "its installer to finish",
     deadlineMs: turn.run.request.timeouts.nodeMs,
     awaitsResponse: true,
     intervalMs: 5_000,
-    poll: async () => {
+    findProblem: async () => {
       await throwIfDeleted(ports.kubernetes, turn.change);
       turn.change = await followNode(ports, turn.change);
-      if (await ports.talos.isInstalling(turn.change.address))
-        return { kind: "waiting", reason: "it is still running" };
-      return { kind: "passed", value: undefined };
+      const isRunning = await ports.talos.isInstalling(turn.change.address);
+      return isRunning ? "it is still running" : undefined;
     },
   });
-  if (result.kind === "timed-out")
-    throw notUpgraded(turn, `waited for its installer to finish: ${result.lastReason}`);
+  if (problem !== undefined)
+    throw notUpgraded(turn, `waited for its installer to finish: ${problem}`);
 }
 
 function notUpgraded({ change: { node, to, image } }: NodeTurn, outcome: string): UpgradeError {

@@ -42,7 +42,7 @@ export async function finishWatches(run: RunState): Promise<void> {
       provenMs: pacedMs(clock, provenMs),
       watchMs,
     }),
-    maxMs: watchMs,
+    durationMs: watchMs,
     intervalMs,
     where: "while it observed the workloads on the last nodes",
     poll,

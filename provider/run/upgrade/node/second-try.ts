@@ -38,7 +38,7 @@ export async function watchSecondTry(run: RunState): Promise<void> {
   await watchUntil(run, {
     wait: { ...(node !== undefined && { node }), what: "the second try to outlast the first" },
     until: since + watchMs,
-    maxMs: watchMs,
+    durationMs: watchMs,
     intervalMs,
     where: `while it observed the second try on ${subject}`,
     poll: async () => {

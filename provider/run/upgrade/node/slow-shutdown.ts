@@ -3,20 +3,18 @@ import { componentPatch } from "../../../model/configuration-patch";
 import type { Node } from "../../../model/node";
 import { describeDuration } from "../../../model/text";
 import { isAtLeastMinor } from "../../../model/version";
-import { jobCache, type RunState } from "../../job/run-state";
+import type { RunState } from "../../job/run-state";
 import { machinePatchCommand } from "../../../model/lossy-talosctl";
+import { isFirstMention } from "../../job/repeated-warnings";
 
 const flag = "shutdown-watch-termination-grace-period";
 
 /** The grace period that kube-apiserver uses up while it has open watches (kubernetes/kubernetes#131052). */
 const slowMs = 30_000;
 
-const advice = jobCache(() => ({ isGiven: false }));
-
 /** Recommends the flag once per run, as a warning, which the report keeps. */
 export function reportSlowShutdown(run: RunState, node: Node, shutdownMs: number): void {
-  if (shutdownMs < slowMs || !lacksFlag(node) || advice(run).isGiven) return;
-  advice(run).isGiven = true;
+  if (shutdownMs < slowMs || !lacksFlag(node) || !isFirstMention(run, flag)) return;
   const commands = run.snapshot.nodes.filter(lacksFlag).map((each) => {
     const patch = componentPatch(each, "kube-apiserver", { extraArgs: { [flag]: "2s" } });
     return machinePatchCommand(each, patch);

@@ -1,6 +1,4 @@
 import type { NodePatch } from "../../../model/changes/parts";
-import { startWait } from "../../../model/progress-event";
-import { describeDuration } from "../../../model/text";
 import { findMachine } from "../../../model/unresolved";
 import { pacedMs } from "../../../ports";
 import { withRetry } from "../../../verify/wait-for";
@@ -9,10 +7,11 @@ import { isActive, type PodFacts } from "../../../workloads/pod";
 import { templateKey } from "../../../workloads/workload";
 import { isDeleted } from "../../cluster/cordon/cordon";
 import type { KnownFacts, RunState } from "../../job/run-state";
-import { throwIfStopped } from "../../job/stopping";
+import { ignoringGracefulStops } from "../../job/stopping";
 import { updatePatch, whyPatchStays } from "../kubernetes/patch-images";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { reattachPods } from "../../cluster/drain/surge";
+import { watchUntil } from "./watch-until";
 
 const intervalMs = 2_000;
 /** Every kubelet is observed alone for as long as a probe with Kubernetes' defaults needs to fail. */
@@ -79,25 +78,16 @@ async function openKubeletWatch(run: RunState, node: string, runningMs = 0): Pro
 }
 
 async function observeUntil(run: RunState, until: number, node: string): Promise<void> {
-  const { clock, reporter } = run.ports;
-  const wait = { node, what: "its pods to stay ready under the new kubelet" };
-  const endWait = startWait(reporter, wait);
-  try {
-    await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
-    for (let left = until - clock.now(); left > 0; left = until - clock.now()) {
-      if (run.stopping.signal.aborted) throwIfStopped(run, `while it observed ${node}`);
-      reporter.emit({
-        kind: "waiting",
-        wait,
-        reason: `${describeDuration(left)} left`,
-        isTimer: true,
-      });
-      await clock.sleep(Math.min(intervalMs, left));
-      await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
-    }
-  } finally {
-    endWait();
-  }
+  const poll = (): Promise<void> =>
+    run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
+  await poll();
+  await watchUntil(ignoringGracefulStops(run), {
+    wait: { node, what: "its pods to stay ready under the new kubelet" },
+    durationMs: until - run.ports.clock.now(),
+    intervalMs,
+    where: `while it observed ${node}`,
+    poll,
+  });
   for (const watch of run.inFlight.kubeletWatches())
     if (watch.until <= until) await closeWatch(run, watch.node, watch.pods);
 }

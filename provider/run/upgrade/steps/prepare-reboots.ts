@@ -3,7 +3,7 @@ import type { RebootCause } from "../../../model/plan";
 import { currentRebootRequest, rebootAnnotation } from "../../../model/reboot-request";
 import { annotate } from "../node/fallback";
 import { requireBackup, type RunState, type Step } from "../../job/run-state";
-import { throwIfStopped } from "../../job/stopping";
+import { watchUntil } from "../node/watch-until";
 
 /** The reboots themselves are changes of nodes like any other, and have no step of their own. */
 export const prepareReboots: Step = {
@@ -38,14 +38,11 @@ const tryModeMs = 60_000;
 const intervalMs = 5_000;
 
 /** While a configuration is being tried, the one on disk looks staged. Talos does not report which it is. */
-async function outlastTryMode(run: RunState): Promise<void> {
-  const { clock, reporter } = run.ports;
-  reporter.emit({
-    kind: "waiting",
+function outlastTryMode(run: RunState): Promise<void> {
+  return watchUntil(run, {
     wait: { what: "any configuration in try mode to be reverted" },
+    durationMs: tryModeMs,
+    intervalMs,
+    where: "before the first reboot",
   });
-  for (let left = tryModeMs; left > 0; left -= intervalMs) {
-    throwIfStopped(run, "before the first reboot");
-    await clock.sleep(intervalMs);
-  }
 }

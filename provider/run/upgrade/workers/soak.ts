@@ -80,7 +80,7 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   await watchUntil(run, {
     wait: { node: after, what: "the soak period to end" },
     until: now - passedMs + request.soakMs,
-    maxMs: request.soakMs,
+    durationMs: request.soakMs,
     intervalMs: soakIntervalMs,
     where,
     poll: async () => {
