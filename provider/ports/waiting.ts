@@ -162,6 +162,12 @@ export function createQueue(): <T>(work: () => Promise<T>) => Promise<T> {
   };
 }
 
+/** Like `Promise.all`, but throws the first error only once all work has ended, so that none is left running. */
+export async function finishAll(work: readonly Promise<unknown>[]): Promise<void> {
+  for (const result of await Promise.allSettled(work))
+    if (result.status === "rejected") throw result.reason;
+}
+
 export function succeeds(work: Promise<unknown>): Promise<boolean> {
   return work.then(() => true).catch(() => false);
 }

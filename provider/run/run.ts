@@ -72,7 +72,6 @@ import { endEarlierObservation } from "./analysis/signals/detect-regressions";
 import { refusedRollbacks } from "./recovery/rollback/outcomes";
 import { finishRollbacks, rollBackAfter } from "./recovery/rollback/roll-back";
 import { revertKubeletsFirst } from "./recovery/rollback/roll-back-kubelets";
-import { forgetTriedWorkloads } from "./upgrade/node/try-new-pods";
 import { hopSteps, steps } from "./upgrade/steps";
 import { requireEarlierDataPath } from "./upgrade/steps/finish";
 import { verifyBeforeStop } from "./upgrade/steps/verify-before-stop";
@@ -222,7 +221,8 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   run.plannedHop = hop;
   run.changes.startHop();
   run.comparisons.startHop(run.snapshot.nodes);
-  forgetTriedWorkloads(run);
+  // A pod that started under the previous kubelet says nothing about the next.
+  run.progress.triedWorkloads.clear();
   reportHop(run, hop, completed);
   const { verifiesEarlierRunsFirst } = hopPolicy(run);
   for (const step of hopSteps(hop)) await runStep(run, step);

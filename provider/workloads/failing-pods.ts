@@ -61,7 +61,7 @@ function keepsCrashing(container: ContainerStatus, now: number): boolean {
   if (lastRunMs >= backoffResetMs) return false;
   if (state.kind === "terminated") return state.exitCode !== 0;
   const runningMs = now - (state.startedAt ?? -Infinity);
-  return runningMs < Math.max(minSteadyMs, 2 * lastRunMs);
+  return runningMs < Math.min(backoffResetMs, Math.max(minSteadyMs, 2 * lastRunMs));
 }
 
 /** Exits that are further apart are not waited for. */

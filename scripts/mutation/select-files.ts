@@ -27,6 +27,7 @@ export const safetyModules: readonly string[] = [
   "provider/run/job/owners/changes.ts",
   "provider/run/job/owners/regressions.ts",
   "provider/run/job/regressions.ts",
+  "provider/run/upgrade/kubernetes/steady-control-plane.ts",
   "provider/run/upgrade/node/change-kubelet.ts",
   "provider/run/upgrade/node/undo-turn.ts",
   "provider/run/upgrade/steps/remaining-failures.ts",

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { findTalosctl } from "../../scripts/find-tools";
 import { checkIntervalMs, checkPasses } from "../../provider/run/cluster/checks/checks";
-import { pullsAtOnce } from "../../provider/run/cluster/images/pool";
+import { pullsAtOnce } from "../../provider/run/cluster/images/pull-image";
 import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import {
   runProgram,

@@ -21,10 +21,9 @@ import { acceptPods } from "./pod-faults";
 import { toReports } from "./pod-regressions";
 import { findKnownFaults, podSignal } from "./pod-signal";
 import { pressureSignal } from "./pressure-signal";
-import { retestLoss } from "./retest-loss";
 import type { Signal, SignalReport } from "./signal";
 import { requireNetworkAfterDowngrade } from "./way-back-network";
-import { type Selection } from "../../job/analysis";
+import type { Selection } from "../../job/analysis";
 
 /** A signal whose failure would also fail another is listed before it. */
 const signals: readonly Signal[] = [
@@ -138,10 +137,10 @@ export async function retestRegression(
   regression: ObservedRegression,
 ): Promise<SignalReport | undefined> {
   for (const { retest } of signals) {
-    const report = await retest?.(run, regression);
+    const report = await retest(run, regression);
     if (report !== undefined) return report;
   }
-  return retestLoss(run, regression);
+  return undefined;
 }
 
 export function hasMetRegression(run: Pick<RunState, "regressions">): boolean {

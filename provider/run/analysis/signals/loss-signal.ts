@@ -1,6 +1,11 @@
 import type { Change } from "../../../model/changes/hop-changes";
 import { isSameMachine } from "../../../model/node";
-import { type Evidence, lossSignals, type Regression } from "../../../model/regression";
+import {
+  type Evidence,
+  lossSignals,
+  type Regression,
+  updateEvidence,
+} from "../../../model/regression";
 import type { NodeBaseline } from "../../../model/unresolved";
 import { PortError, unlessPortError } from "../../../ports";
 import { requestLimiter } from "../../../ports/requests";
@@ -13,6 +18,7 @@ import {
   isReplaced,
   observedNodes,
   runsChange,
+  changesSince,
 } from "../../job/hop/changed-nodes";
 import { clusterNow } from "../../job/cluster-time";
 import { isReverting, jobCache, type KnownFacts, type RunState } from "../../job/run-state";
@@ -35,7 +41,7 @@ import { isLossAllowed } from "../../job/allow/overruling";
 import type { Selection } from "../../job/analysis";
 
 /** A changed node must keep its pod network and its inventory. */
-export const lossSignal: Signal = { observe };
+export const lossSignal: Signal = { observe, retest };
 
 const intervalMs = 3_000;
 /** For the routes and tunnels of a node that has booted, counted from when its network agent is ready. */
@@ -112,6 +118,20 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
     if (isItsTurn || (await canShowNetwork(run, subject))) due.push({ ...subject, isPathTestDue });
   }
   return examineAll(run, due);
+}
+
+async function retest(run: RunState, regression: Regression): Promise<SignalReport | undefined> {
+  const signal = lossSignals.find((each) => each === regression.signal);
+  const changed = run.changes.of(regression.subject);
+  if (signal === undefined || changed === undefined) return undefined;
+  const failing = run.regressions.concluded().filter((each) => each.signal === signal);
+  const persists = (await observeLoss(run, changed.node)).some((each) => each.signal === signal);
+  const tested = updateEvidence(regression, {
+    withoutChange: persists ? "keeps-failing" : "works",
+  });
+  const nodes = failing.flatMap((each) => each.nodes);
+  const exposed = changesSince(run, nodes);
+  return lossReport(run, { ...tested, exposed }, { changed, signal, detail: "it has ended" });
 }
 
 async function canShowNetwork(run: RunState, subject: Subject): Promise<boolean> {

@@ -37,7 +37,7 @@ import {
 } from "../../cluster/workloads/excuses";
 import { expectedStartMs, needsOperator, usualStartMs } from "../../cluster/workloads/start-times";
 import { historyOf, workingMs } from "../../cluster/workloads/pod-history";
-import { lacksReadyPods, trackTemplates } from "./working-templates";
+import { lacksReadyPods, trackTemplates, hasFailedBetweenJobs } from "./working-templates";
 import { allows } from "../../../model/allow";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
@@ -142,7 +142,8 @@ function findFaults(
     }
     if (symptom !== "starting") return { pod, symptom };
     // On a node that is down, the containers keep their last status. The checks of nodes report that.
-    if (!isShort || pod.containers.every(({ ready }) => ready)) return [];
+    if (pod.containers.every(({ ready }) => ready)) return [];
+    if (!isShort && !hasFailedBetweenJobs(run, pod, siblings)) return [];
     if (wasReadyMs !== undefined) return { pod, symptom: "no-longer-ready" };
     return needsOperator(run, pod) ? [] : { pod, symptom };
   });

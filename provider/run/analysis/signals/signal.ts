@@ -1,7 +1,7 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
 import type { ObservedRegression } from "../../job/owners/judge";
 import type { RunState } from "../../job/run-state";
-import { type Selection } from "../../job/analysis";
+import type { Selection } from "../../job/analysis";
 
 /** A regression that a signal has stopped waiting for. */
 export interface SignalReport extends ObservedRegression {
@@ -17,7 +17,7 @@ export interface Signal {
    */
   readonly observe: (run: RunState, selection: Selection) => Promise<readonly SignalReport[]>;
   /** Observes a regression again after a rollback that was its counter-test. Undefined for those of other signals. */
-  readonly retest?: (
+  readonly retest: (
     run: RunState,
     regression: ObservedRegression,
   ) => Promise<SignalReport | undefined>;

@@ -6,10 +6,12 @@ import { isServing, needsEviction, type PodFacts } from "../../../workloads/pod"
 import { controllerOf, templateKey } from "../../../workloads/workload";
 import { hasChangedKubernetes } from "../../job/hop/begun-hop";
 import { clusterNow } from "../../job/cluster-time";
-import type { RunState } from "../../job/run-state";
+import type { RunState, KnownFacts } from "../../job/run-state";
 import { newCachedReads } from "../../cluster/workloads/cached-reads";
 import { isTemplateExcused } from "../../cluster/workloads/excuses";
 import { nodesRunningChange, nodesWithChange, unchangedNodes } from "../../job/hop/changed-nodes";
+import { isFirstStart } from "../../cluster/workloads/start-times";
+import { historyOf } from "../../cluster/workloads/pod-history";
 
 /** Call with all active pods, and the names of the changed nodes. Throws PortError. */
 export async function trackTemplates(
@@ -92,4 +94,20 @@ export function lacksReadyPods(
     return true;
   const ready = siblings.filter((pod) => isServing(pod) && !pod.isDetached);
   return ready.length < (run.workloads.readyCount(template) ?? 1);
+}
+
+/** A standby becomes ready within this time of its predecessor's demotion. */
+const takeoverMs = 60_000;
+
+/** Whether a running pod has lost its readiness between two jobs, so that this job has never counted it as ready. */
+export function hasFailedBetweenJobs(
+  run: KnownFacts,
+  pod: PodFacts,
+  siblings: readonly PodFacts[],
+): boolean {
+  if (run.unresolved.hopAtStart === undefined || isFirstStart(pod)) return false;
+  const hasTakenOver = ({ ready, readyChangedAt = Infinity }: PodFacts): boolean =>
+    ready && Math.abs(readyChangedAt - (pod.readyChangedAt ?? 0)) < takeoverMs;
+  const mayBeStandby = needsEviction(pod) && siblings.some(hasTakenOver);
+  return historyOf(run, pod).wasReadyMs === undefined && !mayBeStandby;
 }

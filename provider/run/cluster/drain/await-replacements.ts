@@ -31,11 +31,6 @@ export interface Surge {
 
 export type SurgeTask = EarlyEviction & Pick<DrainTask, "findFailure">;
 
-/** The pods that unfinished surges have waited for. One that has failed is deleted when its surge ends. */
-export function lastSeenReplacements(run: Pick<RunState, "inFlight">): readonly PodFacts[] {
-  return run.inFlight.replacements;
-}
-
 interface Delay {
   readonly pod: PodFacts;
   readonly reason: string;
@@ -125,7 +120,7 @@ function deadlineMsOf(
 
 /** The old pod serves meanwhile, and a new attempt would begin the pull again. Throws PortError. */
 async function awaitsImage(run: RunState, { pod }: Delay): Promise<boolean> {
-  const replacements = lastSeenReplacements(run).filter(
+  const replacements = run.inFlight.replacements.filter(
     (each) => workloadName(each) === workloadName(pod) && !isPullFailing(each),
   );
   return (await Promise.all(replacements.map((each) => isPulling(run, each)))).includes(true);

@@ -1,5 +1,6 @@
 import { getOrCreate } from "../../../model/memoize";
 import { groupBy } from "../../../model/text";
+import { finishAll } from "../../../ports/waiting";
 
 export interface Pull {
   readonly node: string;
@@ -44,10 +45,7 @@ export class NodePulls {
   async onEachNode(pulls: readonly Pull[], batch: PullBatch): Promise<void> {
     const distinct = [...groupBy(pulls, keyOf).values()].map(([first]) => first);
     const byNode = [...groupBy(distinct, ({ node }) => node)];
-    const results = await Promise.allSettled(
-      byNode.map(([node, own]) => this.#onNode(node, own, batch)),
-    );
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+    await finishAll(byNode.map(([node, own]) => this.#onNode(node, own, batch)));
   }
 
   async #onNode(node: string, pulls: readonly Pull[], batch: PullBatch): Promise<void> {

@@ -8,8 +8,12 @@ import { throwIfStopped } from "../../job/stopping";
 import { withRetry } from "../../../verify/wait-for";
 import { readNode, isDeleted } from "../cordon/cordon";
 import { namesImage } from "../../../model/images";
-import { runPool, pullsAtOnce } from "./pool";
 import { pullWithRetries } from "./retry-pull";
+import { finishAll } from "../../../ports/waiting";
+import { requestLimiter } from "../../../ports/requests";
+
+/** Limits the load on the registry or image factory. */
+export const pullsAtOnce = 16;
 
 /** An image, and the node that pulls it. */
 export interface ImagePull extends Pick<UpgradeNode, "node" | "address" | "image"> {
@@ -101,21 +105,17 @@ export function notPulled(failures: readonly (readonly [ImagePull, string])[]): 
 /** Pulls on several nodes at once. Throws UpgradeError IMAGE_NOT_PULLED, RUN_STOPPED. */
 export async function pullAll(run: RunState, pulls: readonly ImagePull[]): Promise<void> {
   const failures = new Map<ImagePull, string>();
-  const errors = await runPool({
-    items: pulls,
-    limit: pullsAtOnce,
-    work: async (change) => {
-      throwIfStopped(run, `before ${change.node} got its image`);
-      // A pull that fails on one node is likely to fail on the others. Pulls in progress are allowed to finish.
-      if (failures.size > 0 || run.stopping.signal.aborted) return;
-      const outcome = await pullImage(run, change);
-      if (outcome === undefined) return;
-      // An autoscaler may have removed the node since the plan. The checks report a missing control-plane node.
-      if (!(await isDeleted(run.ports.kubernetes, change.node))) failures.set(change, outcome);
-    },
-  });
-  const [first] = errors;
-  if (first !== undefined) throw first.error;
+  const pull = async (change: ImagePull): Promise<void> => {
+    throwIfStopped(run, `before ${change.node} got its image`);
+    // A pull that fails on one node is likely to fail on the others. Pulls in progress are allowed to finish.
+    if (failures.size > 0) return;
+    const outcome = await pullImage(run, change);
+    if (outcome === undefined) return;
+    // An autoscaler may have removed the node since the plan. The checks report a missing control-plane node.
+    if (!(await isDeleted(run.ports.kubernetes, change.node))) failures.set(change, outcome);
+  };
+  const limit = requestLimiter(pullsAtOnce);
+  await finishAll(pulls.map((change) => limit(() => pull(change))));
   if (failures.size === 0) return;
   // A pull that a stop request cancelled is not a failure.
   throwIfStopped(run, "before every node had its image");

@@ -5,12 +5,15 @@ import { isActive, type PodFacts } from "../../../workloads/pod";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
 import { workingMs } from "./pod-history";
+import { failureReason } from "../../../workloads/failing-pods";
+import { clusterNow } from "../../job/cluster-time";
+import { exemptionOf } from "../../job/owners/excuse";
 
 interface PodWait {
   readonly what: string;
   readonly deadlineMs: number;
   /** A clause, unless the pod is as it should be. */
-  readonly problemOf: (pod: PodFacts) => string | undefined;
+  readonly problemOf: (pod: PodFacts, all: readonly PodFacts[]) => string | undefined;
 }
 
 /**
@@ -30,8 +33,8 @@ export async function awaitPods(
     poll: async () => {
       const pods = await unlessPortError(run.ports.kubernetes.listPods({}, "watch"));
       if (pods === undefined) return { kind: "no-answer", reason: "the pods cannot be listed" };
-      last = pods.find((pod) => isActive(pod) && problemOf(pod) !== undefined);
-      const reason = last && problemOf(last);
+      last = pods.find((pod) => isActive(pod) && problemOf(pod, pods) !== undefined);
+      const reason = last && problemOf(last, pods);
       return reason ? { kind: "waiting", reason } : { kind: "passed", value: undefined };
     },
   });
@@ -41,5 +44,11 @@ export async function awaitPods(
 /** A pod that crashes some time after each start is ready until then. */
 export function unsteadiness(run: KnownFacts, pod: PodFacts, steadyMs: number): string | undefined {
   if (pod.node === "" || workingMs(run, pod) >= steadyMs) return undefined;
-  return `pod ${nameOf(pod)} has not been ready for ${describeDuration(steadyMs)}`;
+  return `pod ${nameOf(pod)} has not stayed ready for ${describeDuration(steadyMs)}`;
+}
+
+/** Whether the pod definitely fails, and the user has not exempted it. */
+export function isFailingPod(run: KnownFacts, pod: PodFacts): boolean {
+  if (!isActive(pod) || exemptionOf(run.request, pod) !== undefined) return false;
+  return failureReason(pod, clusterNow(run)) !== undefined;
 }

@@ -28,7 +28,7 @@ export function needsOperator({ request }: Pick<RunState, "request">, pod: PodFa
 const statusDelayMs = 30_000;
 
 /** Whether the pod runs, and has not been ready since its start. */
-function isFirstStart(pod: PodFacts): boolean {
+export function isFirstStart(pod: PodFacts): boolean {
   const wasReady = (pod.readyChangedAt ?? 0) - (lastStartedAt(pod) ?? Infinity) > statusDelayMs;
   return isStarting(pod) && !wasReady;
 }

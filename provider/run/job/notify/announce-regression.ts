@@ -4,8 +4,7 @@ import { lineOf } from "../../../model/text";
 import { describeRegression } from "../../../state/describe-run";
 import { controllerNameIn } from "../../../workloads/workload";
 import { jobCache, type RunState } from "../run-state";
-import { post } from "./run-messages";
-import { distinctWebhooks, type Notification } from "./webhooks";
+import { postNews } from "./run-messages";
 
 const announced = jobCache(() => new Map<string, Regression>());
 
@@ -33,7 +32,7 @@ export function announceRegression(run: RunState, id: string, regression: Regres
   run.record.flush().catch(() => undefined);
   if (wasReported(run, regression) || posted(run).size >= maxPosted) return;
   posted(run).add(id);
-  notify(run, { node: regression.nodes[0], reason, summary });
+  postNews(run, { moment: "regression", node: regression.nodes[0], reason, summary });
 }
 
 /** Says that an announced regression is cleared. */
@@ -46,7 +45,13 @@ export function announceEnd(run: RunState, id: string): void {
   const summary = `Cleared the possible regression ${reason}.`;
   run.ports.reporter.info(summary);
   if (posted(run).delete(id))
-    notify(run, { node: regression.nodes[0], reason, summary, outcome: "cleared" });
+    postNews(run, {
+      moment: "regression",
+      node: regression.nodes[0],
+      reason,
+      summary,
+      outcome: "cleared",
+    });
 }
 
 function wasReported(
@@ -57,10 +62,4 @@ function wasReported(
   const earlier = unresolved.hopAtStart?.regressions?.filter(isFailing) ?? [];
   const isKnown = earlier.some((each) => isSameRegression(each, regression));
   return isKnown || unresolved.failure !== undefined;
-}
-
-function notify(run: RunState, facts: Omit<Notification, "cluster" | "moment">): void {
-  const { afterNode, afterRun } = run.request.hooks;
-  for (const webhook of distinctWebhooks([...afterNode, ...afterRun]))
-    post(run, webhook, { moment: "regression", ...facts });
 }

@@ -6,7 +6,7 @@ import type { Absence } from "../owners/absences";
 import { meanDurations } from "../run-result";
 import type { KnownFacts, RunState } from "../run-state";
 import { hasAnnouncedRegression } from "./announce-regression";
-import { post } from "./run-messages";
+import { postNews } from "./run-messages";
 import { distinctWebhooks } from "./webhooks";
 
 /** Bounds of the time after which a node is due. A measured duration includes the drain, which can take hours. */
@@ -85,7 +85,5 @@ async function watchAbsence(run: RunState, node: string, absence: Absence): Prom
   const reason = redact(`The run is still ${absence.lastWait ?? "waiting"}`);
   const summary = `${node} is overdue: it ${state} ${elapsed} after its shutdown began. ${reason}`;
   reporter.warn(summary);
-  const { afterNode, afterRun } = run.request.hooks;
-  for (const webhook of distinctWebhooks([...afterNode, ...afterRun]))
-    post(run, webhook, { moment: "overdue", node, address, role, reason, summary });
+  postNews(run, { moment: "overdue", node, address, role, reason, summary });
 }

@@ -15,12 +15,14 @@ import {
 } from "./webhooks";
 
 /** Sends a message of this run, without waiting for it. */
-export function post(
-  run: RunState,
-  webhook: Webhook,
-  message: Omit<Notification, "cluster">,
-): void {
+function post(run: RunState, webhook: Webhook, message: Omit<Notification, "cluster">): void {
   run.summary.noteDelivery(deliver(run.ports, webhook, { ...sender(run), ...message }));
+}
+
+/** For what happens between two hooks. It goes to the webhooks that hear of results. */
+export function postNews(run: RunState, message: Omit<Notification, "cluster">): void {
+  const { afterNode, afterRun } = run.request.hooks;
+  for (const webhook of distinctWebhooks([...afterNode, ...afterRun])) post(run, webhook, message);
 }
 
 function sender({ clusterName, stack }: RunState): Pick<Notification, "cluster" | "stack"> {

@@ -2,7 +2,6 @@ import { unlessPortError } from "../../../ports";
 import { isPullFailing, isStalled } from "../../../workloads/failing-pods";
 import { isActive, needsEviction, type PodFacts } from "../../../workloads/pod";
 import { workloadKey, workloadOf } from "../../../workloads/workload";
-import { lastSeenReplacements } from "../../cluster/drain/await-replacements";
 import { nodesRunningChange } from "../../job/hop/changed-nodes";
 import { clusterNow } from "../../job/cluster-time";
 import type { KnownFacts, RunState } from "../../job/run-state";
@@ -35,7 +34,7 @@ export async function failsOnUnchangedNodes(run: RunState): Promise<boolean> {
     [...workloadBaselines.values()].flatMap(({ ready }) => Object.keys(ready)),
   );
   const pods = (await unlessPortError(run.ports.kubernetes.listPods({}))) ?? [];
-  return [...pods, ...lastSeenReplacements(run)]
+  return [...pods, ...run.inFlight.replacements]
     .filter((pod) => unchanged.includes(pod.node) && expected.has(workloadKey(workloadOf(pod))))
     .some((pod) => failsToStart(run, pod));
 }

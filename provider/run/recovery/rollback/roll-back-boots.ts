@@ -440,9 +440,10 @@ async function rollBackNode(rollback: NodeRollback): Promise<UpgradeError | unde
 }
 
 export async function verifyNodes(run: RunState, nodes: readonly string[]): Promise<void> {
+  // First, because a pod may fail again during that watch.
+  await requireSteadyComponents(run, nodes);
   await requireRecovery(run, nodes);
   for (const node of nodes) await requireNoLoss(run, node);
-  await requireSteadyComponents(run, nodes);
   await requireRelief(run, nodes);
 }
 

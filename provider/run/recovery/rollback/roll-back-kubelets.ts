@@ -36,6 +36,7 @@ import { listSuspects, type Suspect } from "./suspects";
 import { type KubeletTestResult, testKubelets, findSuspectPods } from "./test-kubelets";
 import { render } from "../../../errors/render";
 import { summarize } from "./outcomes";
+import { awaitSteadyReplacements, findCrashedPods, restartPods } from "./rollback-test";
 
 export interface KubeletFailure {
   /** The code of the error that has caused the rollback. */
@@ -199,7 +200,7 @@ async function revertOthers(
     patches.some((each) => each.node.name === node);
   const left = kubeletsOfTalosHop(run.hopRecord.current).filter((each) => !isTested(each));
   const others = revertiblePatches(run, left.toReversed());
-  const problem = await revertAll(run, others, code);
+  const problem = (await revertAll(run, others, code)) ?? (await restartCrashedPods(run, others));
   await releaseSuspects(run, patches);
 
   run.changes.forget(namesOf([...patches, ...others]), "kubelet");
@@ -215,6 +216,18 @@ async function revertOthers(
   const undone = describeReverted([...patches, ...others]);
   const change = { ...secondTry, regressions: recovered, remaining, undone };
   return endRollback(run, { failure, changes: [change], problem });
+}
+
+/** Returns the error if one of them keeps crashing under the previous kubelet. */
+async function restartCrashedPods(
+  run: RunState,
+  reverted: readonly PatchedNode[],
+): Promise<UpgradeError | undefined> {
+  const crashed = (await findCrashedPods(run)).filter(({ node }) =>
+    namesOf(reverted).includes(node),
+  );
+  await restartPods(run, crashed);
+  return awaitSteadyReplacements(run, crashed);
 }
 
 function holdKubelet(run: RunState, [first]: readonly PatchedNode[]): void {

@@ -128,16 +128,10 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   const run = withoutDeadlines(started);
   const planned = run.planned.plan.changes.filter((change) => change.kind === "roll-back");
   if (planned.length === 0) return;
-  const { nodes } = run.snapshot;
-  await backUpUnlessRetry(run);
+  await backUpForRollback(run, { isRetry: true });
   run.record.note({ kind: "step-started", step: "roll-back" });
   // No later run would, because the plan is refused from now on.
   await removeTaints(run, taintedNodes(run));
-  await recordBaseline(
-    run,
-    nodes.map(({ name }) => name),
-    { isRetry: true },
-  );
 
   const opened = openRollbacks(run.hopRecord.current).filter((open) =>
     planned.some(({ node }) => node === open.node),

@@ -1,7 +1,8 @@
 import { imageAt } from "../../../model/changes/kubernetes-images";
 import type { Version } from "../../../model/version";
 import { requireControlPlaneNode, type RunState } from "../../job/run-state";
-import { pullsAtOnce, runPool } from "../../cluster/images/pool";
+import { pullsAtOnce } from "../../cluster/images/pull-image";
+import { requestLimiter } from "../../../ports/requests";
 
 /**
  * Lets the nodes pull the new kube-proxy while `work` runs. Its rollout stops a node's old pod first, so the node would
@@ -18,13 +19,12 @@ export async function pullingKubeProxy(
   const image = imageAt(requireControlPlaneNode(run), "kube-proxy", version);
   const outdated = run.snapshot.kubeProxy.filter((proxy) => proxy.version !== version);
   const hosts = new Set(outdated.map(({ node }) => node));
-  const pulls = runPool({
-    items: run.snapshot.nodes.filter(({ name }) => hosts.has(name)),
-    limit: pullsAtOnce,
-    work: async ({ address }) => {
-      if (!signal.aborted) await run.ports.talosctl.pullImage(address, image, options);
-    },
-  });
+  const pull = async (address: string): Promise<void> => {
+    if (!signal.aborted) await run.ports.talosctl.pullImage(address, image, options);
+  };
+  const limit = requestLimiter(pullsAtOnce);
+  const nodes = run.snapshot.nodes.filter(({ name }) => hosts.has(name));
+  const pulls = Promise.allSettled(nodes.map(({ address }) => limit(() => pull(address))));
   try {
     await work();
   } finally {

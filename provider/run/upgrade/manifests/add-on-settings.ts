@@ -1,12 +1,6 @@
 // Kubernetes keeps earlier pod templates, but no earlier ConfigMaps. An old add-on may not start with its new settings.
 import { isDeepStrictEqual } from "node:util";
-import {
-  readObject,
-  recordedRollouts,
-  configMapReference,
-  findSavedAddOn,
-  noteRollouts,
-} from "./record-rollouts";
+import { readObject, recordedRollouts, configMapReference, noteRollouts } from "./record-rollouts";
 import { readManifests } from "../kubernetes/keep-edits";
 import type { RunState } from "../../job/run-state";
 import { isLive, readSaved, writeSaved, type SavedObject } from "../kubernetes/saved-edits";
@@ -78,7 +72,7 @@ function settingsInMemory(
 ): readonly SavedObject[] {
   if (before === undefined) return [];
   const { digest } = before;
-  return (findSavedAddOn(run, digest)?.configMaps ?? []).map((configMap) => ({
+  return (run.progress.savedAddOns.get(digest)?.configMaps ?? []).map((configMap) => ({
     ...configMapReference(metadataOf(configMap, "name")),
     apiVersion: "v1",
     edits: [],

@@ -8,14 +8,7 @@ import { withRetry } from "../../../verify/wait-for";
 import { type ShippedWorkload, shippedWorkloads } from "../../../workloads/shipped-workloads";
 import { mountedConfigMaps, revisionOf, templateOf } from "../../../workloads/templates";
 import type { WorkloadRef } from "../../../workloads/workload";
-import type { RunState, SavedAddOn } from "../../job/run-state";
-
-export function findSavedAddOn(
-  run: Pick<RunState, "progress">,
-  digest: string,
-): SavedAddOn | undefined {
-  return run.progress.savedAddOns.get(digest);
-}
+import type { RunState } from "../../job/run-state";
 
 export function recordedRollouts({
   hopRecord,

@@ -14,7 +14,6 @@ import { describeWorkload, type WorkloadRef, workloadOf } from "../../../workloa
 import type { RunState } from "../../job/run-state";
 import {
   configMapReference,
-  findSavedAddOn,
   readConfigMaps,
   readObject,
   recordedRollouts,
@@ -72,7 +71,8 @@ async function restoreOnce(run: RunState, rollout: RestorableRollout): Promise<b
     return true;
   }
   const previous =
-    findSavedAddOn(run, before.digest)?.template ?? (await findRevision(run, rollout, live));
+    run.progress.savedAddOns.get(before.digest)?.template ??
+    (await findRevision(run, rollout, live));
   if (previous === undefined) return false;
   await restoreSettings(run, rollout);
   const template = await withoutPrunedVolumes(run, previous, templateOf(live));

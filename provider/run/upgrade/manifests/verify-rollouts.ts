@@ -139,7 +139,8 @@ export async function awaitRollouts(
   };
   const result = await waitFor(run.ports, {
     what: "the workloads of the manifests to roll out",
-    deadlineMs: run.request.timeouts.verifyMs + addOnSteadyMs,
+    deadlineMs:
+      run.request.timeouts.verifyMs + Math.max(addOnSteadyMs, ...rollouts.map(steadyMsOfNew)),
     intervalMs,
     interruption: () =>
       failures.length > 0 ? abortError(run, "while the manifests were rolled out") : undefined,

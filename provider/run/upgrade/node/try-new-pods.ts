@@ -252,8 +252,3 @@ async function awaitNewPods(
     poll,
   });
 }
-
-/** Call at the start of a hop: a pod that started under the previous kubelet says nothing about the next. */
-export function forgetTriedWorkloads({ progress }: Pick<RunState, "progress">): void {
-  progress.triedWorkloads.clear();
-}

@@ -42,6 +42,7 @@ import { finishWatches } from "../node/last-watch";
 import { watchSecondTry } from "../node/second-try";
 import { finishKubeletWatches } from "../node/watch-kubelet";
 import type { NamedResult } from "../../../verify/check";
+import { requireSteadyControlPlane } from "../kubernetes/steady-control-plane";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
@@ -70,6 +71,7 @@ async function passAll(run: RunState): Promise<void> {
   await requireHealthChecks(ignoringGracefulStops(run), "after the last change");
   if (run.request.healthChecks.length > 0)
     await run.analysis.requirePodsHealthy(run, { stage: "ending" });
+  await requireSteadyControlPlane(run);
   await checkRemainingFailures(run);
   await forgetAddOnSettings(run);
 }

@@ -11,6 +11,7 @@ import { UpgradeError } from "../../../errors/upgrade-error";
 import { desiredSystem, isImageChosen } from "../../../model/desired-system";
 import { imageAt } from "../../../model/changes/kubernetes-images";
 import { requireEtcdImage } from "../../cluster/images/etcd-image";
+import { finishAll } from "../../../ports/waiting";
 
 /** A registry may admit only the nodes. A missing image must not stop the run after an earlier hop. */
 export const pullUncheckedImages: Step = {
@@ -101,9 +102,7 @@ export const pullInstallerImages: Step = {
 
 async function pullInstallersAndEtcd(run: RunState): Promise<void> {
   await pullAll(run, pendingImages(run));
-  const pulls = pendingImages(run).map((change) => requireEtcdImage(run, change));
-  for (const result of await Promise.allSettled(pulls))
-    if (result.status === "rejected") throw result.reason;
+  await finishAll(pendingImages(run).map((change) => requireEtcdImage(run, change)));
 }
 
 function pendingImages(run: Pick<RunState, "planned" | "plannedHop">): readonly UpgradeNode[] {

@@ -1,18 +1,15 @@
 import { UpgradeError } from "../../../errors/upgrade-error";
-import { patchChanges } from "../../../model/changes/hop-changes";
 import {
   begunRollouts,
   clusterWideChange,
   isSameWorkload,
 } from "../../../model/changes/kubernetes-change";
-import { controlPlaneNames } from "../../../model/node";
 import type { Regression } from "../../../model/regression";
 import { listed, nameOf } from "../../../model/text";
 import { isOlder } from "../../../model/version";
 import { provenMs } from "../../../model/watches";
-import { failureReason, slowLoopMs } from "../../../workloads/failing-pods";
 import { hasFailedLongAfter, isUnreadySince } from "../../../workloads/past-failures";
-import { isActive, type PodFacts } from "../../../workloads/pod";
+import { isActive, type PodFacts, isServing, needsEviction } from "../../../workloads/pod";
 import { minSteadyMs } from "../../../workloads/pod-symptoms";
 import {
   isSystemTemplate,
@@ -20,11 +17,8 @@ import {
   workloadName,
   workloadOf,
 } from "../../../workloads/workload";
-import { checksFailedError } from "../../cluster/checks/checks";
-import { awaitPods, unsteadiness } from "../../cluster/workloads/await-pods";
-import { workingMs } from "../../cluster/workloads/pod-history";
+import { awaitPods, unsteadiness, isFailingPod } from "../../cluster/workloads/await-pods";
 import { mayBeSlow } from "../../cluster/workloads/start-times";
-import { isOverruled } from "../../job/allow/overruling";
 import { clusterNow } from "../../job/cluster-time";
 import { listPodsWithRetry } from "../../job/connection/retried-reads";
 import { exemptionOf } from "../../job/owners/excuse";
@@ -36,17 +30,16 @@ import { requireRollouts } from "../manifests/verify-rollouts";
  * Call once every check has passed. What the upgrade has rolled out must work, whenever it began to fail. Other failing
  * workloads are named, so that "Done" does not vouch for them.
  *
- * @throws UpgradeError ROLLOUT_FAILED, CHECKS_FAILED, CHANGED_NODE_UNHEALTHY, CLUSTER_CALL_FAILED, RUN_STOPPED.
+ * @throws UpgradeError ROLLOUT_FAILED, CHANGED_NODE_UNHEALTHY, CLUSTER_CALL_FAILED, RUN_STOPPED.
  */
 export async function checkRemainingFailures(run: RunState): Promise<void> {
-  await requireSteadyControlPlane(run, await listPodsWithRetry(run, {}, "watch"));
   const pods = await listPodsWithRetry(run, {}, "watch");
-  const failing = pods.filter((pod) => isFailing(run, pod));
+  const failing = pods.filter((pod) => isFailingPod(run, pod));
   const rollouts = begunRollouts(run.hopRecord.current?.kubernetes).filter((rollout) =>
     failing.some((pod) => isSameWorkload(workloadOf(pod), rollout)),
   );
   await requireRollouts(run, rollouts);
-  for (const pod of pods.filter((each) => hasFailedSinceKubernetes(run, each)))
+  for (const pod of pods.filter((each) => hasFailedSinceKubernetes(run, each, pods)))
     run.workloads.store(pod, { failsWithoutChange: true });
   const recovered = await requireRecoveredWorkloads(run);
   const others = failing
@@ -59,44 +52,27 @@ export async function checkRemainingFailures(run: RunState): Promise<void> {
   );
 }
 
-function isFailing(run: RunState, pod: PodFacts): boolean {
-  if (!isActive(pod) || exemptionOf(run.request, pod) !== undefined) return false;
-  return failureReason(pod, clusterNow(run)) !== undefined;
-}
-
-/** A component in a crash loop passes the checks between two exits. */
-async function requireSteadyControlPlane(run: RunState, pods: readonly PodFacts[]): Promise<void> {
-  const hop = isOverruled(run, "control-plane-components") ? undefined : run.hopRecord.current;
-  const patched = patchChanges(hop, "control-plane").flatMap(({ node }) =>
-    controlPlaneNames.map((name) => `kube-system/${name}-${node}`),
-  );
-  const what = "the new control plane to keep running";
-  // The reboot of its node is no exit of its own.
-  const steadyMs = (pod: PodFacts): number =>
-    patched.includes(nameOf(pod)) && !run.changes.upgraded.has(pod.node) ? slowLoopMs(pod) : 0;
-  const isExiting = (pod: PodFacts): boolean =>
-    isFailing(run, pod) || workingMs(run, pod) < steadyMs(pod);
-  const problem = await awaitPods(run, {
-    what,
-    deadlineMs: run.request.timeouts.verifyMs + Math.max(0, ...pods.map(steadyMs)),
-    problemOf: (pod) =>
-      patched.includes(nameOf(pod)) && isExiting(pod)
-        ? `pod ${nameOf(pod)} keeps exiting`
-        : undefined,
-  });
-  if (problem !== undefined) throw checksFailedError({ what }, problem.reason, "");
-}
-
 /** A pod that begins to fail on a node that waits for its turn passes every comparison, as broken before. */
-function hasFailedSinceKubernetes(run: RunState, pod: PodFacts): boolean {
+function hasFailedSinceKubernetes(run: RunState, pod: PodFacts, all: readonly PodFacts[]): boolean {
   const { workloads, hopRecord } = run;
   const { at } = clusterWideChange(hopRecord.current) ?? {};
   if (at === undefined || workloads.storedFor(templateKey(pod)) !== undefined) return false;
-  const now = clusterNow(run);
-  const isOverdue = isActive(pod) && pod.node !== "" && isUnreadySince(pod, now - provenMs);
-  if (!isFailing(run, pod) && (!isOverdue || mayBeSlow(run, pod))) return false;
-  if (workloads.predatesUpgrade(pod) || hasFailedLongAfter(pod, at, now)) return false;
+  if (!isFailingPod(run, pod) && !isOverdue(run, pod, all)) return false;
+  if (workloads.predatesUpgrade(pod) || hasFailedLongAfter(pod, at, clusterNow(run))) return false;
   return workloads.templateOf(pod).worked !== "never" && !isSystemTemplate(templateKey(pod));
+}
+
+function isOverdue(run: RunState, pod: PodFacts, all: readonly PodFacts[]): boolean {
+  if (pod.ready || !isActive(pod) || pod.node === "") return false;
+  if (isUnreadySince(pod, clusterNow(run) - provenMs) && !mayBeSlow(run, pod)) return true;
+  // A reboot makes it look new, but its node's turn has waited for every such pod that was ready before.
+  const template = templateKey(pod);
+  const readyBefore = needsEviction(pod) ? 0 : (run.workloads.readyCount(template) ?? 0);
+  return readyBefore > 0 && countReady(all, template) < readyBefore;
+}
+
+function countReady(pods: readonly PodFacts[], template: string): number {
+  return pods.filter((pod) => isServing(pod) && templateKey(pod) === template).length;
 }
 
 /**
@@ -124,10 +100,11 @@ async function requireRecoveredWorkloads(run: RunState): Promise<readonly string
     const problem = await awaitPods(run, {
       what: "the workloads that had failed to work again",
       deadlineMs: steadyMs + run.request.timeouts.recoveryMs,
-      problemOf: (pod) => {
+      problemOf: (pod, all) => {
         if (templateKey(pod) !== subject || exemptionOf(run.request, pod)) return undefined;
-        if (isFailing(run, pod)) return `pod ${nameOf(pod)} keeps failing`;
-        return unsteadiness(run, pod, steadyMs);
+        if (isFailingPod(run, pod)) return `pod ${nameOf(pod)} keeps failing`;
+        if (pod.node !== "") return unsteadiness(run, pod, steadyMs);
+        return countReady(all, subject) === 0 ? `pod ${nameOf(pod)} is not scheduled` : undefined;
       },
     });
     if (problem === undefined) continue;

@@ -28,6 +28,7 @@ import { storeBaselines } from "../../cluster/workloads/stored-baselines";
 import { listMissingKeys, extendBaseline } from "../../cluster/workloads/workload-baseline";
 import { recordEarlierProblems } from "./check-drains";
 import { repairFailedKubelets } from "./upgrade-kubelets";
+import { requireSteadyControlPlane } from "../kubernetes/steady-control-plane";
 
 /** The control plane and the manifests. The kubelets follow in their own step. */
 export const upgradeKubernetes: Step = {
@@ -46,6 +47,8 @@ export const upgradeKubernetes: Step = {
 async function changeControlPlane(run: RunState): Promise<void> {
   const change = pendingKubernetes(run);
   if (change === undefined) return;
+  if (continuedHop(run) !== undefined && hopPolicy(run).verifiesEarlierRunsFirst)
+    await requireSteadyControlPlane(run);
   await renewBackup(run);
   await guardEtcd(run);
   await recordWorkloads(run);

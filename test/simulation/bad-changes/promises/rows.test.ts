@@ -424,6 +424,9 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   // A user's workload and a single machine undo no Kubernetes hop that a Talos hop has followed.
   9_660_111: ["rolled back"],
   9_660_208: ["rolled back"],
+  9_750_229: ["rolled back"],
+  // A CNI fails late. Only the kubelets go back, because Talos cannot, and the error prints how to undo the CNI.
+  9_750_249: ["rolled back"],
   // Talos cuts the network and cannot go back on the control plane. Once the workers are back, Kubernetes is suspected.
   9_680_136: ["true culprit"],
   // A pause ends the run after a pod's first exit, which is routine after an API server's restart.
@@ -513,6 +516,12 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_720_237: "a kubelet's rollback is not verified if a restarted pod fails again during its watch",
   9_730_187: "the remedy for an add-on that fails after the Talos hop undoes that add-on",
   9_740_135: "a job that only verifies an upgrade still watches the node that kept rebooting",
+  9_750_138:
+    "a pod that has run for ten minutes under the fixed release no longer counts as failing",
+  9_750_142: "a pod that has lost its readiness between two jobs stops the next node",
+  9_750_227: "a job that starts between two exits of the first API server changes no other",
+  9_750_229: "an upgrade is no success if a pod has lost its readiness just before the last turn",
+  9_750_249: "a kubelet's rollback is not verified while pods crash on the other reverted nodes",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {

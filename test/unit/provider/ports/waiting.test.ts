@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  finishAll,
   withConsumerTimeout,
   withTimeout,
   ResponseTimeoutError,
@@ -96,3 +97,14 @@ async function* numbers(): AsyncGenerator<number> {
   yield await Promise.resolve(1);
   yield 2;
 }
+
+describe("finishAll", () => {
+  it("throws the first error only once all work has ended", async () => {
+    const broken = new Error("it broke");
+    let hasEnded = false;
+    const slow = sleep(1).then(() => (hasEnded = true));
+    const work = [Promise.reject(broken), slow, Promise.reject(new Error("later"))];
+    await assert.rejects(finishAll(work), broken);
+    assert.ok(hasEnded);
+  });
+});

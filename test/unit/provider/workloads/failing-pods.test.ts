@@ -26,6 +26,7 @@ describe("whether a pod fails, and whether it is stalled", () => {
   const rows: readonly (readonly [string, object, number, boolean, boolean])[] = [
     ["it is Ready between two crashes", restarted(40, 5, 10), 0, true, false],
     ["it crashes every five minutes", restarted(40, 290, 300), 0, true, false],
+    ["it has outlived a long run by ten minutes", restarted(40, 600, 540), 0, false, false],
     ["it has recovered", restarted(40, 120, 10), 0, false, false],
     ["it was restarted by many reboots", restarted(40, 5, 86_400), 0, false, false],
     ["it has crashed twice", { restartCount: 2, state: { waiting: { reason: "CrashLoopBackOff" } } }, 30, false, true],
