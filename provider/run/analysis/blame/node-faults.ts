@@ -14,7 +14,7 @@ import {
 import { asWaiting } from "../../../verify/wait-for";
 import { isPullFailing } from "../../../workloads/failing-pods";
 import { isServing, needsEviction, type PodFacts } from "../../../workloads/pod";
-import { isSystemTemplate, templateKey } from "../../../workloads/workload";
+import { isSystemTemplate, templateKey, workloadOf } from "../../../workloads/workload";
 import { expectationOf } from "../../cluster/checks/checks";
 import { followNode } from "../../job/connection/follow-node";
 import { hasFailedOn } from "../../cluster/control-plane/failed-components";
@@ -28,6 +28,8 @@ import { findLosses, probeRecovery } from "../../cluster/workloads/workload-base
 import type { Shortfall } from "../../cluster/workloads/workload-recovery";
 import type { NodeTurn } from "../../upgrade/node/node-turn";
 import { awaitNodeReady, checkReady } from "../../upgrade/node/verify-node";
+import { begunRollouts, isSameWorkload } from "../../../model/changes/kubernetes-change";
+import { isFailingPod } from "../../cluster/workloads/await-pods";
 
 /** What was seen to fail on the node itself, as the name of a signal. A request that fails counts for nothing. */
 export async function findFault(
@@ -39,6 +41,8 @@ export async function findFault(
     [lacksApiServer, "node"],
     // It also keeps the node's own pods from starting.
     [hasNewPressure, "node-pressure"],
+    // The probes below would find the same failure, which says nothing about this node.
+    [hasFailingAddOn, undefined],
     [lacksSystemParts, "node"],
     [failsOwnChecks, "node"],
     [hasFailingPods, "workloads"],
@@ -47,6 +51,15 @@ export async function findFault(
     if (hasFault === true) return signal;
   }
   return undefined;
+}
+
+/** Whether an add-on that the upgrade has rolled out also fails on a node without the hop's change. */
+async function hasFailingAddOn({ run }: NodeTurn): Promise<boolean> {
+  const rollouts = begunRollouts(run.hopRecord.current?.kubernetes);
+  const unchanged = unchangedNodes(run);
+  return (await run.ports.kubernetes.listPods({}, "watch"))
+    .filter((pod) => unchanged.includes(pod.node) && isFailingPod(run, pod))
+    .some((pod) => rollouts.some((each) => isSameWorkload(each, workloadOf(pod))));
 }
 
 async function lacksSystemParts({ run, change: { node } }: NodeTurn): Promise<boolean> {

@@ -191,8 +191,7 @@ function completeRollback(facts: FailureFacts, hop: BegunHop): Steps {
     .filter((each) => hasNode(facts.snapshot, each.node) && !each.hasFailed && !isBack(each))
     .map(({ node }) => node);
   const steps: (Message | undefined)[] = [];
-  if (passed.length > 0)
-    steps.push(`These nodes passed earlier, and keep the change: ${listed(passed)}.`);
+  if (passed.length > 0) steps.push(`These nodes were not rolled back: ${listed(passed)}.`);
   const configurations = restoreConfigurations(passed, facts);
   if (configurations !== undefined) steps.push(configurations);
   else if (changes.some(({ staged }) => staged))

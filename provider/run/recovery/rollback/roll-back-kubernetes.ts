@@ -41,6 +41,7 @@ import {
   retestSignals,
   testedRegressions,
 } from "./rollback-test";
+import { callFailedError } from "../../../verify/wait-for";
 
 export interface KubernetesRollback {
   readonly change: KubernetesChange;
@@ -92,6 +93,7 @@ export async function rollBackKubernetes(
       concludeTests(run, testedRegressions(run), "keeps-failing");
       break;
     }
+    if (round.controlPlane.length > 0) requireEveryMember(run);
     result = await testRound(run, rollback, reverted.done);
     if (latest().every(({ evidence }) => evidence.withoutChange !== "keeps-failing")) break;
   }
@@ -124,6 +126,13 @@ export async function rollBackKubernetes(
     wasRetried: change.wasRetried === true,
     withdrawHold,
   };
+}
+
+/** A member that is down keeps its components, so the rollback stays open for the next job. */
+function requireEveryMember({ hopRecord, snapshot }: RunState): void {
+  const patched = patchChanges(hopRecord.current, "control-plane").map(({ node }) => node);
+  const down = snapshot.unreadable.find(({ name }) => patched.includes(name));
+  if (down !== undefined) throw callFailedError(`${down.name} cannot be read: ${down.reason}`);
 }
 
 function reopen(run: RunState, regression: ObservedRegression): void {

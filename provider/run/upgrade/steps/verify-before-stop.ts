@@ -6,6 +6,11 @@ import { ignoringGracefulStops, isGracefulStop } from "../../job/stopping";
 import { requirePodNetwork } from "../manifests/data-path";
 import { finishKubeletWatches } from "../node/watch-kubelet";
 import { requireRecovery } from "../../cluster/workloads/workload-baseline";
+import { checkRemainingFailures } from "./remaining-failures";
+import { awaitPods, unsteadiness } from "../../cluster/workloads/await-pods";
+import { excuseOf } from "../../cluster/workloads/excuses";
+import { provenMs } from "../../../model/watches";
+import { pacedMs } from "../../../ports";
 
 /**
  * A window, a deadline or a pause can end a run between a change and the checks before the next one. This makes those
@@ -31,8 +36,24 @@ async function verifyLastChange(run: RunState): Promise<void> {
   if (hopRecord.current?.kind === "kubernetes") {
     await requirePodNetwork(run);
     await requireRecovery(run, [...progress.workloadBaselines.keys()]);
+    await awaitRestartedPods(run);
   }
   await requireChecksOfChange(run, "after the last change");
   // A pod may have crashed during those waits, and is ready again between its crashes.
   await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
+  // A repair or a way back may not have reached what still fails.
+  if (hopRecord.current?.isUpgrade && !hopRecord.current.isRepair)
+    await checkRemainingFailures(run);
+}
+
+/** One exit is routine when an API server restarts. This gives a second one time to show, as the next changes would. */
+async function awaitRestartedPods(run: RunState): Promise<void> {
+  await awaitPods(run, {
+    what: "the pods that have restarted to keep running",
+    deadlineMs: pacedMs(run.ports.clock, provenMs),
+    problemOf: (pod) =>
+      run.pods.hasTemplateRestarted(pod) && excuseOf(run, pod) === undefined
+        ? unsteadiness(run, pod, provenMs)
+        : undefined,
+  });
 }

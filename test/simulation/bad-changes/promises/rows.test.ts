@@ -429,14 +429,10 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_750_249: ["rolled back"],
   // Talos cuts the network and cannot go back on the control plane. Once the workers are back, Kubernetes is suspected.
   9_680_136: ["true culprit"],
-  // A pause ends the run after a pod's first exit, which is routine after an API server's restart.
-  9_710_044: ["true success"],
   // A scheduler cuts a node off from Services, which is blamed on Talos. After the way back, no remedy names the scheduler.
   9_710_019: ["way out"],
   // A health check begins to fail in the second in which the next turn begins.
   9_730_078: ["contained"],
-  // A member is down when a rollback is resumed. It keeps its component, but the error says that the failure has ended.
-  9_730_188: ["true success"],
   // A configuration fails after the run. The next job has nothing to change, and only warns.
   9_640_165: ["way out", "true success"],
   // kube-proxy fails on one node, which is not its canary. Kubernetes finishes the rollout before the paths are tested.
@@ -511,10 +507,13 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_690_130: "a node that has rebooted must outlast the time since the change of Kubernetes",
   9_690_275: "a node that kept rebooting must stay up after a way back that keeps Kubernetes",
   9_710_019: "a way back also tests the paths of a node that keeps the failed version",
+  9_710_044: "a pause does not hide the first exit of a pod that keeps crashing",
   9_710_046: "an upgrade is no success while its scheduler exits every 15 minutes",
   9_720_111: "no worker starts its turn while the pods of another one do not recover",
   9_720_237: "a kubelet's rollback is not verified if a restarted pod fails again during its watch",
   9_730_187: "the remedy for an add-on that fails after the Talos hop undoes that add-on",
+  9_730_188: "a rollback is not finished while a member that keeps its component is down",
+  9_740_054: "a pause does not hide a scheduler that has exited twice",
   9_740_135: "a job that only verifies an upgrade still watches the node that kept rebooting",
   9_750_138:
     "a pod that has run for ten minutes under the fixed release no longer counts as failing",
@@ -522,6 +521,8 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_750_227: "a job that starts between two exits of the first API server changes no other",
   9_750_229: "an upgrade is no success if a pod has lost its readiness just before the last turn",
   9_750_249: "a kubelet's rollback is not verified while pods crash on the other reverted nodes",
+  9_760_011: "a CNI that also fails on unchanged nodes is blamed in place of the kubelet",
+  9_760_242: "a pause in the Talos hop does not hide a workload that fails on waiting nodes",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
