@@ -314,3 +314,11 @@ export function requireControlPlaneNode(run: Pick<RunState, "snapshot">): Node {
   if (node !== undefined) return node;
   throw new UpgradeError("NO_HEALTHY_CONTROL_PLANE");
 }
+
+/** A copy of the run whose checks and recoveries get at most this long. */
+export function withShortWaits(run: RunState, maxMs: number): RunState {
+  const { timeouts } = run.request;
+  const verifyMs = Math.min(timeouts.verifyMs, maxMs);
+  const recoveryMs = Math.min(timeouts.recoveryMs, maxMs);
+  return { ...run, request: { ...run.request, timeouts: { ...timeouts, verifyMs, recoveryMs } } };
+}

@@ -8,7 +8,7 @@ import type { Node } from "../../../model/node";
 import type { Evidence, Regression } from "../../../model/regression";
 import { controlPlaneOf } from "../../../model/snapshot";
 import { unlessPortError } from "../../../ports";
-import { type PollResult, waitFor } from "../../../verify/wait-for";
+import { waitUntilResolved } from "../../../verify/wait-for";
 import { locateNode } from "../../job/connection/follow-node";
 import { reportRegression, reportWorking } from "../../job/regressions";
 import { continuedHop } from "../../job/hop/begun-hop";
@@ -118,25 +118,21 @@ async function awaitResponse(
   regression: Regression,
 ): Promise<Node | undefined> {
   const { apiServers } = run;
-  const passed = { kind: "passed", value: undefined } as const;
   let control: Node | undefined;
-  const poll = async (): Promise<PollResult<undefined>> => {
-    if (apiServers.isOutOfReach || (await responds(run, node))) return passed;
+  const findProblem = async (): Promise<string | undefined> => {
+    if (apiServers.isOutOfReach || (await responds(run, node))) return undefined;
     control = await findControl(run, node);
     if (control === undefined) {
       // The run's connection is monitored, so the endpoint responds: this machine reaches only that.
       apiServers.noteSilenceOfAll();
-      return passed;
+      return undefined;
     }
     // The checks of the nodes report one that is down or still starting.
-    if (!(await isReady(run, node))) return passed;
+    if (!(await isReady(run, node))) return undefined;
     reportRegression(run, run.regressions.find(regression) ?? regression);
-    return {
-      kind: "waiting",
-      reason: `it does not respond, although that of ${control.name} does`,
-    };
+    return `it does not respond, although that of ${control.name} does`;
   };
-  const result = await waitFor(run.ports, {
+  const problem = await waitUntilResolved(run.ports, {
     node: node.name,
     what: "its API server to respond",
     deadlineMs: run.request.timeouts.verifyMs,
@@ -144,9 +140,9 @@ async function awaitResponse(
     // A cancelled run still verifies its node, so only the wait for a silent server ends.
     interruption: () =>
       control && abortError(run, `while the API server of ${node.name} did not respond`),
-    poll,
+    findProblem,
   });
-  return result.kind === "passed" ? undefined : control;
+  return problem === undefined ? undefined : control;
 }
 
 async function findControl(run: RunState, silent: Node): Promise<Node | undefined> {

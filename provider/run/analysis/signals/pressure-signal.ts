@@ -2,7 +2,7 @@ import type { Change } from "../../../model/changes/hop-changes";
 import { describePressure, type Pressure } from "../../../model/pressure";
 import { type Evidence, type Regression, updateEvidence } from "../../../model/regression";
 import { type KubernetesNodeFacts, unlessPortError } from "../../../ports";
-import { type PollResult, waitFor, withRetry } from "../../../verify/wait-for";
+import { withRetry, waitUntilResolved } from "../../../verify/wait-for";
 import { pressureLimitMs } from "../../cluster/conditions/node-pressure";
 import { recoveryAfterRevert, reportRegression, reportWorking } from "../../job/regressions";
 import type { ObservedRegression } from "../../job/owners/judge";
@@ -54,19 +54,20 @@ async function retest(
   if (regression.signal !== signal || changed === undefined) return undefined;
   const { clock, kubernetes } = run.ports;
   let since = clock.now();
-  const result = await waitFor(run.ports, {
+  const problem = await waitUntilResolved(run.ports, {
     node: changed.node,
     what: "its pressure to end",
     deadlineMs: run.request.timeouts.recoveryMs + reliefMs,
     intervalMs,
     interruption: () => abortError(run, "while a node was under pressure"),
-    poll: async () => {
+    findProblem: async () => {
       const live = (await kubernetes.nodes()).find(({ name }) => name === changed.node);
       const conditions = newConditions(changed, live?.pressure);
       if (conditions.length > 0) since = clock.now();
-      if (clock.now() - since >= reliefMs) return { kind: "passed", value: undefined };
-      const reason = conditions.length > 0 ? describePressure(conditions) : "must stay without it";
-      return { kind: "waiting", reason: `it ${reason}` };
+      if (clock.now() - since >= reliefMs) return undefined;
+      return conditions.length > 0
+        ? `it ${describePressure(conditions)}`
+        : "it must stay without it";
     },
   });
   // Other changed nodes may have come under pressure during the rollback.
@@ -79,8 +80,7 @@ async function retest(
     ...regression,
     mayBeTransient: regression.mayBeTransient && exposed.length === 0,
   };
-  const withoutChange =
-    result.kind === "passed" ? recoveryAfterRevert(run, tested) : "keeps-failing";
+  const withoutChange = problem === undefined ? recoveryAfterRevert(run, tested) : "keeps-failing";
   const retested = { ...updateEvidence(tested, { withoutChange }), exposed };
   return lossReport(run, retested, { changed, signal, detail: "it has ended" });
 }
@@ -119,7 +119,7 @@ async function awaitRelief(
   const { clock } = run.ports;
   let pressed = first;
   let polledAt = clock.now();
-  const poll = async (): Promise<PollResult<undefined>> => {
+  const findProblem = async (): Promise<string | undefined> => {
     pressed = await readPressed(run, observed);
     for (const each of pressed) {
       run.comparisons.addPressure(each.changed.verified, clock.now() - polledAt);
@@ -128,16 +128,15 @@ async function awaitRelief(
     }
     polledAt = clock.now();
     const [next] = pressed;
-    if (next === undefined || pressed.some((each) => hasLasted(run, each)))
-      return { kind: "passed", value: undefined };
-    return { kind: "waiting", reason: `${next.changed.node} ${describePressure(next.conditions)}` };
+    if (next === undefined || pressed.some((each) => hasLasted(run, each))) return undefined;
+    return `${next.changed.node} ${describePressure(next.conditions)}`;
   };
-  await waitFor(run.ports, {
+  await waitUntilResolved(run.ports, {
     what: "the pressure on the changed nodes to end",
     deadlineMs: 2 * pressureLimitMs(run),
     intervalMs,
     interruption: () => abortError(run, "while a changed node was under pressure"),
-    poll,
+    findProblem,
   });
   return pressed;
 }

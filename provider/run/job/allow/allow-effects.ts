@@ -30,7 +30,7 @@ export async function rememberStart(run: RunState): Promise<void> {
     const pods = (await readPods(run, workload)) ?? [];
     readyPods.set(workload, pods.filter(({ ready }) => ready).length);
   }
-  run.summary.noteStart({ hops: run.planned.plan.hops, readyPods });
+  run.summary.atStart = { hops: run.planned.plan.hops, readyPods };
 }
 
 /** Call once the run has succeeded. One sentence for each entry of `allow` that had an effect, with its objects. */

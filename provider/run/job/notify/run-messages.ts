@@ -16,7 +16,7 @@ import {
 
 /** Sends a message of this run, without waiting for it. */
 function post(run: RunState, webhook: Webhook, message: Omit<Notification, "cluster">): void {
-  run.summary.noteDelivery(deliver(run.ports, webhook, { ...sender(run), ...message }));
+  run.summary.deliveries.push(deliver(run.ports, webhook, { ...sender(run), ...message }));
 }
 
 /** For what happens between two hooks. It goes to the webhooks that hear of results. */

@@ -25,23 +25,18 @@ interface SavedLogs {
  * Stored: nothing. No verdict depends on it.
  */
 export class JobSummary {
-  #atStart: JobStart = { hops: [], readyPods: new Map() };
+  atStart: JobStart = { hops: [], readyPods: new Map() };
+  /** A sentence for each thing that `rollbackOnFailure` could not undo. */
+  readonly refusals: string[] = [];
+  /** The failed nodes that are schedulable, because their pods can run nowhere else. */
+  readonly neededNodes = new Set<string>();
+  readonly savedLogs: SavedLogs[] = [];
+  /** The messages to webhooks, which must be sent before the job ends. */
+  readonly deliveries: Promise<unknown>[] = [];
   readonly #evictions = new Map<string, number>();
   readonly #reverts = new Map<string, Set<string>>();
-  readonly #refusals: string[] = [];
-  readonly #neededNodes = new Set<string>();
-  readonly #savedLogs: SavedLogs[] = [];
   readonly #rollouts = new Map<Version, readonly WorkloadRollout[]>();
   readonly #allowEffects = new Map<string, Set<string>>();
-  readonly #deliveries: Promise<unknown>[] = [];
-
-  get atStart(): JobStart {
-    return this.#atStart;
-  }
-
-  noteStart(start: JobStart): void {
-    this.#atStart = start;
-  }
 
   /** How many pods the drains have evicted, by node name. */
   get evictions(): ReadonlyMap<string, number> {
@@ -61,32 +56,6 @@ export class JobSummary {
     getOrCreate(this.#reverts, target, () => new Set()).add(node);
   }
 
-  /** A sentence for each thing that `rollbackOnFailure` could not undo. */
-  get refusals(): readonly string[] {
-    return this.#refusals;
-  }
-
-  noteRefusal(sentence: string): void {
-    this.#refusals.push(sentence);
-  }
-
-  /** The failed nodes that are schedulable, because their pods can run nowhere else. */
-  get neededNodes(): readonly string[] {
-    return [...this.#neededNodes];
-  }
-
-  noteNeededNode(node: string): void {
-    this.#neededNodes.add(node);
-  }
-
-  get savedLogs(): readonly SavedLogs[] {
-    return this.#savedLogs;
-  }
-
-  noteSavedLogs(logs: SavedLogs): void {
-    this.#savedLogs.push(logs);
-  }
-
   /** Those of all Kubernetes hops. The record keeps only those that are still suspects. */
   get rollouts(): readonly WorkloadRollout[] {
     return [...this.#rollouts.values()].flat();
@@ -104,14 +73,5 @@ export class JobSummary {
 
   noteAllowEffect(entry: string, object: string): void {
     getOrCreate(this.#allowEffects, entry, () => new Set()).add(object);
-  }
-
-  /** The messages to webhooks, which must be sent before the job ends. */
-  get deliveries(): readonly Promise<unknown>[] {
-    return this.#deliveries;
-  }
-
-  noteDelivery(delivery: Promise<unknown>): void {
-    this.#deliveries.push(delivery);
   }
 }

@@ -11,7 +11,7 @@ export function refusedRollbacks(run: Pick<RunState, "summary">): string | undef
 }
 
 export function noteRefusal(run: RunState, node: string, reason: string): void {
-  run.summary.noteRefusal(`${node} was not rolled back: ${reason}.`);
+  run.summary.refusals.push(`${node} was not rolled back: ${reason}.`);
 }
 
 /** A stop, or a cordon that could not be removed, says nothing about health. */

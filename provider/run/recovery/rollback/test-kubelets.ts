@@ -23,7 +23,7 @@ import { awaitOwnPods } from "../../cluster/workloads/own-pods";
 import { requireRecovery } from "../../cluster/workloads/workload-baseline";
 import { nodesWithChange } from "../../job/hop/changed-nodes";
 import type { ObservedRegression } from "../../job/owners/judge";
-import type { RunState } from "../../job/run-state";
+import { type RunState, withShortWaits } from "../../job/run-state";
 import { requirePodNetwork } from "../../upgrade/manifests/data-path";
 import type { NodeTurn } from "../../upgrade/node/node-turn";
 import { returnToService, verify } from "../../upgrade/node/return-to-service";
@@ -55,7 +55,7 @@ export type KubeletTestResult =
 /** @throws UpgradeError RUN_STOPPED, CORDON_NOT_RESTORED. */
 export async function testKubelets(run: RunState, test: KubeletTest): Promise<KubeletTestResult> {
   const trials: Trials = { hasRestartedPods: false, isInconclusive: false };
-  const problem = await problemOf(requireWorking(withShortWaits(run), test, trials));
+  const problem = await problemOf(requireWorking(withShortWaits(run, maxWaitMs), test, trials));
   if (problem === undefined) return { outcome: "works", hasRestartedPods: trials.hasRestartedPods };
   const isUntested = trials.isInconclusive || problem.code === "CLUSTER_CALL_FAILED";
   return { outcome: isUntested ? "untested" : "keeps-failing", problem };
@@ -65,13 +65,6 @@ export async function testKubelets(run: RunState, test: KubeletTest): Promise<Ku
 interface Trials {
   hasRestartedPods: boolean;
   isInconclusive: boolean;
-}
-
-function withShortWaits(run: RunState): RunState {
-  const { timeouts } = run.request;
-  const verifyMs = Math.min(timeouts.verifyMs, maxWaitMs);
-  const recoveryMs = Math.min(timeouts.recoveryMs, maxWaitMs);
-  return { ...run, request: { ...run.request, timeouts: { ...timeouts, verifyMs, recoveryMs } } };
 }
 
 /** A node returns to service only once its own pods and its pod network work. */

@@ -20,7 +20,7 @@ export async function settleService(turn: NodeTurn, isBroken: boolean): Promise<
   try {
     if (isBroken && (await contain(turn))) return;
     await uncordon(turn, { staysProtected: false });
-    if (isBroken) run.summary.noteNeededNode(node.name);
+    if (isBroken) run.summary.neededNodes.add(node.name);
   } catch (failure) {
     if (!(failure instanceof UpgradeError)) throw failure;
     warnOfError(run, `${node.name}:`, failure, quoteWithAdvice);
@@ -79,7 +79,7 @@ export function containmentAdvice(
   const contained = [...run.progress.nodes.outOfService].filter(
     (node) => !uncordoned.some(({ name, cordonState }) => name === node && cordonState),
   );
-  const needed = run.summary.neededNodes;
+  const needed = [...run.summary.neededNodes];
   const lines: Message[] = [];
   if (contained.length > 0)
     lines.push(

@@ -81,7 +81,7 @@ async function save(
   if (location === undefined) return;
   const what = boot === "unreachable" ? "pods and events" : "logs";
   const advice = msg`To see the ${what} of ${node.name}, which may contain secrets, ${readAdvice(run, location)}`;
-  run.summary.noteSavedLogs({ node: node.name, advice });
+  run.summary.savedLogs.push({ node: node.name, advice });
   // The run may be killed before it reports its error.
   ports.reporter.info(advice, "progress");
 }

@@ -12,7 +12,7 @@ import { removeTaints } from "../../cluster/cordon/taints";
 import { reattachPods } from "../../cluster/drain/surge";
 import { hopPolicy } from "../../job/hop/hop-policy";
 import { pendingTurns } from "../../job/progress";
-import { requireBackup, type RunState, type Step } from "../../job/run-state";
+import { requireBackup, type RunState, type Step, withShortWaits } from "../../job/run-state";
 import { clearFallback } from "../node/fallback";
 import { releaseNodes } from "../node/release";
 import { runHooks } from "../../job/notify/hooks";
@@ -63,20 +63,13 @@ async function restoreAll(run: RunState): Promise<void> {
     // The error must name every node that is still broken, or its rollback commands would miss some.
     const mayHaveOthers = contained.length > 1 || run.unresolved.failure === "SOAK_FAILED";
     if (mayHaveOthers && hasCode(error, "NODE_HAS_LESS"))
-      await awaitRecovery.action(afterRecoveryTime(run));
+      await awaitRecovery.action(withShortWaits(run, confirmationMs));
     throw error;
   }
 }
 
-/** Enough to confirm that a workload is ready. */
+/** Enough to confirm that a workload is ready. The wait that has timed out has given every other pod its time too. */
 const confirmationMs = 30_000;
-
-/** A wait that has timed out has given every other pod as much time. */
-function afterRecoveryTime(run: RunState): RunState {
-  const { request } = run;
-  const recoveryMs = Math.min(request.timeouts.recoveryMs, confirmationMs);
-  return { ...run, request: { ...request, timeouts: { ...request.timeouts, recoveryMs } } };
-}
 
 /** Also if this run will taint the same nodes again: its plan or its settings may differ. */
 export const removeLeftoverTaints: Step = {
