@@ -42,11 +42,14 @@ const queue = jobCache(createQueue);
 export async function startObservation(run: RunState, node: string): Promise<void> {
   const recorded = run.changes.own.flatMap(({ verified }) => verified?.unhealthy ?? []);
   const isBooted = run.hopRecord.current?.kind !== "kubernetes";
-  const requested = isBooted ? run.changes.upgraded.get(node)?.bootId : undefined;
+  const atStart = run.before.nodes.find(({ name }) => name === node);
+  const earlier = atStart?.talosVersion === run.hopRecord.current?.to ? atStart : undefined;
+  const requested = isBooted ? (run.changes.upgraded.get(node) ?? earlier)?.bootId : undefined;
+
   const request = async (): Promise<void> => {
     const live = await findNode(run.ports.kubernetes, node);
     const { systemUuid = "" } = live ?? {};
-    // A node that has rebooted by itself during its turn may pass its verification on a later boot.
+    // A node that has rebooted by itself during its turn, or since this job began, may be verified on a later boot.
     const bootId = requested ?? live?.bootId ?? "";
     const unhealthy = await acceptPods(run, node, recorded);
     run.changes.amend(node, {

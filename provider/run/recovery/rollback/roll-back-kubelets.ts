@@ -35,6 +35,8 @@ import { withdrawRejections } from "./roll-back-kubernetes";
 import { listSuspects, type Suspect } from "./suspects";
 import { type KubeletTestResult, testKubelets, findSuspectPods } from "./test-kubelets";
 import { render } from "../../../errors/render";
+import type { PodFacts } from "../../../workloads/pod";
+import { templateKey } from "../../../workloads/workload";
 import { summarize } from "./outcomes";
 import { awaitSteadyReplacements, findCrashedPods, restartPods } from "./rollback-test";
 
@@ -75,7 +77,8 @@ export async function rollBackKubelets(
       problem === undefined
         ? await testKubelets(run, { ...test, turns, pods })
         : { outcome: "keeps-failing", problem };
-    if (result.outcome === "works") return await revertOthers(run, failed, { ...result, patches });
+    if (result.outcome === "works")
+      return await revertOthers(run, failed, { ...result, patches }, pods);
     return await clearKubelets(run, failed, { ...result, patches });
   } catch (error) {
     for (const { turn } of suspects) await settleService(turn, turn.cordon !== undefined);
@@ -193,6 +196,7 @@ async function revertOthers(
   run: RunState,
   { code, failure, regressions }: KubeletFailure,
   { patches, hasRestartedPods }: Tested<"works">,
+  tried: readonly PodFacts[],
 ): Promise<UpgradeError> {
   const secondTry = secondTryOfKubelets(run);
   holdKubelet(run, patches);
@@ -200,7 +204,8 @@ async function revertOthers(
     patches.some((each) => each.node.name === node);
   const left = kubeletsOfTalosHop(run.hopRecord.current).filter((each) => !isTested(each));
   const others = revertiblePatches(run, left.toReversed());
-  const problem = (await revertAll(run, others, code)) ?? (await restartCrashedPods(run, others));
+  const problem =
+    (await revertAll(run, others, code)) ?? (await restartCrashedPods(run, others, tried));
   await releaseSuspects(run, patches);
 
   run.changes.forget(namesOf([...patches, ...others]), "kubelet");
@@ -218,13 +223,15 @@ async function revertOthers(
   return endRollback(run, { failure, changes: [change], problem });
 }
 
-/** Returns the error if one of them keeps crashing under the previous kubelet. */
+/** Covers the reverted nodes, and the `tried` workloads on any node. Returns the error if a pod keeps crashing. */
 async function restartCrashedPods(
   run: RunState,
   reverted: readonly PatchedNode[],
+  tried: readonly PodFacts[],
 ): Promise<UpgradeError | undefined> {
-  const crashed = (await findCrashedPods(run)).filter(({ node }) =>
-    namesOf(reverted).includes(node),
+  const templates = new Set(tried.map(templateKey));
+  const crashed = (await findCrashedPods(run)).filter(
+    (pod) => namesOf(reverted).includes(pod.node) || templates.has(templateKey(pod)),
   );
   await restartPods(run, crashed);
   return awaitSteadyReplacements(run, crashed);

@@ -3,12 +3,13 @@ import { requireChecksOfChange } from "../../cluster/checks/checks";
 import { toUpgradeError } from "../../job/run-result";
 import type { RunState } from "../../job/run-state";
 import { ignoringGracefulStops, isGracefulStop } from "../../job/stopping";
-import { requirePodNetwork } from "../manifests/data-path";
+import { requirePaths, requirePodNetwork } from "../manifests/data-path";
 import { finishKubeletWatches } from "../node/watch-kubelet";
 import { requireRecovery } from "../../cluster/workloads/workload-baseline";
 import { checkRemainingFailures } from "./remaining-failures";
 import { awaitPods, unsteadiness } from "../../cluster/workloads/await-pods";
 import { excuseOf } from "../../cluster/workloads/excuses";
+import { clusterWideChange } from "../../../model/changes/kubernetes-change";
 import { provenMs } from "../../../model/watches";
 import { pacedMs } from "../../../ports";
 
@@ -42,8 +43,10 @@ async function verifyLastChange(run: RunState): Promise<void> {
   // A pod may have crashed during those waits, and is ready again between its crashes.
   await run.analysis.requireChangedNodesHealthy(run, { stage: "ending" });
   // A repair or a way back may not have reached what still fails.
-  if (hopRecord.current?.isUpgrade && !hopRecord.current.isRepair)
-    await checkRemainingFailures(run);
+  if (!hopRecord.current?.isUpgrade || hopRecord.current.isRepair) return;
+  // kube-proxy and the add-ons also run on the nodes that still wait for their turn.
+  if (clusterWideChange(hopRecord.current) !== undefined) await requirePaths(run);
+  await checkRemainingFailures(run);
 }
 
 /** One exit is routine when an API server restarts. This gives a second one time to show, as the next changes would. */

@@ -452,6 +452,10 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_700_006: ["rolled back", "way out"],
   // A scheduler breaks the network after the run, and the preview refuses its fix with `pod-network-unchecked`.
   9_700_007: ["way out"],
+  // Two rollbacks in a row find a member down. The third job finishes the rollback instead of installing the fix.
+  9_730_188: ["way out"],
+  // A CNI fails 15 minutes after each start, so the restart in a kubelet's test looks like a cure.
+  9_770_145: ["rolled back", "way out"],
 };
 
 /** Seeds with late or partial faults, and what each has once got wrong. */
@@ -523,6 +527,9 @@ const writtenSeeds: Readonly<Record<number, string>> = {
   9_750_249: "a kubelet's rollback is not verified while pods crash on the other reverted nodes",
   9_760_011: "a CNI that also fails on unchanged nodes is blamed in place of the kubelet",
   9_760_242: "a pause in the Talos hop does not hide a workload that fails on waiting nodes",
+  9_770_142: "a member that has booted its new Talos between jobs reboots again in the next job",
+  9_770_145: "a kubelet's rollback is not verified while the tested workload crashes elsewhere",
+  9_770_169: "a pause in the Talos hop does not hide that a waiting node has lost DNS",
 };
 
 function seedsFrom(first: number, count: number): readonly number[] {
