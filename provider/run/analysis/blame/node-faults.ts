@@ -53,10 +53,10 @@ export async function findFault(
   return undefined;
 }
 
-/** Whether an add-on that the upgrade has rolled out also fails on a node without the hop's change. */
-async function hasFailingAddOn({ run }: NodeTurn): Promise<boolean> {
+/** Whether an add-on that the upgrade has rolled out also fails on another node that lacks the hop's change. */
+async function hasFailingAddOn({ run, node }: NodeTurn): Promise<boolean> {
   const rollouts = begunRollouts(run.hopRecord.current?.kubernetes);
-  const unchanged = unchangedNodes(run);
+  const unchanged = unchangedNodes(run).filter((name) => name !== node.name);
   return (await run.ports.kubernetes.listPods({}, "watch"))
     .filter((pod) => unchanged.includes(pod.node) && isFailingPod(run, pod))
     .some((pod) => rollouts.some((each) => isSameWorkload(each, workloadOf(pod))));
