@@ -425,8 +425,6 @@ const knownFailures: Readonly<Record<number, readonly Verdict["promise"][]>> = {
   9_660_111: ["rolled back"],
   9_660_208: ["rolled back"],
   9_750_229: ["rolled back"],
-  // A CNI fails late. Only the kubelets go back, because Talos cannot, and the error prints how to undo the CNI.
-  9_750_249: ["rolled back"],
   // Talos cuts the network and cannot go back on the control plane. Once the workers are back, Kubernetes is suspected.
   9_680_136: ["true culprit"],
   // A scheduler cuts a node off from Services, which is blamed on Talos. After the way back, no remedy names the scheduler.
