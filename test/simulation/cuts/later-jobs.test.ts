@@ -4,7 +4,9 @@ import { joinWorker, leaveCluster } from "../../../simulator/cluster/node/join-a
 import { actAs } from "../../../simulator/cluster/record";
 import { hourMs, minuteMs } from "../bad-changes/applications";
 import {
+  crashesIf,
   hasNewApiServer,
+  hasNewKubelet,
   hasNewTalos,
   kubernetesPatch,
   openHourlyStack,
@@ -97,5 +99,51 @@ describe("a healthy release", () => {
     });
     assert.deepEqual(await stack.hourly(), ["CONNECTION_LOST", "done"]);
     assert.ok(stack.nodes().every(hasNewTalos));
+  });
+});
+
+describe("a new scheduler that exits 15 minutes after each start, between two jobs", () => {
+  for (const [allow, code, kubelets] of [
+    [[], "CHECKS_FAILED", 1],
+    [[`overrule:control-plane-components@${kubernetesPatch.kubernetesVersion}`], "done", 4],
+  ] as const)
+    it(`ends the next job with ${code} ${allow.length > 0 ? "if" : "unless"} it is overruled`, async () => {
+      const stack = await openHourlyStack("3+1", {
+        ...kubernetesPatch,
+        rollbackOnFailure: false,
+        allow,
+      });
+      programComponents(stack.sim, ({ component, image }) =>
+        component === "kube-scheduler" && image.endsWith(kubernetesPatch.kubernetesVersion)
+          ? 900
+          : Infinity,
+      );
+      stack.when(() => stack.nodes().some(hasNewKubelet), stack.endJob);
+      assert.equal((await stack.job()).code, "RUN_STOPPED");
+      assert.equal((await stack.job()).code, code);
+      assert.equal(stack.nodes().filter(hasNewKubelet).length, kubelets);
+    });
+});
+
+describe("a way back by an override, which leaves a failing node on the new Talos", () => {
+  it("does not report that the failure also occurs without the change", async () => {
+    const stack = await openHourlyStack("1+3", { ...talosPatch, rollbackOnFailure: false });
+    const changedWorkers = () => stack.workers.filter(hasNewTalos);
+    let isBroken = false;
+    stack.add("DaemonSet", "agent");
+    stack.program(
+      "agent",
+      crashesIf((node) => isBroken && hasNewTalos(node)),
+    );
+    stack.when(
+      () => changedWorkers().length === 2,
+      () => (isBroken = true),
+    );
+    assert.equal((await stack.job()).code, "NODE_HAS_LESS");
+
+    const overrides = [{ nodes: changedWorkers()[0]?.name, talosVersion: "1.13.0" }];
+    const { code, text } = await stack.job({ overrides });
+    assert.deepEqual([code, changedWorkers().length], ["NODE_HAS_LESS", 1]);
+    assert.doesNotMatch(text, /without the change/);
   });
 });
