@@ -19,7 +19,8 @@ export function holderState(lease: LeaseFacts, now: number): HolderState {
 
 /** The id itself for a step of another release. */
 export function stepTitle(id: string): string {
-  const all = [...steps.first, ...steps.eachHop, ...steps.last];
+  const rollback = { name: "roll-back", title: "Roll back" };
+  const all = [...steps.first, ...steps.eachHop, ...steps.last, rollback];
   return all.find(({ name }) => name === id)?.title ?? id;
 }
 
