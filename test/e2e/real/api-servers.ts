@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { Agent, get } from "node:https";
 import { join } from "node:path";
-import { json } from "node:stream/consumers";
+import { json, text } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
 import type { RealCluster } from "./real-cluster";
 
@@ -64,8 +64,8 @@ export async function countApiServersDown(
   let most = 0;
   let previous = "";
   while (await Promise.race([end.then(() => false), setTimeout(1_000, true)])) {
-    const results = await Promise.all(controlPlanes.map((host) => isReady(agent, host)));
-    const down = controlPlanes.filter((_, index) => !results[index]);
+    const problems = await Promise.all(controlPlanes.map((host) => findProblem(agent, host)));
+    const down = problems.filter((problem) => problem !== undefined);
     if (down.join() !== previous)
       console.error(new Date().toISOString().slice(11, 19), "API servers down:", down);
     previous = down.join();
@@ -75,10 +75,16 @@ export async function countApiServersDown(
   return most;
 }
 
-function isReady(agent: Agent, host: string): Promise<boolean> {
+/** Why the API server is not ready. A timeout suggests an overloaded host, and a refused connection a restart. */
+async function findProblem(agent: Agent, host: string): Promise<string | undefined> {
   const options = { agent, host, port: 6_443, path: "/readyz", signal: AbortSignal.timeout(5_000) };
-  return new Promise((resolve) => {
-    const request = get(options, (response) => resolve(response.resume().statusCode === 200));
-    request.on("error", () => resolve(false));
-  });
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      get(options, resolve).on("error", reject);
+    });
+    const failedChecks = (await text(response)).match(/(?<=^\[-\])\S+/gm) ?? [];
+    return response.statusCode === 200 ? undefined : `${host}: ${failedChecks.join()}`;
+  } catch (error) {
+    return `${host}: ${String(error)}`;
+  }
 }
