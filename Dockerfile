@@ -1,6 +1,6 @@
 # The image that EtcdBackupSchedule runs (docs/backups.md, "Back up on a schedule"): this package, and the talosctl of one release.
 #
-#     docker build --build-arg TALOSCTL_VERSION=1.13.0 --tag registry.example.org/pulumi-talos-upgrade:0.11.0 .
+#     docker build --build-arg TALOSCTL_VERSION=1.13.0 --tag registry.example.org/pulumi-talos-upgrade:0.12.0 .
 
 ARG NODE_IMAGE=node:26-slim
 ARG TALOSCTL_VERSION=1.13.0

@@ -83,7 +83,7 @@ const objectName = text.regex(
 
 const image = text.regex(
   /^[^\s@]+(?<!:latest)@sha256:[0-9a-f]{64}$|^[^\s@]+:(?!latest$)[A-Za-z0-9_][\w.-]{0,127}$/,
-  "must have a tag other than latest, or a digest: registry.example.org/pulumi-talos-upgrade:0.11.0",
+  "must have a tag other than latest, or a digest: registry.example.org/pulumi-talos-upgrade:0.12.0",
 );
 
 /** The limit of the command that runs in the pod (cli/backup/backup-config.ts). */

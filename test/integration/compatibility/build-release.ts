@@ -26,6 +26,7 @@ export const releaseCommits = [
   "128d5eaeb41e668562bfc199ee2781718a80817a",
   "59c4bc26c1d98df2e115d3a820fd73d5daedf242",
   "45a68bdde8ee86b7feb7e600c41307cd67b1e866",
+  "ddfc33576fc41f17509b992d8d79af7939d454c3",
 ] as const;
 
 /**

@@ -8,11 +8,34 @@ import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
 import { tempDirectory } from "../../support/temp-directory";
 import { program as cli } from "../../unit/cli/run-program";
-import { fail, makeProgram } from "../engine/support/engine";
+import { type Engine, fail, makeProgram } from "../engine/support/engine";
 import { type Fixture, openFixture, runningOn, whenLogged } from "../engine/support/fixture";
 import { install, usePackages } from "./packages";
 
-const release = "45a68bdde8ee86b7feb7e600c41307cd67b1e866";
+interface Release {
+  readonly version: string;
+  readonly commit: string;
+  /** Its default directory for backups. */
+  readonly backupsOf: (program: string, engine: Engine) => string;
+  readonly snapshotSuffix: string;
+}
+
+const releases: readonly Release[] = [
+  {
+    version: "0.10.0",
+    commit: "45a68bdde8ee86b7feb7e600c41307cd67b1e866",
+    backupsOf: (program) => join(program, "talos-backups"),
+    snapshotSuffix: ".snapshot",
+  },
+  {
+    version: "0.11.0",
+    commit: "ddfc33576fc41f17509b992d8d79af7939d454c3",
+    backupsOf: (_, { environment }) =>
+      join(environment["XDG_STATE_HOME"] ?? "", "pulumi-talos-upgrade", "backups"),
+    snapshotSuffix: ".snapshot.age",
+  },
+];
+
 const running = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 const patched = { talosVersion: "1.13.4", kubernetesVersion: "1.35.5" };
 
@@ -27,15 +50,18 @@ const ownProgram = `
     allow: config.requireObject("allow"),
   });`;
 
-describe("a stack of 0.10.0 that gets today's package", () => {
+for (const release of releases)
+  describe(`a stack of ${release.version} that gets today's package`, () => testStackOf(release));
+
+function testStackOf({ commit, backupsOf, snapshotSuffix }: Release): void {
   const packages = usePackages();
   let fixture: Fixture;
   let program: string;
 
-  /** Adopts a cluster with 0.10.0, and with its default directory for backups. */
+  /** Adopts a cluster with the release, and with its default directory for backups. */
   async function adopt(test: Context, name: string, kind: "template" | "own"): Promise<void> {
     program = makeProgram(join(packages.directory, name), ownProgram);
-    install(packages.release(test, release), program);
+    install(packages.release(test, commit), program);
     if (kind === "template") {
       const template = join(program, "node_modules/pulumi-talos-upgrade/stacks/template");
       const project = readFileSync(join(template, "Pulumi.yaml"), "utf8");
@@ -77,16 +103,17 @@ describe("a stack of 0.10.0 that gets today's package", () => {
     await fixture.succeeds("preview --expect-no-changes");
   });
 
-  it("keeps a hold, and restores from the old directory, with the template", async function () {
+  it("keeps a hold, and restores its backup, with the template", async function () {
     await adopt(this, "held", "template");
     const { sim } = fixture.simulator;
     const { talosVersion } = patched;
     injectDefect(sim, { kind: "inventory-lost", item: "resolvers", talosVersion });
     request({ talosVersion });
     assert.match(await fixture.fails("up"), /ROLLED_BACK/);
-    const [snapshot = ""] = readdirSync(join(program, "talos-backups"), { recursive: true })
+    const backups = backupsOf(program, fixture.engine);
+    const [snapshot = ""] = readdirSync(backups, { recursive: true })
       .map(String)
-      .filter((file) => file.endsWith(".snapshot"));
+      .filter((file) => file.endsWith(snapshotSuffix));
 
     install(packages.today(), program);
     assert.match(await fixture.fails("up"), /NODE_FELL_BACK_BEFORE/);
@@ -98,12 +125,12 @@ describe("a stack of 0.10.0 that gets today's package", () => {
 
     const later = { namespace: "default", name: "later" };
     sim.kubernetes.create({ apiVersion: "v1", kind: "ConfigMap", metadata: later });
-    await restore(snapshot);
+    await restore(join(backups, snapshot));
     assert.equal(sim.kubernetes.get("ConfigMap", later.namespace, later.name), undefined);
   });
 
   /** Finds the snapshot with `list-backups`, and runs the script of `restore-help`. */
-  async function restore(snapshot: string): Promise<void> {
+  async function restore(path: string): Promise<void> {
     const { engine } = fixture;
     const bin = tempDirectory();
     symlinkSync(await findTalosctl("1.13.0"), join(bin, "talosctl"));
@@ -115,10 +142,9 @@ describe("a stack of 0.10.0 that gets today's package", () => {
     const options = { cwd: program, env: { ...engine.environment, PATH, ROLL_BACK: "yes" } };
     const run = (...args: readonly string[]) =>
       execa(process.execPath, [cli, ...args, "--stack=dev"], options);
-    const path = join(program, "talos-backups", snapshot);
     assert.ok((await run("list-backups", "--json")).stdout.includes(path), path);
     const { stdout } = await run("restore-help", path);
     writeFileSync(join(bin, "recover.sh"), stdout);
     await execa("sh", [join(bin, "recover.sh")], options);
   }
-});
+}
