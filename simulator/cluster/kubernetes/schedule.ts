@@ -1,4 +1,4 @@
-import { internalsOf } from "../internals";
+import { internalsOf, requestReconcile } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { Toleration, SimulatedCluster, SimulatedNode } from "../types";
 import { ownedBy } from "./owners";
@@ -21,6 +21,32 @@ import { exceedsSkew } from "./topology-spread";
 
 export { matchesSelector };
 
+const retryDelays = new WeakMap<SimulatedCluster, number>();
+
+/**
+ * From now on, a pod that was unschedulable is bound only this long after a node first fits. The real scheduler needs up to
+ * `podMaxBackoffSeconds`, which is 10 by default.
+ */
+export function delayRescheduling(sim: SimulatedCluster, ms: number): void {
+  retryDelays.set(sim, ms);
+}
+
+/** Returns whether the pod must wait. Its status is reset when the delay ends, so the next pass binds it like a new one. */
+function backOff(sim: SimulatedCluster, pod: KubernetesObject): boolean {
+  const delayMs = retryDelays.get(sim);
+  const { conditions = [] } = (pod.status ?? {}) as { conditions?: Condition[] };
+  if (delayMs === undefined || !conditions.some(({ reason }) => reason === "Unschedulable"))
+    return false;
+  const { store } = internalsOf(sim);
+  sim.clock.after(delayMs, () => {
+    const waiting = store.peek("Pod", pod.metadata.namespace, pod.metadata.name);
+    if (waiting === undefined || nodeNameOf(waiting) !== undefined) return;
+    store.write({ ...waiting, status: { phase: "Pending" } });
+    requestReconcile(sim);
+  });
+  return true;
+}
+
 /** Simulates the scheduler: binds each pending pod, or records in its status why it is unschedulable. */
 export function reconcileScheduling(sim: SimulatedCluster): void {
   const { store } = internalsOf(sim);
@@ -30,7 +56,7 @@ export function reconcileScheduling(sim: SimulatedCluster): void {
     const siblings = ownedBy(store.peekAll("Pod", pod.metadata.namespace), { metadata: { uid } });
     const node = bestNode(sim, pod, siblings.filter(isActive));
     if (node === undefined) store.write(asUnschedulable(sim, pod));
-    else bindPod(sim, pod, node);
+    else if (!backOff(sim, pod)) bindPod(sim, pod, node);
   }
 }
 

@@ -51,8 +51,7 @@ export function wasFutile(
   regression: Regression,
   { wasRetried }: Pick<HoldFacts, "wasRetried">,
 ): boolean {
-  const isUntested = regression.evidence.withoutChange === "untested";
-  return !hasRecovered(regression) && (wasRetried || !isUntested);
+  return !hasRecovered(regression) && (wasRetried || isCleared(regression));
 }
 
 function hasRecovered(regression: Regression): boolean {

@@ -63,6 +63,7 @@ import {
   stagePrevious,
 } from "./roll-back-node";
 import {
+  awaitScheduling,
   concludeTests,
   requireEnded,
   requireLossesStayAway,
@@ -262,6 +263,7 @@ export async function revertAndVerify(
   const { all, unhealthy } = rollbacks;
   const since = clusterNow(run);
   await revertInTurn(run, first, rollbacks);
+  if (unhealthy.size === 0) await awaitScheduling(run);
   const { confirmed, unconfirmed } = await retestSignals(run, testedOn(run, namesOf(first)));
   if (confirmed !== undefined) rollbacks.failure = summarize(confirmed);
   const restored = first.map(({ turn }) => turn);

@@ -9,7 +9,7 @@ import {
 import { type Evidence, updateEvidence, withoutEvidence } from "../../../model/regression";
 import { listed } from "../../../model/text";
 import { patchRejection } from "../../../state/held-kubernetes";
-import { setTaints } from "../../cluster/drain/move-pods";
+import { setTaints, moveFailingPods } from "../../cluster/drain/move-pods";
 import { nodesWithChange } from "../../job/hop/changed-nodes";
 import { isConfirmed, type ObservedRegression, originOf } from "../../job/owners/judge";
 import { concludeRegression, reportRegression } from "../../job/regressions";
@@ -38,7 +38,7 @@ import { render } from "../../../errors/render";
 import type { PodFacts } from "../../../workloads/pod";
 import { templateKey } from "../../../workloads/workload";
 import { summarize } from "./outcomes";
-import { awaitSteadyReplacements, findCrashedPods, restartPods } from "./rollback-test";
+import { awaitSteadyReplacements, findCrashedPods } from "./rollback-test";
 
 export interface KubeletFailure {
   /** The code of the error that has caused the rollback. */
@@ -233,7 +233,7 @@ async function restartCrashedPods(
   const crashed = (await findCrashedPods(run)).filter(
     (pod) => namesOf(reverted).includes(pod.node) || templates.has(templateKey(pod)),
   );
-  await restartPods(run, crashed);
+  await moveFailingPods(run, crashed);
   return awaitSteadyReplacements(run, crashed);
 }
 

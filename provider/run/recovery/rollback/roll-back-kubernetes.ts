@@ -22,7 +22,7 @@ import type { RunState } from "../../job/run-state";
 import { awaitPodNetwork } from "../../upgrade/manifests/data-path";
 import { describeRestored } from "../../upgrade/manifests/restore-add-ons";
 import { awaitRollouts, describeFailure } from "../../upgrade/manifests/verify-rollouts";
-import { setTaints } from "../../cluster/drain/move-pods";
+import { setTaints, moveFailingPods } from "../../cluster/drain/move-pods";
 import type { ObservedRegression } from "../../job/owners/judge";
 import { clearBaselines } from "../../cluster/workloads/stored-baselines";
 import { requireRecovery } from "../../cluster/workloads/workload-baseline";
@@ -36,7 +36,6 @@ import {
   concludeTests,
   findCrashedPods,
   requireRelief,
-  restartPods,
   retestHealthChecks,
   retestSignals,
   testedRegressions,
@@ -192,7 +191,7 @@ async function testRound(
   if (run.hopRecord.current?.kind === "kubernetes") await releaseNodes(run);
   const crashed = await findCrashedPods(run);
   // The rollouts may need these. Any other pod would start again on an add-on that has yet to be replaced.
-  await restartPods(
+  await moveFailingPods(
     run,
     crashed.filter((pod) => isSystemTemplate(templateKey(pod))),
   );
@@ -204,7 +203,7 @@ async function testRound(
   for (const signal of ["data-path", "rollout"] as const)
     concludeTests(run, testedRegressions(run, signal), "works");
 
-  await restartPods(run, await findCrashedPods(run, crashed));
+  await moveFailingPods(run, await findCrashedPods(run, crashed));
   const { confirmed, unconfirmed } = await retestSignals(run, testedRegressions(run));
   const unsteady = await findUnsteadyComponent(run, round);
   if (unsteady !== undefined) concludeTests(run, ofComponents, "keeps-failing");

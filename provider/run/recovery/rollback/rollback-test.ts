@@ -1,7 +1,7 @@
 import type { UpgradeError } from "../../../errors/upgrade-error";
 import { lossSignals, type SignalName, updateEvidence } from "../../../model/regression";
 import { unlessPortError } from "../../../ports";
-import { stallReason } from "../../../workloads/failing-pods";
+import { describeUnreadyPod, stallReason } from "../../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../../workloads/pod";
 import { steadyMsFor } from "../../../workloads/pod-symptoms";
 import { templateKey } from "../../../workloads/workload";
@@ -9,7 +9,6 @@ import { checksFailedError, requireHealthChecks } from "../../cluster/checks/che
 import { concludeRegression, recoveryAfterRevert, reportRegression } from "../../job/regressions";
 import { failsHealthCheck } from "../../analysis/blame/blame-health-checks";
 import { retestRegression } from "../../analysis/signals/detect-regressions";
-import { moveFailingPods } from "../../cluster/drain/move-pods";
 import { awaitPods, unsteadiness } from "../../cluster/workloads/await-pods";
 import {
   hasRecovered,
@@ -53,6 +52,22 @@ export function concludeTests(
   for (const each of regressions) {
     const withoutChange = result === "works" ? recoveryAfterRevert(run, each) : result;
     concludeRegression(run, updateEvidence(each, { withoutChange }));
+  }
+}
+
+/** A pod that has waited for a restored node is scheduled some seconds after the uncordon, and cannot be tested before. */
+export async function awaitScheduling(run: RunState): Promise<void> {
+  for (const { subject } of testedRegressions(run, "pods")) {
+    const isTested = (pod: PodFacts): boolean => isActive(pod) && templateKey(pod) === subject;
+    await awaitPods(run, {
+      what: "the pods of the test to be scheduled",
+      deadlineMs: run.request.timeouts.recoveryMs,
+      problemOf: (pod, all) => {
+        if (pod.node !== "" || !isTested(pod)) return undefined;
+        const hasOther = all.filter(isTested).some(({ node }) => run.changes.isRolledBack(node));
+        return hasOther ? undefined : describeUnreadyPod(pod);
+      },
+    });
   }
 }
 
@@ -159,10 +174,6 @@ export async function findCrashedPods(
   return pods
     .filter((pod) => isActive(pod) && isReplaced(pod))
     .filter((pod) => hasCrashed(pod) && excuseOf(run, pod) === undefined);
-}
-
-export async function restartPods(run: RunState, pods: readonly PodFacts[]): Promise<void> {
-  if (pods.length > 0) await moveFailingPods(run, pods);
 }
 
 /** Returns the error if a replacement crashes too. */

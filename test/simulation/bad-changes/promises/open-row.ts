@@ -29,6 +29,7 @@ import { fixedVersions, initialVersions, settingsOf } from "./requests";
 import type { Row } from "./row";
 import type { IsShowing, Scene } from "./scene";
 import { symptoms } from "./symptoms";
+import { delayRescheduling } from "../../../../simulator/cluster/kubernetes/schedule";
 
 /** A preview and its update, with what the simulator saw of them. */
 export interface Job extends JobResult {
@@ -94,7 +95,10 @@ export async function openRow(row: Row, log?: Log, { isCut = false } = {}): Prom
   failsCheck = () => isShowing() && (row.symptom === "fails a health check" || stack.ready() === 0);
   await stack.wait(30 * minuteMs);
   imposeCondition(stack.sim, row.condition, conditionSeed(row));
-  if (row.lag > 0) injectDefect(stack.sim, { kind: "slow-controllers", delayMs: row.lag * 1_000 });
+  if (row.lag > 0) {
+    injectDefect(stack.sim, { kind: "slow-controllers", delayMs: row.lag * 1_000 });
+    delayRescheduling(stack.sim, 10_000);
+  }
   const outage = trackOutage(stack.sim, isShowing);
   const jobs: Job[] = [];
   const runJob = async (request: Properties): Promise<Job> => {

@@ -69,6 +69,7 @@ describe("wasFutile", () => {
     ["works", false, false],
     ["recovers-late", false, false],
     ["untested", false, true],
+    ["needs-rollback", false, true],
     ["keeps-failing", true, true],
   ] as const)
     it(`is ${first} after ${result}, and ${second} the second time`, () => {
