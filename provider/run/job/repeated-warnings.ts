@@ -1,3 +1,5 @@
+import type { Message } from "../../errors/message";
+import { render } from "../../errors/render";
 import { mergeMessages } from "../../findings/merge";
 import type { Finding } from "../../model/plan";
 import { groupBy } from "../../model/text";
@@ -39,4 +41,8 @@ export function warnOfOtherNodes(run: RunState): void {
     const { node = "", message } = mergeMessages(group);
     run.ports.reporter.warn(`${node}: ${message}`);
   }
+}
+
+export function reportOnce(run: RunState, line: Message, level: "info" | "warn" = "info"): void {
+  if (isFirstMention(run, render(line))) run.ports.reporter[level](line);
 }

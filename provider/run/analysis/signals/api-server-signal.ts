@@ -5,7 +5,7 @@ import {
   patchChanges,
 } from "../../../model/changes/hop-changes";
 import type { Node } from "../../../model/node";
-import type { Evidence, Regression } from "../../../model/regression";
+import type { Regression } from "../../../model/regression";
 import { controlPlaneOf } from "../../../model/snapshot";
 import { unlessPortError } from "../../../ports";
 import { waitUntilResolved } from "../../../verify/wait-for";
@@ -15,7 +15,7 @@ import { continuedHop } from "../../job/hop/begun-hop";
 import { isDowngraded, runsChange } from "../../job/hop/changed-nodes";
 import type { KnownFacts, RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
-import { lossReport } from "./loss-error";
+import { noResponseReport } from "./loss-error";
 import type { Signal, SignalReport } from "./signal";
 import { isLossAllowed } from "../../job/allow/overruling";
 import type { HopStage, Selection } from "../../job/analysis";
@@ -86,12 +86,16 @@ async function examine(
       : await awaitResponse(run, node, regression);
     if (control !== undefined) {
       const isSuspect = apiServers.hasResponded(node.name) || (await followsChange(run));
-      return [toReport(run, changed, isSuspect ? "needs-rollback" : "untested")];
+      // A firewall may have changed too, so only the rollback shows whether the change is the cause.
+      const withoutChange = isSuspect ? "needs-rollback" : "untested";
+      return [noResponseReport(run, regression, { changed, signal: loss, withoutChange })];
     }
     // A machine that cannot reach the server has not seen an earlier failure end.
     const known = run.regressions.find(regression);
     if (known !== undefined && apiServers.isOutOfReach && !isLossAllowed(run, loss))
-      return [toReport(run, changed, "untested")];
+      return [
+        noResponseReport(run, regression, { changed, signal: loss, withoutChange: "untested" }),
+      ];
     reportWorking(run, regression);
   }
   return [];
@@ -174,7 +178,8 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   const node = run.snapshot.nodes.find(({ name }) => name === regression.subject);
   if (changed === undefined || node === undefined) return undefined;
   await awaitResponse(run, node, regression);
-  return toReport(run, changed, (await responds(run, node)) ? "works" : "keeps-failing");
+  const withoutChange = (await responds(run, node)) ? "works" : "keeps-failing";
+  return noResponseReport(run, toRegression(changed), { changed, signal: loss, withoutChange });
 }
 
 function toRegression({ node, patched }: Change): Regression {
@@ -187,15 +192,4 @@ function toRegression({ node, patched }: Change): Regression {
     impact: patched === undefined ? "node" : "cluster",
     evidence: { withChange: "fails", withoutChange: "untested" },
   };
-}
-
-/** A firewall may have changed too, so only the rollback shows whether the change is the cause. */
-function toReport(
-  run: KnownFacts,
-  changed: Change,
-  withoutChange: Evidence["withoutChange"],
-): SignalReport {
-  const evidence = { withChange: "keeps-failing", withoutChange } as const;
-  const detail = "it responds again after the rollback";
-  return lossReport(run, { ...toRegression(changed), evidence }, { changed, signal: loss, detail });
 }

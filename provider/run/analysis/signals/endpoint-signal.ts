@@ -1,12 +1,11 @@
-import type { Change } from "../../../model/changes/hop-changes";
-import type { Evidence, Regression } from "../../../model/regression";
+import type { Regression } from "../../../model/regression";
 import type { KubernetesEndpoint } from "../../../ports/endpoints";
 import { waitUntilResolved } from "../../../verify/wait-for";
 import { reportRegression, reportWorking } from "../../job/regressions";
 import { observedNodes } from "../../job/hop/changed-nodes";
-import type { KnownFacts, RunState } from "../../job/run-state";
+import type { RunState } from "../../job/run-state";
 import { abortError } from "../../job/stopping";
-import { lossReport } from "./loss-error";
+import { noResponseReport } from "./loss-error";
 import type { Signal, SignalReport } from "./signal";
 import { isLossAllowed } from "../../job/allow/overruling";
 import type { Selection } from "../../job/analysis";
@@ -44,7 +43,7 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
     }
     // Only a rollback can show whether the last change or the load balancer is the cause.
     const withoutChange = suspect.isControlPlane ? "needs-rollback" : "untested";
-    return [toReport(run, suspect, failing, withoutChange)];
+    return [noResponseReport(run, failing, { changed: suspect, signal, withoutChange })];
   }
   return [];
 }
@@ -56,7 +55,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
     return undefined;
   // An earlier node may be the one that the endpoint needs, so a failure does not clear the change.
   const withoutChange = (await awaitResponse(run, endpoint, regression)) ? "works" : "untested";
-  return toReport(run, suspect, regression, withoutChange);
+  return noResponseReport(run, regression, { changed: suspect, signal, withoutChange });
 }
 
 /** A VIP takes a minute to move, and a load balancer's health checks may take several. */
@@ -78,15 +77,4 @@ async function awaitResponse(
     },
   });
   return problem === undefined;
-}
-
-function toReport(
-  run: KnownFacts,
-  changed: Change,
-  regression: Regression,
-  withoutChange: Evidence["withoutChange"],
-): SignalReport {
-  const evidence = { withChange: "keeps-failing", withoutChange } as const;
-  const detail = "it responds again after the rollback";
-  return lossReport(run, { ...regression, evidence }, { changed, signal, detail });
 }

@@ -6,6 +6,7 @@ import { describeChange, runsChange } from "../../job/hop/changed-nodes";
 import type { KnownFacts } from "../../job/run-state";
 import type { ObservedRegression } from "../../job/owners/judge";
 import type { SignalReport } from "./signal";
+import type { Evidence, Regression } from "../../../model/regression";
 
 interface LastingLoss {
   readonly changed: Change;
@@ -22,6 +23,17 @@ export function lossReport(
   loss: LastingLoss,
 ): SignalReport {
   return { ...regression, toError: (state) => lossError(run, regression, loss, state) };
+}
+
+/** For an address that has stopped responding. */
+export function noResponseReport(
+  run: KnownFacts,
+  regression: Regression,
+  { withoutChange, ...loss }: Omit<LastingLoss, "detail"> & Pick<Evidence, "withoutChange">,
+): SignalReport {
+  const evidence = { withChange: "keeps-failing", withoutChange } as const;
+  const detail = "it responds again after the rollback";
+  return lossReport(run, { ...regression, evidence }, { ...loss, detail });
 }
 
 function lossError(

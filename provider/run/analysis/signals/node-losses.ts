@@ -27,7 +27,7 @@ import { reportUncheckedPaths } from "../../cluster/network/unchecked-paths";
 import { recordPaths } from "./lost-paths";
 import { readInventory } from "./read-inventory";
 import { requireCheckableNetwork } from "../../cluster/network/checkable-network";
-import { isFirstMention } from "../../job/repeated-warnings";
+import { reportOnce } from "../../job/repeated-warnings";
 
 /** Something that a node had before its change, and lacks now. */
 export interface NodeLoss {
@@ -116,7 +116,7 @@ export async function compareNode(
     .filter(({ signal }) => !isLossAllowed(run, signal));
   const allowed = failures.filter((loss) => isLossAllowed(run, signalOf(loss)));
   for (const loss of [...warnings, ...allowed])
-    reportOnce(run, "warn", `${name}: since its change, ${describeLoss(loss)}`);
+    reportOnce(run, `${name}: since its change, ${describeLoss(loss)}`, "warn");
   const testsPaths =
     typeof network === "string" &&
     (isPathTestDue || recordedLoss(run, name)?.signal === "pod-network");
@@ -205,7 +205,7 @@ export async function reportUnchecked(run: RunState, changed: readonly Change[])
   if (needsNetwork && network.length > 0)
     parts.push(`the pod network of ${listed(network)} (${whyNetworkIsUnchecked(run)})`);
   if (inventory.length > 0) parts.push(`some links, routes or services of ${listed(inventory)}`);
-  if (parts.length > 0) reportOnce(run, "info", `Not checked: ${parts.join("; ")}.`);
+  if (parts.length > 0) reportOnce(run, `Not checked: ${parts.join("; ")}.`);
   await reportUncheckedPaths(
     run,
     changed.map(({ node }) => node),
@@ -215,8 +215,4 @@ export async function reportUnchecked(run: RunState, changed: readonly Change[])
 function whyNetworkIsUnchecked(run: Pick<RunState, "comparisons" | "progress">): string {
   if (isProxyForbidden(run)) return "no permission to get pods/proxy";
   return run.comparisons.probeObstacle ?? "no pod responded";
-}
-
-function reportOnce(run: RunState, level: "info" | "warn", line: string): void {
-  if (isFirstMention(run, line)) run.ports.reporter[level](line);
 }

@@ -1,5 +1,4 @@
-import { render } from "../../../errors/render";
-import { type Message, msg } from "../../../errors/message";
+import { msg } from "../../../errors/message";
 import { podPaths } from "../../../model/path-names";
 import { deployProbeCommand, isProbeDaemon, probeNamespace } from "../../../model/probe-pod";
 import { groupBy, listed } from "../../../model/text";
@@ -7,7 +6,7 @@ import { unlessPortError } from "../../../ports";
 import { isServing } from "../../../workloads/pod";
 import { isLossAllowed } from "../../job/allow/overruling";
 import type { RunState } from "../../job/run-state";
-import { isFirstMention } from "../../job/repeated-warnings";
+import { reportOnce } from "../../job/repeated-warnings";
 
 const titles = { dns: "DNS", service: "Services", pod: "traffic to other nodes' pods" } as const;
 
@@ -43,10 +42,6 @@ export async function reportUncheckedPaths(run: RunState, nodes: readonly string
       : "";
     reportOnce(run, msg`Not checked: ${what} from pods on ${where}, because ${reason}.${remedy}`);
   }
-}
-
-function reportOnce(run: RunState, line: Message): void {
-  if (isFirstMention(run, render(line))) run.ports.reporter.info(line);
 }
 
 /** Its pods are ready only while DNS and Services work. */
