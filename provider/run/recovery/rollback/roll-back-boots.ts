@@ -263,7 +263,7 @@ export async function revertAndVerify(
   const { all, unhealthy } = rollbacks;
   const since = clusterNow(run);
   await revertInTurn(run, first, rollbacks);
-  if (unhealthy.size === 0) await awaitScheduling(run);
+  if (unhealthy.size === 0) rollbacks.untested.push(...(await awaitScheduling(run)));
   const { confirmed, unconfirmed } = await retestSignals(run, testedOn(run, namesOf(first)));
   if (confirmed !== undefined) rollbacks.failure = summarize(confirmed);
   const restored = first.map(({ turn }) => turn);

@@ -4,7 +4,7 @@ import { unlessPortError } from "../../../ports";
 import { describeUnreadyPod, stallReason } from "../../../workloads/failing-pods";
 import { isActive, type PodFacts } from "../../../workloads/pod";
 import { steadyMsFor } from "../../../workloads/pod-symptoms";
-import { templateKey } from "../../../workloads/workload";
+import { templateKey, workloadName } from "../../../workloads/workload";
 import { checksFailedError, requireHealthChecks } from "../../cluster/checks/checks";
 import { concludeRegression, recoveryAfterRevert, reportRegression } from "../../job/regressions";
 import { failsHealthCheck } from "../../analysis/blame/blame-health-checks";
@@ -55,11 +55,15 @@ export function concludeTests(
   }
 }
 
-/** A pod that has waited for a restored node is scheduled some seconds after the uncordon, and cannot be tested before. */
-export async function awaitScheduling(run: RunState): Promise<void> {
+/**
+ * A pod that has waited for a restored node is scheduled some seconds after the uncordon, and cannot be tested before.
+ * Returns the workloads that are still waiting at the deadline.
+ */
+export async function awaitScheduling(run: RunState): Promise<readonly string[]> {
+  const untested: string[] = [];
   for (const { subject } of testedRegressions(run, "pods")) {
     const isTested = (pod: PodFacts): boolean => isActive(pod) && templateKey(pod) === subject;
-    await awaitPods(run, {
+    const pending = await awaitPods(run, {
       what: "the pods of the test to be scheduled",
       deadlineMs: run.request.timeouts.recoveryMs,
       problemOf: (pod, all) => {
@@ -68,7 +72,9 @@ export async function awaitScheduling(run: RunState): Promise<void> {
         return hasOther ? undefined : describeUnreadyPod(pod);
       },
     });
+    if (pending !== undefined) untested.push(workloadName(pending.pod));
   }
+  return untested;
 }
 
 /** Call once the nodes are back in service. */
