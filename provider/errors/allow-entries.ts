@@ -284,8 +284,9 @@ export function describeEntries(entries: readonly string[], limit = Infinity): s
   }
   const named = (all: readonly string[]): readonly string[] =>
     all.length > limit ? [...all.slice(0, limit), `${all.length - limit} more`] : all;
+  const list = new Intl.ListFormat("en-GB");
   return [...permissions.values()]
-    .map(({ phrase, all }) => `${named(all).join(" and ")} ${phrase}`.trimEnd())
+    .map(({ phrase, all }) => `${list.format(named(all))} ${phrase}`.trimEnd())
     .join(", and ");
 }
 
