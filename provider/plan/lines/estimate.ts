@@ -28,6 +28,8 @@ export const defaultDurations: Required<StepDurations> = {
 const assumedMs = {
   /** The backup, the pulls, the manifests and the first kubelet's observation. */
   hop: 140_000,
+  /** The part of `hop` that observes the first kubelet. The last watch runs during it. */
+  firstKubeletWatch: 60_000,
   /** Without its kubelet. */
   controlPlaneNode: 62_000,
   /** kube-proxy rolls out one node at a time, whatever `workers.parallel` is. */
@@ -107,7 +109,9 @@ function defersKubelets({ changes }: Hop): boolean {
 function watchesDuration(hop: Hop, { snapshot: { nodes }, request, lastHop }: PaceContext): number {
   const hosts = nodes.filter(({ role }) => role === "worker").length || nodes.length;
   const isWatched = hosts === 1 && isOlder(hop.from, hop.to) && !defersKubelets(hop);
-  return (isWatched ? lastWatchMs(request) : 0) + (secondTryOf(lastHop, hop)?.watchMs ?? 0);
+  const overlapMs = hop.kind === "kubernetes" ? assumedMs.firstKubeletWatch : 0;
+  const lastMs = isWatched ? lastWatchMs(request) - overlapMs : 0;
+  return lastMs + (secondTryOf(lastHop, hop)?.watchMs ?? 0);
 }
 
 /** The names of the workers that the hop changes, by a boot or by their kubelets. */

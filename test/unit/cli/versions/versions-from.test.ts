@@ -112,7 +112,7 @@ Release data of 2099-01-01. Run path for the text of each advisory.
     assert.deepEqual(allowed.patch, {
       ...{ talos: "1.13.10", kubernetes: "1.35.9", verdict: "pending", hops: 2, reboots: 1 },
       ...{ failed: [], held: [] },
-      ...{ seconds: 660, needsAllow: [], refusals: [], advisories: [], unreviewed: [] },
+      ...{ seconds: 600, needsAllow: [], refusals: [], advisories: [], unreviewed: [] },
     });
   });
 
