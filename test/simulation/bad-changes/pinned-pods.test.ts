@@ -5,6 +5,9 @@ import { delayRescheduling } from "../../../simulator/cluster/kubernetes/schedul
 import { hasNewTalos, openHourlyStack, talosPatch } from "../cuts/hourly-stack";
 
 const hostname = "kubernetes.io/hostname";
+// One test requires each of these, so that the tests of their absence notice a new wording.
+const untestedNote = /not tried .*files/;
+const schedulingWait = /to be scheduled/;
 
 describe("a pinned pod that exits a minute after each start", () => {
   async function openStack(schedulingMs: number, failsOnOldTalos: boolean, replicas = 1) {
@@ -53,14 +56,15 @@ describe("a pinned pod that exits a minute after each start", () => {
     );
     const { code, text } = await stack.job();
     assert.equal(code, "ROLLED_BACK");
-    assert.match(text, /not tried .*files/);
+    assert.match(text, untestedNote);
+    assert.match(stack.lines.join("\n"), schedulingWait);
   });
 
   it("is tested although a second replica can never be scheduled", async () => {
     const stack = await openStack(1_000, false, 2);
     const { code, text } = await stack.job();
     assert.equal(code, "ROLLED_BACK");
-    assert.doesNotMatch(text, /not tried/);
+    assert.doesNotMatch(text, untestedNote);
   });
 
   it("is not waited for if its node stays cordoned after the rollback", async () => {
@@ -71,6 +75,6 @@ describe("a pinned pod that exits a minute after each start", () => {
       () => armFault(stack.sim, { kind: "kubelet-not-ready", node: worker.name }),
     );
     assert.equal((await stack.job()).code, "ROLLBACK_DID_NOT_HELP");
-    assert.ok(!stack.lines.some((line) => line.includes("to be scheduled")));
+    assert.doesNotMatch(stack.lines.join("\n"), schedulingWait);
   });
 });
