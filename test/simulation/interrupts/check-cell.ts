@@ -107,6 +107,9 @@ function watchDowns(sim: SimulatedCluster): () => void {
   };
 }
 
+/** A run that only verifies takes no backup, and still tests the network with pods of its own. */
+const removalOfTemporaryPod = /^deletes kube-system\/pulumi-talos-upgrade-probe-\w+$/;
+
 /**
  * The invariant checker only sees that a snapshot was taken. This also requires a verified backup on disk, under its
  * final name, before the run changes anything. Only the retry of a failed talosctl command may reuse one.
@@ -122,7 +125,7 @@ function watchBackup(
   sim.listeners.add((change) => {
     const entry = entryOf(change);
     if (entry?.action !== "acts" || entry.process !== run) return;
-    if (backupsIn(files.contents) > earlier) return;
+    if (backupsIn(files.contents) > earlier || removalOfTemporaryPod.test(entry.detail)) return;
     throw new ScenarioFailed(`${run} ${entry.detail} without a verified backup of its own`);
   });
 }
