@@ -3,7 +3,7 @@ import { hasCode, UpgradeError } from "../../../errors/upgrade-error";
 import { isSelected } from "../../../model/kubernetes-objects";
 import { surgeObstacles } from "../../../model/surge";
 import { groupBy, listed } from "../../../model/text";
-import type { KubernetesApi, Ports } from "../../../ports";
+import type { Ports } from "../../../ports";
 import { watched } from "../../../ports/requests";
 import { withRetry } from "../../../verify/wait-for";
 import { isServing, type PodFacts } from "../../../workloads/pod";
@@ -35,8 +35,6 @@ export async function withReplacements<Result>(
   if (surges.length === 0) return drain();
   const workloads = surges.map(({ pod }) => workloadName(pod));
   ports.reporter.info(`${node}: starting a replacement of ${listed(workloads)} first`, "progress");
-  for (const { pod } of surges)
-    run.inFlight.beginSurge(workloadName(pod), () => !task.evicted.has(pod.uid));
   try {
     await detachAndAwaitReplacements(run, task, surges).catch((error: unknown) => {
       // The replacement may be on another node that has yet to be rolled back.
@@ -45,7 +43,6 @@ export async function withReplacements<Result>(
         `${node}: the rollback continues, although not every replacement of ${listed(workloads)} is ready`,
       );
     });
-    for (const workload of workloads) run.inFlight.endSurge(workload);
     return await drain();
   } catch (error) {
     if (hasCode(error, "CHANGED_NODE_UNHEALTHY")) throw error;
@@ -142,18 +139,6 @@ export async function reattachAfterFailure(
       failure,
     );
   });
-}
-
-/** For measuring downtime: the status of a Deployment does not count its detached pod, although that serves. */
-export function countingDetachedPods(run: RunState): Ports {
-  const { kubernetes } = run.ports;
-  const workload: KubernetesApi["workload"] = async (kind, namespace, name) => {
-    const counts = await kubernetes.workload(kind, namespace, name);
-    const serves = run.inFlight.hasServingDetachedPod(describeWorkload({ kind, namespace, name }));
-    if (counts === undefined || !serves) return counts;
-    return { ...counts, ready: counts.ready + 1 };
-  };
-  return { ...run.ports, kubernetes: { ...kubernetes, workload } };
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { RunState } from "../../job/run-state";
 import { nameOf } from "../../../model/text";
-import type { WorkloadRef } from "../../../workloads/workload";
+import { isServing } from "../../../workloads/pod";
+import { describeWorkload, workloadName, type WorkloadRef } from "../../../workloads/workload";
 import type { WorkloadCache } from "../../../workloads/workload-cache";
 import { newCachedReads } from "../workloads/cached-reads";
 
@@ -36,8 +37,8 @@ async function pollUntilOver(
 ): Promise<void> {
   const { clock } = run.ports;
   const poll = async (workload: WorkloadRef, cache: WorkloadCache): Promise<void> => {
-    const reading = cache.replicas(workload).then(
-      (replicas) => ({ replicas }),
+    const reading = isPaused(run, workload, cache).then(
+      (pauses) => ({ pauses }),
       () => undefined,
     );
     if (watch.isOnlyNodeUpgrading()) {
@@ -45,15 +46,28 @@ async function pollUntilOver(
       const isDown = (await Promise.race([reading, timeout])) === undefined;
       if (isDown && !watch.isOver) report(run, workload, "pauses");
     }
-    const ready = (await reading)?.replicas?.ready;
-    if (ready !== undefined && !watch.isOver)
-      report(run, workload, ready === 0 ? "pauses" : undefined);
+    const pauses = (await reading)?.pauses;
+    if (pauses !== undefined && !watch.isOver) report(run, workload, pauses ? "pauses" : undefined);
   };
   while (!watch.isOver) {
     const cache = newCachedReads(run).workloads;
     await Promise.all(workloads.map((workload) => poll(workload, cache)));
     await clock.sleep(intervalMs);
   }
+}
+
+/** Undefined if the workload has no count of replicas. Throws PortError. */
+async function isPaused(
+  { ports }: Watcher,
+  workload: WorkloadRef,
+  cache: WorkloadCache,
+): Promise<boolean | undefined> {
+  const ready = (await cache.replicas(workload))?.ready;
+  if (ready === undefined) return undefined;
+  if (ready > 0) return false;
+  // A status lags behind the pods, and does not count one that a surge has detached.
+  const pods = await ports.kubernetes.podsIn(workload.namespace, "watch");
+  return !pods.some((pod) => isServing(pod) && workloadName(pod) === describeWorkload(workload));
 }
 
 function report({ ports }: Watcher, workload: WorkloadRef, does: string | undefined): void {

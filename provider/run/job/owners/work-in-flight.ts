@@ -48,8 +48,6 @@ export class WorkInFlight {
   readonly #staticPods = new Map<string, StaticPodRestart>();
   readonly #kubeletWatches = new Map<string, KubeletWatch>();
   readonly #strandedPods = new Set<string>();
-  /** For each Deployment that waits for a replacement: whether its detached pod still serves. */
-  readonly #surges = new Map<string, () => boolean>();
   /** By Deployment. */
   readonly #replacements = new Map<string, readonly PodFacts[]>();
   /** By application. */
@@ -128,18 +126,6 @@ export class WorkInFlight {
     return () => {
       for (const { uid } of pods) this.#strandedPods.delete(uid);
     };
-  }
-
-  beginSurge(deployment: string, isServing: () => boolean): void {
-    this.#surges.set(deployment, isServing);
-  }
-
-  endSurge(deployment: string): void {
-    this.#surges.delete(deployment);
-  }
-
-  hasServingDetachedPod(deployment: string): boolean {
-    return this.#surges.get(deployment)?.() === true;
   }
 
   /** The new pods, as unfinished surges have last seen them. */

@@ -8,7 +8,7 @@ import { recordActivation } from "../../job/hop/begun-hop";
 import { awaitOtherReplicas, unavailableWorkloads } from "../../cluster/drain/last-replicas";
 import { pullingAhead, pullReplicaImages } from "../../cluster/drain/pull-replica-images";
 import { leavePodsWithoutKubelet, leavingStrandedPods } from "../../cluster/drain/stranded-pods";
-import { certainOutages, countingDetachedPods } from "../../cluster/drain/surge";
+import { certainOutages } from "../../cluster/drain/surge";
 import { watchPauses } from "../../cluster/drain/watch-pauses";
 import type { RunState } from "../../job/run-state";
 import { locatePrimaries } from "../../cluster/workloads/primaries";
@@ -78,7 +78,7 @@ async function upgradeAndWatch(
     );
   }
   const endWatch = watchPauses(
-    { ports: countingDetachedPods(run), request: run.request },
+    run,
     workloads,
     () => run.snapshot.nodes.length === 1 && run.progress.nodes.inFlight.has(node),
   );

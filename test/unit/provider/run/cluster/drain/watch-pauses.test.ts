@@ -61,6 +61,27 @@ describe("watchPauses", () => {
     assert.deepEqual([...paused].sort(), ["kube-system/coredns", "shop/web"]);
   });
 
+  it("reports no pause while a pod serves that the workload's status does not count yet", async () => {
+    const web = { namespace: "shop", name: "web" };
+    const simulation = simulate({
+      sim: { workloads: [{ ...web, replicas: 1, minAvailable: undefined }] },
+    });
+    const { ports, upgrade } = simulation.start();
+    const phases: unknown[] = [];
+    const emit: EmitProgress = (event) => {
+      if (event.kind === "phase-started") phases.push(event.does);
+    };
+    const reporter = { ...ports.reporter, emit, recordsTimeline: true };
+    const workload = () => Promise.resolve({ desired: 1, ready: 0 });
+    const kubernetes = { ...ports.kubernetes, workload };
+    const end = watchPauses({ ...upgrade, ports: { ...ports, kubernetes, reporter } }, [
+      { kind: "Deployment", ...web },
+    ]);
+    await simulation.settle(ports.clock.sleep(5_000));
+    assert.deepEqual([...new Set(phases)], [undefined]);
+    end();
+  });
+
   it("never rejects, since it is not awaited", async () => {
     const { ports, upgrade } = simulate().start();
     const failures: unknown[] = [];

@@ -63,14 +63,4 @@ describe("WorkInFlight", () => {
     end();
     assert.deepEqual([...strandedPods], ["b"]);
   });
-
-  it("counts a detached pod until it is evicted or its surge ends", () => {
-    const work = new WorkInFlight();
-    work.beginSurge("web", () => true);
-    work.beginSurge("evicted", () => false);
-    work.beginSurge("ended", () => true);
-    work.endSurge("ended");
-    const serving = ["web", "evicted", "ended"].filter((name) => work.hasServingDetachedPod(name));
-    assert.deepEqual(serving, ["web"]);
-  });
 });
