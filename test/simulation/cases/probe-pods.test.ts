@@ -6,6 +6,7 @@ import { armFault } from "../../../simulator/cluster/faults";
 import { cutPodNetwork } from "../../../simulator/cluster/kubernetes/pod-network";
 import { addPodPolicy } from "../../../simulator/cluster/kubernetes/pod-policies";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
+import { connectionOf } from "../../../simulator/in-process/connection";
 import { addApplication, denyIngress } from "../bad-changes/node-losses";
 import { withPrintedEntry } from "../runner/config-commands";
 import { existingStack, type Stack, worker } from "./existing-stack";
@@ -111,6 +112,30 @@ describe("a changed node without a pod to probe", () => {
     assert.equal((await stack.up({ talosVersion })).code, "done");
     assert.deepEqual(probePods(stack), []);
   });
+});
+
+describe("a node that does not list its images", () => {
+  /** Fails each node's listings for five seconds, from the first one after a minute without any. */
+  function failListings({ sim }: Stack): void {
+    const failsSince = new Map<string | undefined, number>();
+    connectionOf(sim).disturb = ({ name, node }) => {
+      if (name !== "podImages") return undefined;
+      const now = sim.clock.now();
+      if (now - (failsSince.get(node) ?? -Infinity) > 60_000) failsSince.set(node, now);
+      return now - (failsSince.get(node) ?? now) < 5_000 ? { loses: "request" } : undefined;
+    };
+  }
+
+  for (const [release, defects, expected] of [
+    ["a healthy release", [], "done"],
+    ["a release that cuts its pod network", [cut("demo-worker-3")], "ROLLED_BACK"],
+  ] as const)
+    it(`is asked again, and ends as ${expected} with ${release}`, async () => {
+      const stack = await stackWith(3, 3, defects);
+      failListings(stack);
+      const { code, text } = await stack.up({ talosVersion });
+      assert.equal(code, expected, text);
+    });
 });
 
 describe("a cluster that lets no temporary pod start", () => {

@@ -1,7 +1,7 @@
 import { msg } from "../../../errors/message";
 import { clusterCommand } from "../../../errors/shell-commands";
 import { reasonOf } from "../../../errors/upgrade-error";
-import { pacedMs, unlessPortError } from "../../../ports";
+import { isPortError, pacedMs, PortError, unlessPortError } from "../../../ports";
 import { hasFinished, type PodFacts } from "../../../workloads/pod";
 import {
   chooseKubeletImage,
@@ -24,7 +24,9 @@ const startMs = 30_000;
 
 /**
  * Starts a temporary pod on each of the nodes, and removes them after the work. The work gets those that are ready, and
- * those that a Ready node fails to start. Where no pod may be created, there is none. Throws PortError.
+ * those that a Ready node fails to start. Where no pod may be created, there is none.
+ *
+ * @throws PortError, also if no pod has started and a node has not listed its images, since another try may succeed.
  */
 export async function withProbePods<Result>(
   run: RunState,
@@ -33,7 +35,9 @@ export async function withProbePods<Result>(
 ): Promise<Result> {
   if (nodes.length === 0) return work([]);
   const started = await Promise.all(nodes.map((node) => startProbePod(run, node)));
-  const pods = started.filter((pod) => pod !== undefined);
+  const pods = started.flatMap((pod) => (pod instanceof PortError ? [] : (pod ?? [])));
+  const failure = started.find((pod) => pod instanceof PortError);
+  if (pods.length === 0 && failure !== undefined) throw failure;
   try {
     return await work(pods);
   } finally {
@@ -44,10 +48,13 @@ export async function withProbePods<Result>(
   }
 }
 
-async function startProbePod(run: RunState, node: string): Promise<PodFacts | undefined> {
+async function startProbePod(
+  run: RunState,
+  node: string,
+): Promise<PodFacts | PortError | undefined> {
   const { kubernetes, clock } = run.ports;
   const name = run.inFlight.takeProbePod(node) ?? (await createTarget(run, node));
-  if (name === undefined) return undefined;
+  if (typeof name !== "string") return name;
   const until = clock.now() + startMs;
   for (;;) {
     const pod = (await kubernetes.listProbePods()).find((each) => each.name === name);
@@ -66,8 +73,16 @@ async function startProbePod(run: RunState, node: string): Promise<PodFacts | un
   }
 }
 
-async function createTarget(run: RunState, node: string): Promise<string | undefined> {
-  const image = findPauseImage(await listImages(run, node));
+/** Returns the pod's name, or the error of a listing that is worth repeating. */
+async function createTarget(run: RunState, node: string): Promise<string | PortError | undefined> {
+  let image: string | undefined;
+  try {
+    image = findPauseImage(await listImages(run, node));
+  } catch (error) {
+    if (!isPortError(error)) throw error;
+    giveUp(run, `the images of ${node} cannot be listed (${error.message})`);
+    return ["not-permitted", "unsupported"].includes(error.kind) ? undefined : error;
+  }
   if (image === undefined) return giveUp(run, "the node has no pause image");
   const created = await createPod(run, { node, image });
   return "name" in created ? created.name : giveUp(run, created.reason);
@@ -82,11 +97,10 @@ function createPod(run: RunState, pod: ProbePod): ReturnType<ProbePods["createPr
   return run.ports.kubernetes.createProbePod(pod);
 }
 
+/** Throws PortError. */
 async function listImages(run: RunState, node: string): Promise<readonly string[]> {
   const known = run.snapshot.nodes.find(({ name }) => name === node);
-  return (
-    (known && (await unlessPortError(run.ports.talos.podImages(run.addresses.of(known))))) ?? []
-  );
+  return known === undefined ? [] : run.ports.talos.podImages(run.addresses.of(known));
 }
 
 /** A clause, if the pod waits for an image that it cannot get. */
@@ -107,7 +121,7 @@ export async function runChecks(
   const notRun = (reason: string): UntestedPath => ({ kind: "not-run", reason });
   const known = run.snapshot.nodes.find(({ name }) => name === node);
   if (known === undefined) return notRun("the node is not Ready");
-  const image = chooseKubeletImage(known, await listImages(run, node));
+  const image = chooseKubeletImage(known, (await unlessPortError(listImages(run, node))) ?? []);
   const created = await createPod(run, { node, image, checks });
   if ("reason" in created) return notRun(created.reason);
   const until = clock.now() + startMs;
