@@ -32,7 +32,6 @@ const elsewhere: Readonly<Record<string, string>> = {
   "kubectl describe node": "test/integration/contract/kubernetes-suite.ts",
   "npm run update-package -- <checkout, tarball or git+URL>":
     "test/integration/package/pack.slow.test.ts",
-  "pulumi new": "test/integration/package/pack.slow.test.ts",
   "pulumi stack output": "test/integration/engine/support/engine.ts",
 };
 

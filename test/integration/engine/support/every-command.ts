@@ -137,9 +137,8 @@ export function describeEveryCommand(project: () => OwnProject): void {
       },
       "restore-help": async () => {
         const script = await cli(["restore-help", ...snapshot()]);
-        assert.ok(
-          script.includes("--stack=own") && !script.includes(other.simulator.talosconfigPath),
-        );
+        assert.match(script, /"stack": "own"/);
+        assert.ok(!script.includes(other.simulator.talosconfigPath), script);
       },
       "export-talosconfig": async () => {
         await cli(["export-talosconfig", "--output", path("exported")]);
