@@ -136,6 +136,15 @@ describe("a node that does not list its images", () => {
       const { code, text } = await stack.up({ talosVersion });
       assert.equal(code, expected, text);
     });
+
+  it("is not waited for once it has left the cluster", async () => {
+    const stack = await stackWith(1, 2, []);
+    stack.at("down", 1, () => {
+      armFault(stack.sim, { kind: "operator-removes-worker", node: "demo-worker-2" });
+    });
+    const { code, text } = await stack.up({ talosVersion, allow });
+    assert.equal(code, "done", text);
+  });
 });
 
 describe("a cluster that lets no temporary pod start", () => {

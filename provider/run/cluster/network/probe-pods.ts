@@ -26,7 +26,7 @@ const startMs = 30_000;
  * Starts a temporary pod on each of the nodes, and removes them after the work. The work gets those that are ready, and
  * those that a Ready node fails to start. Where no pod may be created, there is none.
  *
- * @throws PortError, also if no pod has started and a node has not listed its images, since another try may succeed.
+ * @throws PortError, also if no pod has started and a Ready node has not listed its images, since another try may succeed.
  */
 export async function withProbePods<Result>(
   run: RunState,
@@ -81,7 +81,9 @@ async function createTarget(run: RunState, node: string): Promise<string | PortE
   } catch (error) {
     if (!isPortError(error)) throw error;
     giveUp(run, `the images of ${node} cannot be listed (${error.message})`);
-    return ["not-permitted", "unsupported"].includes(error.kind) ? undefined : error;
+    if (["not-permitted", "unsupported"].includes(error.kind)) return undefined;
+    // A node that is down, or has left the cluster, would start no pod anyway.
+    return (await findNode(run.ports.kubernetes, node))?.ready === true ? error : undefined;
   }
   if (image === undefined) return giveUp(run, "the node has no pause image");
   const created = await createPod(run, { node, image });
