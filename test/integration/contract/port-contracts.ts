@@ -127,7 +127,8 @@ export function customObjectsContract(cluster: () => KubernetesUnderTest): void 
     const [reason = "", ...others] = await reasons(healthy, check("has(status.ceph)"));
     assert.deepEqual(others, []);
     assert.match(reason, /contract\/two/);
-    assert.match(reason, /HEALTH_WARN/);
+    // A reason is stored, and what a check has read may be secret.
+    assert.doesNotMatch(reason, /HEALTH_WARN/);
   });
 }
 
