@@ -118,7 +118,7 @@ describe("the sandbox tutorial, word for word in a temporary directory and at 10
         .join("\n")
         .match(/warning: .*/g) ?? [];
     assert.deepEqual(
-      warnings.filter((line) => !/PULUMI_TALOS_UPGRADE_PACE|backup-key\.txt/.test(line)),
+      warnings.filter((line) => !/PULUMI_TALOS_UPGRADE_PACE|backup key/.test(line)),
       [],
     );
     for (const { output } of sandboxes) assert.doesNotMatch(output(), /^VIOLATION.*/m);
