@@ -115,7 +115,7 @@ describe("a changed node without a pod to probe", () => {
 });
 
 describe("a node that does not list its images", () => {
-  /** Fails each node's listings for five seconds, from the first one after a minute without any. */
+  /** Fails each node's listings for five seconds, at most once a minute. */
   function failListings({ sim }: Stack): void {
     const failsSince = new Map<string | undefined, number>();
     connectionOf(sim).disturb = ({ name, node }) => {
