@@ -14,6 +14,7 @@ import { type CheckOutcome, parseOutcomes, type ProbeCheck } from "../../../mode
 import type { ProbePods } from "../../../ports/pod-proxy";
 import type { UntestedPath } from "../../../verify/pod-paths";
 import { findNode } from "../cordon/cordon";
+import { readFromNode } from "../../job/connection/follow-node";
 import type { RunState } from "../../job/run-state";
 
 const intervalMs = 500;
@@ -102,7 +103,9 @@ function createPod(run: RunState, pod: ProbePod): ReturnType<ProbePods["createPr
 /** Throws PortError. */
 async function listImages(run: RunState, node: string): Promise<readonly string[]> {
   const known = run.snapshot.nodes.find(({ name }) => name === node);
-  return known === undefined ? [] : run.ports.talos.podImages(run.addresses.of(known));
+  if (known === undefined) return [];
+  const target = { node, address: run.addresses.of(known) };
+  return readFromNode(run.ports, target, (address) => run.ports.talos.podImages(address));
 }
 
 /** A clause, if the pod waits for an image that it cannot get. */
