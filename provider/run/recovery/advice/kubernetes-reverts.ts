@@ -36,7 +36,7 @@ import { controlPlaneOf } from "../../../model/snapshot";
 
 /**
  * The way back from a Kubernetes hop that no edit of the stack can undo: the rounds of its rollback, as commands.
- * `restored` are the add-ons that have their previous template again.
+ * `restored` are the add-ons that may have their previous template again.
  */
 export function revertKubernetes(
   facts: FailureFacts,
@@ -169,17 +169,23 @@ function patchCommand(node: Node, images: KubernetesImages): Message {
   );
 }
 
-/** The add-ons that have their previous template again. A second `kubectl rollout undo` would reinstall the failed one. */
+/**
+ * The add-ons that have their previous template again, or may have it because the read has failed. A second
+ * `kubectl rollout undo` would reinstall the failed one.
+ */
 export async function readRestoredRollouts(
   kubernetes: Pick<KubernetesApi, "objects">,
-  { hop, isUnreachable }: FailureFacts,
+  { hop, isUnreachable }: Pick<FailureFacts, "hop" | "isUnreachable">,
 ): Promise<readonly WorkloadRollout[]> {
   const restored: WorkloadRollout[] = [];
   for (const rollout of isUnreachable ? [] : begunRollouts(hop?.kubernetes)) {
     const { kind, namespace, name, before } = rollout;
     const selection = { apiVersion: "apps/v1", kind, namespace, name };
-    const [live] = (await unlessPortError(kubernetes.objects(selection))) ?? [];
-    if (live && revisionOf(templateOf(live)).digest === before?.digest) restored.push(rollout);
+    const found = await unlessPortError(kubernetes.objects(selection));
+    const isRestored = found?.some(
+      (live) => revisionOf(templateOf(live)).digest === before?.digest,
+    );
+    if (isRestored ?? true) restored.push(rollout);
   }
   return restored;
 }
