@@ -1,4 +1,5 @@
-import { rmSync, writeFile } from "node:fs";
+import { writeFile } from "node:fs";
+import { removeSharedDirectory } from "./remove-shared-directory";
 
 /**
  * Runs as a separate process and removes the directory given as its argument when stdin closes. The operating system
@@ -10,7 +11,7 @@ function removeOnParentExit(directory: string): void {
     process.on(signal, () => undefined);
   process.stdin.resume();
   process.stdin.once("close", () => {
-    rmSync(directory, { recursive: true, force: true });
+    removeSharedDirectory(directory);
     process.exit(0);
   });
 }

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { rmSync } from "node:fs";
+import { removeSharedDirectory } from "./remove-shared-directory";
 
 /**
  * Runs as a separate process between the provider and a command, and terminates the command when stdin closes. The
@@ -29,11 +29,11 @@ function supervise([graceText = "", secrets = "", path = "", ...args]: readonly 
   });
   process.stdin.resume();
   process.stdin.once("close", () => {
-    remove(secrets);
+    removeSharedDirectory(secrets);
     // Remove it again after the command exits, because talosctl recreates a missing talosconfig and its
     // directory (Talos v1.13 pkg/machinery/client/config/config.go, Open).
     child.prependOnceListener("exit", () => {
-      remove(secrets);
+      removeSharedDirectory(secrets);
     });
     terminateWithin(child, "SIGTERM", orphanGraceMs);
   });
@@ -52,10 +52,6 @@ async function terminateLeftovers(child: ChildProcess): Promise<void> {
     }
     signalGroup(child, signal);
   }
-}
-
-function remove(path: string): void {
-  if (path !== "") rmSync(path, { recursive: true, force: true });
 }
 
 /** With no grace period, sends SIGKILL immediately so that the command cannot react. */
