@@ -31,3 +31,15 @@ export function findLostInHandovers(
   );
   return [...new Set(lost)];
 }
+
+/** For failed requests that no handover accounts for. The speakers' logs are removed with the nodes. */
+export function describeHandovers(
+  { service, url }: Route,
+  failures: readonly number[],
+  handovers: readonly Handover[],
+): string {
+  const own = handovers.filter(({ address }) => address === new URL(url).host);
+  const list = (times: readonly number[]): string =>
+    times.map((at) => new Date(at).toISOString().slice(11, 23)).join();
+  return `${service}: handovers at ${list(own.map(({ at }) => at))} do not explain ${list(failures.slice(0, 5))}`;
+}

@@ -10,14 +10,15 @@ import type { RealCluster } from "./real-cluster";
 
 export const onlyActivePods = "--field-selector status.phase!=Failed,status.phase!=Succeeded";
 
-/** All nodes are in service, and they, the control plane and kube-proxy have these versions. */
+/** All nodes are in service, and they, the control plane and kube-proxy have these versions. A kubelet may have any of `kubelets`. */
 export async function assertVersions(
   kubectl: Kubectl,
   { talos, kubernetes }: Versions,
+  kubelets: readonly string[] = [kubernetes],
 ): Promise<void> {
   const nodes = await kubectl("get nodes --no-headers --output wide");
   for (const row of nodes.trim().split("\n"))
-    assert.match(row, new RegExp(` Ready .* v${kubernetes} .*Talos \\(v${talos}\\)`));
+    assert.match(row, new RegExp(` Ready .* v(${kubelets.join("|")}) .*Talos \\(v${talos}\\)`));
   // The tests' own pods use kube-proxy's image for its shell, and lack this label.
   const images = await kubectl(
     `get pods --namespace kube-system --selector k8s-app ${onlyActivePods} --output jsonpath={.items[*].spec.containers[*].image}`,

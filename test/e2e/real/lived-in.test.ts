@@ -27,7 +27,7 @@ const raised: Versions = { talos: badVersion, kubernetes: kubernetesReleases.nex
 
 // Each test restores what it needs, so that it also runs alone. In this order, the
 // tests reuse the Kubernetes hop of the one before, and only the last has to downgrade.
-describe("real Talos nodes that are in use, under traffic, with the template's settings", function () {
+describe("real Talos nodes that are in use, under traffic, with the default settings", function () {
   this.timeout(longestMs);
   const real = useRealNodes(
     ...["--nodes", "3+1", "--traffic", "--talos", `${running.talos},${raised.talos}`],
@@ -117,6 +117,12 @@ describe("real Talos nodes that are in use, under traffic, with the template's s
 
   const changedNodes = () => nodesOnBadVersion(real().nodes.directory);
 
+  /** Most kubelets change with their node's Talos, so they wait while that is held. */
+  function assertTalosIsBack(): Promise<void> {
+    const kubelets = [running.kubernetes, raised.kubernetes];
+    return assertVersions(kubectl, { ...raised, talos: running.talos }, kubelets);
+  }
+
   it("proxy-crashes-late: reaches one node, and is rolled back", async () => {
     await restoreKubernetes();
     repairs.push(await breakNextProxy(real(), crashesLate));
@@ -181,13 +187,13 @@ describe("real Talos nodes that are in use, under traffic, with the template's s
     const reached = await collect(job, changedNodes);
     assert.match(fail(await job), /Code: ROLLED_BACK/);
     assert.equal(reached.size, 1);
-    await assertVersions(kubectl, { ...raised, talos: running.talos });
+    await assertTalosIsBack();
   });
 
   it("moved-pods: is rolled back", async () => {
     repairs.push(await movedPods(real()));
     assert.match(fail(await up()), /Code: ROLLED_BACK/);
-    await assertVersions(kubectl, { ...raised, talos: running.talos });
+    await assertTalosIsBack();
     await kubectl("rollout status deployment/files --timeout 1m");
   });
 
@@ -206,7 +212,8 @@ describe("real Talos nodes that are in use, under traffic, with the template's s
     assert.match(output, /Why:[^]*stale-settings/);
     assert.doesNotMatch(output, /Code: ROLL/);
     assert.deepEqual(new Set(await changedNodes()), reached);
-    assert.deepEqual(new Set((await readKubelets(kubectl)).values()), new Set([raised.kubernetes]));
+    const kubelets = await readKubelets(kubectl);
+    for (const node of reached) assert.equal(kubelets.get(node), raised.kubernetes);
     assert.match(await apps(`get ${pod}`), / 1\/1 +Running +0 /);
 
     await repair();

@@ -5,7 +5,7 @@ import { startClient } from "../../bench/requests/start-client";
 import type { Versions } from "../accept/evaluate";
 import { useRealNodes, versionFlags } from "./checked-upgrades";
 import { collectDnsExits, findLostInDnsExits } from "./dns-exits";
-import { collectHandovers, findLostInHandovers } from "./handovers";
+import { collectHandovers, describeHandovers, findLostInHandovers } from "./handovers";
 import type { ApplicationCluster } from "./install-database";
 import { findLostInRestarts, readKubeletRestarts } from "./kubelet-restarts";
 import type { RealCluster } from "./real-cluster";
@@ -65,6 +65,8 @@ export async function underTraffic<Result>(
     lostInKubeletRestarts += inRestarts.size;
     const others = rest.filter((at) => !inRestarts.has(at));
     lostInDnsExits += findLostInDnsExits({ ...route, failures: others }, dnsExits).length;
+    if (route.balancer === "MetalLB" && others.length > 0)
+      console.error(describeHandovers(route, others, handovers));
   }
   console.error(
     `${seconds} s; ${failures.length} of ${sent} requests failed, ${lostInHandovers} of them in MetalLB's ${handovers.filter(({ at }) => at > startedAt).length} handovers, ${lostInKubeletRestarts} at a kubelet's restart, ${lostInDnsExits} after ${dnsExits.length} exits of CoreDNS`,
